@@ -48,7 +48,7 @@ for (const hasLastId of [true, false]) {
         for (const [options, expected] of cases) {
           await withProxy(world.url, cutting(cut, 2), async (url) => {
             // This session has seen the newest message, so the Lamport-Time of the answer tells it nothing new.
-            const log = connect(url, { bookmark: `${world.node.log}@3000` });
+            const log = connect(url, { bookmark: `${world.node.logId()}@${world.timeOf(3000)}` });
             assert.equal(await idsOf(log.read(options)), expected, JSON.stringify(options));
           });
         }
@@ -92,9 +92,9 @@ for (const hasLastId of [true, false]) {
         await log.appendBatch(['1', '2', '3']);
         for (const options of [{ after: 3 }, { after: 9 }, { last: 0 }, { limit: 0 }])
           assert.equal(await idsOf(log.read(options)), []);
-        world.node.configure({ gap: { firstId: 4, nextId: 1001, wallTime: 5 } });
+        await world.node.change({ next_id: 2_000_000 });
         assert.equal(await idsOf(log.read()), [1, 2, 3]);
-        world.node.configure({ start: { index: 5, firstId: 1001 } });
+        await world.expireAll();
         assert.equal(await idsOf(log.read()), []);
         assert.equal(notices, []);
       });

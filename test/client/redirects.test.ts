@@ -36,7 +36,7 @@ for (const status of [301, 302, 303]) {
           assert.equal([code, outcome], ['REDIRECTED', 'not_done']);
           assert.match(message, `${url}/messages`);
         }
-        assert.is(node.point.lastId, 1);
+        assert.is(node.status().lastId, 1);
         assert.is((await log.get(1))?.text, 'first');
         for await (const { text } of log.follow({ limit: 1 })) assert.is(text, 'first');
       });
@@ -50,7 +50,7 @@ for (const status of [307, 308]) {
     inWorld(async ({ url, node }) => {
       await withServer(redirecting(status, url), async (front) => {
         for (const write of writes) await write(connect(front));
-        assert.is(node.point.lastId, 6);
+        assert.is(node.status().lastId, 6);
       });
     }),
   );

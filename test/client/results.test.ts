@@ -113,7 +113,7 @@ Results(
       await log.append('a');
       await log.appendBatch(['b', 'c']);
       await log.appendFrom(['d'], { session: 's' });
-      assert.is(node.point.lastId, 4);
+      assert.is(node.status().lastId, 4);
       assert.is((await errorOf(log.get(1))).code, 'RIGHT_MISSING');
     },
     {

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../support/faultyFacade.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import { requestError } from '../support/memoryFacade.ts';
 import { freePort } from '../support/ports.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { type Ran, Running, run } from './running.ts';
@@ -88,10 +88,10 @@ Write(
       ],
     ] as const;
     for (const [code, outcome, words] of cases) {
-      const before = node.batches.length;
+      const before = node.status().lastId;
       const writing = new Running([url], ['append', '--ndjson', '--timeout', '1', '--urls', url]);
       writing.child.stdin.write('"one"\n');
-      await untilTrue('the first', () => node.batches.length > before);
+      await untilTrue('the first', () => node.status().lastId > before);
       node.writeError = requestError(code, { outcome });
       writing.child.stdin.end('"two"\n"three"\n');
       const ended = await writing.ended;
@@ -129,7 +129,7 @@ RequestError(
   'exits with 3 if there is no leader',
   inWorld(async ({ node, url }) => {
     node.statusPatch = { leaderId: null, role: 'follower' };
-    node.leaderLastId = null;
+    node.confirmError = requestError('NO_LEADER');
     const { code, err } = await run([url], ['append', '--timeout', '0.5'], { input: 'x\n' });
     assert.equal(
       [code, err.split('\n').slice(0, 2)],

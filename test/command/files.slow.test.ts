@@ -17,8 +17,7 @@ const fileOf = (name: string, text: string | Buffer): string => {
   writeFileSync(join(folder, name), text);
   return join(folder, name);
 };
-const contentsIn = ({ node }: HttpWorld): string[] =>
-  node.batches.flatMap((batch) => [...batch.writes()].flatMap(({ write }) => write.contents.map(String)));
+const contentsIn = ({ node }: HttpWorld): string[] => node.appends.flatMap(({ contents }) => contents.map(String));
 /** The idempotency key and the message count of each write that the node received. */
 const writesTo = ({ node }: HttpWorld): unknown[] =>
   node.appends.map(({ key, contents }) => [key?.key, contents.length]);

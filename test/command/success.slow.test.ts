@@ -92,8 +92,9 @@ Success(
   inWorld(async (world) => {
     const redirectTo = (url: string) => (req: IncomingMessage, res: ServerResponse) =>
       res.writeHead(301, { Location: url + req.url }).end();
+    const { revision } = world.node.cluster();
     await behindProxy(world, redirectTo(world.url), async (url) => assertEnds(await run([url], keepWeek), 0, '7 days'));
-    assert.equal(world.node.orders, [{ revision: 0, change: { keep: week } }]);
+    assert.equal(world.node.orders, [{ revision, change: { keep: week } }]);
     await inWorld(
       (guarded) =>
         behindProxy(guarded, redirectTo(guarded.url), async (url) => {
@@ -107,12 +108,12 @@ Success(
 Success(
   'a state that only a follower shows, or that is not committed, does not count as done',
   inWorld(async ({ url, node }) => {
-    const voters = ['voters', '8001,8002,8003', '--yes'];
+    const voters = ['voters', '1', '--yes'];
     node.orderOutcome = { kind: 'refused', code: 'CLUSTER_CHANGED', reason: 'somebody has changed the cluster' };
     node.clusterPatch = { keep: week };
-    node.statusPatch = { leaderId: 8003 };
+    node.statusPatch = { leaderId: 3 };
     for (const words of [keepWeek, voters]) assertEnds(await run([url], words), 1, 'somebody has changed');
-    assertEnds(await run([url], ['status']), 0, 'as seen by node 8001');
+    assertEnds(await run([url], ['status']), 0, 'as seen by node 1');
     node.statusPatch = {};
     assertEnds(await run([url], keepWeek), 0, 'Retention is set');
     node.clusterPatch = { keep: week, isChanging: true };
@@ -125,7 +126,6 @@ Success(
   'addresses of two different logs are refused',
   inWorld(async ({ url, node }) => {
     const other = await anHttpWorld();
-    other.node.log = 'c2-73537';
     try {
       for (const words of [keepWeek, ['status']]) assertEnds(await run([url, other.url], words), 1, 'different logs');
       assert.equal([node.orders, other.node.orders], [[], []]);
@@ -150,6 +150,7 @@ Success(
 Success(
   'Ctrl-D at the prompt means no',
   inWorld(async ({ url, node }) => {
+    node.fill(Array(10).fill('x'));
     assertEnds(await run([url], ['trim', '9'], { isTTY: true }), 1, 'Continue? (y/n) Nothing was changed.');
     assert.equal(node.orders, []);
     assertEnds(await run([url], ['trim', '9'], { isTTY: true, input: 'y\n' }), 0, 'begins with message 9');
@@ -159,6 +160,7 @@ Success(
 Success(
   'keep says which limit it removes, and status shows the limits and the first id',
   inWorld(async ({ url, node }) => {
+    node.orderOutcome = { kind: 'done', revision: 7 };
     node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
     assertEnds(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
     const byAge = await run([url], keepWeek);
@@ -200,6 +202,7 @@ Success(
     node.statusPatch = {};
     node.clusterPatch = { nodes: [one], rescue: { firstId: 5, nextId: 1e9, physicalSeconds: 1 } };
     await inWorld(async (old) => {
+      old.node.logId = node.logId;
       old.node.statusPatch = { nodeId: 8002, leaderId: null };
       assertEnds(await run([url, old.url], ['status']), 0, /no connection to node 8002\. .*before the rescue/);
     })();

@@ -1,9 +1,9 @@
-/** Runs the admin commands as processes, against a fake node whose cluster view the test controls. */
+/** Runs the admin commands as processes, against a node whose cluster view the test controls. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
+import type { FaultyFacade } from '../support/faultyFacade.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import type { MemoryFacade } from '../support/memoryFacade.ts';
 import { Running, run } from './running.ts';
 
 const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
@@ -21,8 +21,10 @@ const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
 });
 const copying = member(8004, { role: 'copies', missing: 50_000 });
 const lost = member(8003, { isUp: false, release: null, missing: null });
-function become(node: MemoryFacade, nodes: readonly ClusterNode[], agreed = 2): void {
+function become(node: FaultyFacade, nodes: readonly ClusterNode[], agreed = 2): void {
   node.clusterPatch = { revision: 5, format: { agreed, known: 2 }, nodes };
+  node.statusPatch = { nodeId: 8001, leaderId: 8001, uptimeSeconds: 12.5 };
+  node.orderOutcome ??= { kind: 'done', revision: 7 };
 }
 
 const Verbs = suite('commands that change the cluster');

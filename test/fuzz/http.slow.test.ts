@@ -28,11 +28,11 @@ interface Answer {
 
 const agent = new Agent({ keepAlive: true, maxSockets: 4 });
 
-function ask({ port }: HttpWorld, { method, path, headers, body }: Call): Promise<Answer> {
+function ask({ port, node }: HttpWorld, { method, path, headers, body }: Call): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(30_000); // A hang is a failure.
     const asked = request({ host: '127.0.0.1', port, method, path, agent, signal, setHost: true });
-    for (const [name, value] of headers) asked.appendHeader(name, value);
+    for (const [name, value] of headers) asked.appendHeader(name, value === thisLog ? `${node.logId()}` : value);
     asked.on('error', reject);
     asked.on('response', (response) => {
       const chunks: Buffer[] = [];
@@ -332,6 +332,8 @@ const paths = fc.oneof(
 const headerText = fc
   .array(fc.oneof(fc.integer({ min: 0x20, max: 0x7e }), fc.constantFrom(9, 0x80, 0xe9, 0xff)), { maxLength: 40 })
   .map((bytes) => String.fromCharCode(...bytes));
+/** Stands for the id of the log, which differs from run to run. */
+const thisLog = 'this log';
 const header: fc.Arbitrary<readonly [string, string]> = fc.oneof(
   fc.tuple(fc.constantFrom('lamport-time', 'last-event-id'), fc.oneof(numbers, headerText)),
   fc.tuple(
@@ -356,7 +358,7 @@ const header: fc.Arbitrary<readonly [string, string]> = fc.oneof(
   ),
   fc.tuple(fc.constant('content-encoding'), fc.constantFrom('gzip', 'identity', 'br, gzip', 'deflate')),
   fc.tuple(fc.constantFrom('sec-fetch-site'), fc.constantFrom('cross-site', 'same-origin', '')),
-  fc.tuple(fc.constant('log-id'), fc.oneof(fc.constant('c1-73537'), headerText)),
+  fc.tuple(fc.constant('log-id'), fc.oneof(fc.constant(thisLog), headerText)),
   fc.tuple(fc.constant('cache-control'), fc.constant('no-cache')),
   fc.tuple(fc.constant('upgrade'), fc.constantFrom('websocket', 'h2c')),
 );

@@ -44,7 +44,7 @@ Chaotic(
   inWorld(
     async ({ port }) => {
       for (const path of calls) {
-        const { status, json } = await post(port, path, { node: 8001 });
+        const { status, json } = await post(port, path, { node: 1 });
         assert.equal([status, json.code], [404, 'NOT_FOUND'], path);
         assert.is((await call(port, path)).status, 404, path);
       }
@@ -71,12 +71,12 @@ Chaotic(
           [{ Host: 'evil.example' }, 421],
         ];
         for (const [headers, status] of strangers)
-          assert.is((await post(port, path, { node: 8001 }, headers)).status, status, path);
+          assert.is((await post(port, path, { node: 1 }, headers)).status, status, path);
       }
       assert.equal(chaos.orders, []);
       const home = { Origin: `http://127.0.0.1:${port}` };
-      assert.is((await post(port, '/chaos/pause', { node: 8001, ms: 500 }, home)).status, 200);
-      assert.equal(chaos.orders.splice(0), [{ what: 'pause', node: 8001, ms: 500 }]);
+      assert.is((await post(port, '/chaos/pause', { node: 1, ms: 500 }, home)).status, 200);
+      assert.equal(chaos.orders.splice(0), [{ what: 'pause', node: 1, ms: 500 }]);
       assert.ok(lines.some(({ event, fields }) => event === 'chaos_ordered' && fields.what === 'pause'));
     },
     { kill: () => {}, chaos },
@@ -86,20 +86,20 @@ Chaotic(
   'accept requests within bounds, fill in defaults, and refuse everything else',
   inWorld(
     async ({ port, node }) => {
-      node.statusPatch = { voters: [8001, 8002, 8003] };
+      node.statusPatch = { voters: [1, 2, 3] };
       const taken = new Set<string>();
       for (const [path, body, order] of [
-        ['/chaos/pause', { node: 8002 }, { what: 'pause', node: 8002, ms: 30_000 }],
-        ['/chaos/cut', { node: 8001, peer: 8003 }, { what: 'cut', node: 8001, peer: 8003, ms: 30_000, oneWay: false }],
+        ['/chaos/pause', { node: 2 }, { what: 'pause', node: 2, ms: 30_000 }],
+        ['/chaos/cut', { node: 1, peer: 3 }, { what: 'cut', node: 1, peer: 3, ms: 30_000, oneWay: false }],
         [
           '/chaos/cut',
-          { node: 8003, peer: 8001, ms: 100, oneWay: true },
-          { what: 'cut', node: 8003, peer: 8001, ms: 100, oneWay: true },
+          { node: 3, peer: 1, ms: 100, oneWay: true },
+          { what: 'cut', node: 3, peer: 1, ms: 100, oneWay: true },
         ],
-        ['/kill', { node: 8003, ms: faultMsMax }, { what: 'kill', node: 8003, ms: faultMsMax }],
-        ['/chaos/revive', { node: 8003 }, { what: 'revive', node: 8003 }],
+        ['/kill', { node: 3, ms: faultMsMax }, { what: 'kill', node: 3, ms: faultMsMax }],
+        ['/chaos/revive', { node: 3 }, { what: 'revive', node: 3 }],
         ['/chaos/heal', '', { what: 'heal', id: null }],
-        ['/chaos/heal', { id: 'cut:8001->8002' }, { what: 'heal', id: 'cut:8001->8002' }],
+        ['/chaos/heal', { id: 'cut:8001->2' }, { what: 'heal', id: 'cut:8001->2' }],
       ] as const) {
         assert.is((await post(port, path, body)).status, 200, path);
         assert.equal(chaos.orders.splice(0), [order]);
@@ -108,16 +108,16 @@ Chaotic(
       assert.equal([...taken].sort(), [...calls].sort(), 'each button of the dashboard has its call');
       for (const [path, body, code] of [
         ['/chaos/pause', '', 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: 8004 }, 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: '8001' }, 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: 8001, ms: 99 }, 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: 8001, ms: faultMsMax + 1 }, 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: 8001, ms: 1e99 }, 'PARAMETER_INVALID'],
-        ['/chaos/pause', { node: 8001, forever: true }, 'UNKNOWN_PARAMETER'],
-        ['/chaos/cut', { node: 8001 }, 'PARAMETER_INVALID'],
-        ['/chaos/cut', { node: 8001, peer: 8001 }, 'PARAMETER_INVALID'],
-        ['/chaos/cut', { node: 8001, peer: 8002, oneWay: 'yes' }, 'PARAMETER_INVALID'],
-        ['/chaos/revive', { node: 8001, ms: 500 }, 'UNKNOWN_PARAMETER'],
+        ['/chaos/pause', { node: 4 }, 'PARAMETER_INVALID'],
+        ['/chaos/pause', { node: '1' }, 'PARAMETER_INVALID'],
+        ['/chaos/pause', { node: 1, ms: 99 }, 'PARAMETER_INVALID'],
+        ['/chaos/pause', { node: 1, ms: faultMsMax + 1 }, 'PARAMETER_INVALID'],
+        ['/chaos/pause', { node: 1, ms: 1e99 }, 'PARAMETER_INVALID'],
+        ['/chaos/pause', { node: 1, forever: true }, 'UNKNOWN_PARAMETER'],
+        ['/chaos/cut', { node: 1 }, 'PARAMETER_INVALID'],
+        ['/chaos/cut', { node: 1, peer: 1 }, 'PARAMETER_INVALID'],
+        ['/chaos/cut', { node: 1, peer: 2, oneWay: 'yes' }, 'PARAMETER_INVALID'],
+        ['/chaos/revive', { node: 1, ms: 500 }, 'UNKNOWN_PARAMETER'],
         ['/chaos/heal', { id: '<script>' }, 'PARAMETER_INVALID'],
         ['/kill', { node: null }, 'PARAMETER_INVALID'],
         ['/chaos/pause', '[]', 'PARAMETER_INVALID'],
@@ -126,9 +126,9 @@ Chaotic(
       ] as const)
         assert.is((await post(port, path, body)).json.code, code, `${path} ${JSON.stringify(body).slice(0, 60)}`);
       assert.equal(chaos.orders, []);
-      chaos.why = '8003 runs';
-      const { status, json } = await post(port, '/chaos/revive', { node: 8003 });
-      assert.equal([status, json.code, json.detail], [409, 'CHAOS_REFUSED', '8003 runs']);
+      chaos.why = '3 runs';
+      const { status, json } = await post(port, '/chaos/revive', { node: 3 });
+      assert.equal([status, json.code, json.detail], [409, 'CHAOS_REFUSED', '3 runs']);
       chaos.why = undefined;
       chaos.orders.length = 0;
     },
@@ -139,7 +139,7 @@ Chaotic(
   'require the token if one is set',
   inWorld(
     async ({ port }) => {
-      for (const path of calls) assert.is((await post(port, path, { node: 8001 })).status, 401, path);
+      for (const path of calls) assert.is((await post(port, path, { node: 1 })).status, 401, path);
       assert.is((await post(port, '/chaos/heal', '', { Authorization: 'Bearer secret' })).status, 200);
     },
     { kill: () => {}, chaos, apiToken: 'secret' },
@@ -149,7 +149,7 @@ Chaotic(
   'report the active faults to every dashboard, on connect and on each change',
   inWorld(
     async ({ port, node }) => {
-      const fault = { id: 'pause:8002', what: 'pause', node: 8002, healsAtWallMs: 1 } as const;
+      const fault = { id: 'pause:8002', what: 'pause', node: 2, healsAtWallMs: 1 } as const;
       chaos.become(fault);
       const client = await new LiveClient(port).opened();
       assert.equal(client.hello?.chaos, { supervised: true, active: [fault] });

@@ -2,6 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
+import { encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { defaultStream, encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
@@ -9,7 +11,6 @@ import { negotiate } from '../../http/request/accept.ts';
 import { jsonFaultAt } from '../../http/request/jsonFault.ts';
 import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
 import { checkKey } from '../../http/request/writes.ts';
-import { MemoryFacade } from '../support/memoryFacade.ts';
 
 const Numbers = suite('http integers');
 
@@ -270,9 +271,15 @@ const Encoding = suite('http encoding of messages');
 
 /** Encodes the messages of one write, and returns the pieces. */
 function piecesOf(contents: readonly (string | Buffer)[], range = { afterId: 0, upToId: contents.length }): string[] {
-  const node = new MemoryFacade();
-  node.fill(contents);
-  const pieces = encodePieces(node.batches, { ...range, form: jsonArray, first: true });
+  const [tag, count] = [{ origin: 8001, boot: 1, n: 1 }, contents.length];
+  const write = { tag, stream: defaultStream, seen: 0, physicalSeconds: 1_700_000_000.25 };
+  const bytes = encodeWrite({ ...write, contents: contents.map((content) => Buffer.from(content)) });
+  const header = { epoch: 73_537, type: 'data', baseIndex: 1, baseLamport: 1, firstId: 1, count } as const;
+  const pieces = encodePieces([encodeBatch(header, [{ bytes, tag, count }])], {
+    ...range,
+    form: jsonArray,
+    first: true,
+  });
   return [...pieces].map(({ bytes }) => bytes.toString('utf8'));
 }
 

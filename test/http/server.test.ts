@@ -402,7 +402,8 @@ Server(
   'aborts a list that cannot be read to its end, and logs an error',
   inWorld(async ({ port, node, lines }) => {
     for (let i = 0; i < 10; i++) node.fill(new Array(100).fill('x'.repeat(1000)));
-    node.batches.length = 5;
+    const { read } = node;
+    node.read = async (afterId, ...rest) => (afterId < 500 ? read(afterId, ...rest) : []);
     const client = new RawClient(port).say(`GET /messages HTTP/1.1\r\n${host}\r\n`);
     assert.not.match(await client.ends(), /\]/);
     assert.is(lines.find(({ event }) => event === 'read_broken')?.level, 'error');

@@ -42,20 +42,26 @@ function closed(value: unknown): unknown {
 
 export class OpenApiValidator {
   readonly #document: OpenApi;
-  readonly #ajv = new Ajv2020({ strict: true, allowUnionTypes: true, allErrors: true });
-  readonly #components: unknown;
-  readonly #compiled = new WeakMap<Schema, ValidateFunction>();
+  readonly #ajv = new Ajv2020({
+    strict: true,
+    allowUnionTypes: true,
+    allErrors: true,
+    inlineRefs: false,
+    code: { optimize: false },
+  });
+  /** By the schema's text, because many operations share their schemas, and compiling is slow. */
+  readonly #compiled = new Map<string, ValidateFunction>();
 
   constructor(document: OpenApi) {
     this.#document = document;
-    this.#components = closed(document.components);
-    this.#ajv.addKeyword('components');
+    this.#ajv.addKeyword('components').addSchema({ components: closed(document.components) }, 'api');
   }
 
   /** Throws if the schema itself is invalid. */
   faultsOfValue(schema: Schema, value: unknown): readonly string[] {
-    const validate = this.#compiled.get(schema) ?? this.#ajv.compile({ ...schema, components: this.#components });
-    this.#compiled.set(schema, validate);
+    const text = JSON.stringify(schema).replaceAll('"$ref":"#/', '"$ref":"api#/');
+    const validate = this.#compiled.get(text) ?? this.#ajv.compile(JSON.parse(text) as Schema);
+    this.#compiled.set(text, validate);
     if (validate(value)) return [];
     return (validate.errors ?? []).map(({ instancePath, message, params }) => {
       return `${instancePath || 'it'} ${message} ${JSON.stringify(params)}`;

@@ -1,9 +1,11 @@
-/** A real HTTP server on loopback in front of an in-memory facade, plus clients that can send valid or invalid requests. */
+/** A real node in this process whose facade takes injected faults, plus clients that can send valid or invalid requests. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { LogFields } from '../../actors/ports.ts';
-import { createHttpServer, type HttpOptions, type HttpServer } from '../../http/server.ts';
-import { MemoryFacade } from './memoryFacade.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { HttpOptions, HttpServer } from '../../http/server.ts';
+import { TestCluster } from '../../testing/cluster.ts';
+import { type FaultyFacade, injectFaults } from './faultyFacade.ts';
 
 export interface LoggedLine {
   readonly level: string;
@@ -13,37 +15,95 @@ export interface LoggedLine {
 }
 
 export interface HttpWorld {
-  readonly node: MemoryFacade;
+  readonly cluster: TestCluster;
+  /** The facade and the server of node 1. In a cluster of three, that is a follower. */
+  readonly node: FaultyFacade & {
+    /** Commits these messages at the leader as one write, before it returns. */
+    fill(contents: readonly (string | Buffer)[]): void;
+    /** Makes an admin request, which must succeed. */
+    change(change: Change): Promise<void>;
+  };
   readonly http: HttpServer;
   readonly url: string;
   readonly port: number;
+  /** What the HTTP layer has logged. */
   readonly lines: LoggedLine[];
+  /** The Lamport time of a message in a cluster of one, which has logged a few entries of its own first. */
+  timeOf(id: number): number;
+  /** Lets retention remove every message. */
+  expireAll(): Promise<void>;
+  /** Stops the server gracefully, and then the cluster. */
   stop(): Promise<void>;
 }
+export interface WorldOptions extends Omit<Partial<HttpOptions>, 'node'> {
+  /** The size of the cluster. Default: 1. */
+  readonly nodes?: number;
+  readonly segmentBytes?: number;
+}
 
-export async function anHttpWorld(options: Omit<Partial<HttpOptions>, 'node'> = {}): Promise<HttpWorld> {
-  const node = new MemoryFacade();
+/** The fields that are the same in every message, because the nodes' wall clock stands still. */
+export const common = { node_id: 1, physical_timestamp: 1_700_000_000.25 };
+
+export async function anHttpWorld({
+  nodes = 1,
+  segmentBytes = 5 * 1024 * 1024,
+  ...options
+}: WorldOptions = {}): Promise<HttpWorld> {
   const lines: LoggedLine[] = [];
   const log: HttpOptions['log'] = {
     write: (level, event, message, fields = {}) => lines.push({ level, event, message, fields }),
   };
-  const http = createHttpServer({ log, port: 0, ...options, node });
-  const { port } = await http.listen();
-  return { node, http, port, lines, url: `http://127.0.0.1:${port}`, stop: () => http.stop() };
+  const wallClock = { now: () => 1000 * common.physical_timestamp };
+  const cluster = await TestCluster.start({
+    nodes,
+    node: { segmentBytes },
+    ports: { wallClock },
+    http: { log, ...options },
+  });
+  const { parts, port, url } = cluster.node(1);
+  const { facade, http } = parts;
+  const { append, order, status } = cluster.leader.parts.facade;
+  const startedAt = status().lamportTime;
+  const fill = (texts: readonly (string | Buffer)[]): void => {
+    const lastId = facade.idsAfter(status().lastId).first - 1 + texts.length;
+    void append({ contents: texts.map((text) => Buffer.from(text)), timeoutMs: 1000 });
+    // The nodes run on the cluster's clock alone, and a short advance of it has taken place by the time the call returns.
+    for (let ms = 0; status().lastId < lastId; ms++) {
+      if (ms === 1000) throw new Error(`message ${lastId} was not committed`);
+      void cluster.advance(1);
+    }
+  };
+  const change = async (change: Change): Promise<void> => {
+    const outcome = await order({ revision: null, change });
+    if (outcome.kind !== 'done') throw new Error(JSON.stringify(outcome));
+  };
+  const expireAll = async (): Promise<void> => {
+    await change({ keep: { bytes: 0, seconds: 10 } });
+    for (let seconds = 0; facade.idsAfter(0).first <= status().lastId; seconds++) {
+      if (seconds === 600) throw new Error('retention has not removed the messages');
+      await cluster.advance(1000);
+    }
+  };
+  const stop = (): Promise<void> => http.stop().then(() => discard(cluster));
+  const node = Object.assign(injectFaults(facade), { fill, change });
+  return { cluster, node, http, port, url, lines, timeOf: (id) => startedAt + id, expireAll, stop };
 }
 
-/** Runs `body` against its own server, which is always stopped afterwards. */
+/** A killed node would copy its files, in case it is started again. */
+function discard(cluster: TestCluster): Promise<void> {
+  for (const { files } of cluster.nodes) files.clear();
+  return cluster.close();
+}
+
+/** Runs `body` against its own cluster, which is always closed afterwards. */
 export const inWorld =
-  (
-    body: (world: HttpWorld) => Promise<void>,
-    options: Omit<Partial<HttpOptions>, 'node'> = {},
-  ): (() => Promise<void>) =>
+  (body: (world: HttpWorld) => Promise<void>, options: WorldOptions = {}): (() => Promise<void>) =>
   async () => {
     const world = await anHttpWorld(options);
     try {
       await body(world);
     } finally {
-      await world.stop();
+      await discard(world.cluster);
     }
   };
 
@@ -122,5 +182,3 @@ export const asJson = (value: unknown, headers: Record<string, string> = {}): Re
 });
 export type Json = Record<string, unknown>;
 export const jsonOf = async (answer: Response): Promise<Json> => (await answer.json()) as Json;
-/** Fields that are the same in every message from the in-memory facade. */
-export const common = { node_id: 8001, physical_timestamp: 1_700_000_000.25 };

@@ -4,7 +4,14 @@ import { WebSocket } from 'ws';
 import type { NodeView } from '../../actors/observation.ts';
 import { unpackedMessages } from '../../http/live/packedMessages.ts';
 import type { Hello, Tick } from '../../http/live/protocol.ts';
-import { until } from './httpWorld.ts';
+import { inWorld, until } from './httpWorld.ts';
+
+/** Like `inWorld`, except that viewers get only the views that the test shows them. */
+export const inShownWorld: typeof inWorld = (body, options) =>
+  inWorld((world) => {
+    world.node.holdingViews = true;
+    return body(world);
+  }, options);
 
 export class LiveClient {
   readonly socket: WebSocket;
@@ -63,13 +70,13 @@ export class LiveClient {
 
 /** Builds a view like the ones that a real node produces. */
 export const aView = (more: Partial<NodeView> = {}): NodeView => ({
-  node: 8001,
+  node: 1,
   boot: 1,
   seq: 1,
   wallMs: 1_700_000_000_000,
   status: {
     role: 'leading',
-    leader: 8001,
+    leader: 1,
     epoch: 73_537,
     lamport: 5,
     lastIndex: 3,
@@ -81,7 +88,7 @@ export const aView = (more: Partial<NodeView> = {}): NodeView => ({
     diskUsed: 0.5,
     trouble: null,
   },
-  links: [{ peer: 8002, link: 'up', up: true, rttMs: 0.4, lag: 0, error: null }],
+  links: [{ peer: 2, link: 'up', up: true, rttMs: 0.4, lag: 0, error: null }],
   metrics: { sent: 1, received: 1, violations: 0, elections: 1, averageMs: 1, p95Ms: 2, perSecond: 3 },
   story: [],
   messages: { count: 0, shown: [] },
@@ -91,7 +98,7 @@ export const aView = (more: Partial<NodeView> = {}): NodeView => ({
 export const aMessage = (id: number, content = `message ${id}`): NodeView['messages']['shown'][number] => ({
   id,
   lamport: id + 10,
-  origin: 8001,
+  origin: 1,
   seen: id - 1,
   physicalSeconds: 1_700_000_000,
   content,

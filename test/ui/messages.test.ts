@@ -1,6 +1,7 @@
 /** The logic of the Messages page: reading a window of the log, searching it, and presenting content. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { connect, LogError } from '../../client/index.ts';
 import { idIn, linkTo, placeIn } from '../../ui/messages/address.ts';
 import { Browser, maxRows } from '../../ui/messages/browser.ts';
@@ -95,13 +96,13 @@ Window('ignores a response that arrives after the user has jumped elsewhere', as
 });
 Window(
   'drops trimmed messages from its rows and from the search results, and then cannot open them',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, expireAll }) => {
     node.fill(texts(1, 30));
     const source = logSource(connect(url));
     await browsing(source, async (browser, reach) => {
       await reach('older', (ids) => ids[0] === 1);
       await browser.search.start(source, { text: 'message 2', onlyViolations: false });
-      node.configure({ start: { index: 1, firstId: 28 } });
+      await node.change({ first_id: 28 });
       await reach('older', (ids) => ids[0] === 28 && browser.window.peek()?.start !== null);
       assert.equal([browser.window.peek()?.start, idsOf(browser.search.found.peek()?.rows)], ['trimmed', [28, 29]]);
       assert.is(await source.get(27, never), undefined);
@@ -109,7 +110,7 @@ Window(
       await reach(null, () => browser.target.peek()?.id === 28);
       browser.jumpTo(1_000_000);
       await reach(null, () => browser.target.peek()?.id === 30);
-      node.configure({ start: { index: 1, firstId: 31 } });
+      await expireAll();
       assert.equal(await source.before(Infinity, 5, never), { rows: [], start: 'trimmed' });
     });
   }),
@@ -134,12 +135,12 @@ Reading('checks the first message of a page against its predecessor', async () =
   const { rows } = await logSource(connect('http://127.0.0.1:1', { fetch })).before(31, 11, never);
   assert.equal([idsOf(rows), idsOf(rows.filter(({ violation }) => violation))], [range(20, 30), [20, 30]]);
 });
-for (const nextId of [154, 1_000_000_000]) {
+for (const nextId of [151 + minIdGap, 1_000_000_000]) {
   Reading(
-    `crosses the gap of a rescue that continued at id ${nextId} in both directions, with few requests`,
+    `crosses a gap that ends at id ${nextId} in both directions, with few requests`,
     inWorld(async ({ url, node }) => {
       node.fill(texts(1, 150));
-      node.configure({ gap: { firstId: 151, nextId, wallTime: 1 } });
+      await node.change({ next_id: nextId });
       const source = logSource(connect(url));
       assert.equal(idsOf((await source.before(Infinity, 3, never)).rows), [148, 149, 150], 'nothing has come since');
       node.fill(['new 1', 'new 2']);

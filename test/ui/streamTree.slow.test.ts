@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { makeToken } from '../../http/auth/tokenFile.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { requestError } from '../support/faultyFacade.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 import { until, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
@@ -109,6 +110,7 @@ test('a token with a prefix sees only its own streams', () =>
 
 test('says so if the log format has no streams', async () => {
   const world = await anHttpWorld();
+  world.node.streams.view = () => requestError('FORMAT_TOO_OLD');
   await inBrowser(async (browser) => {
     const { page } = await visitOf(browser, `${world.url}/dashboard#messages`);
     await page.getByRole('tree').getByText('distributed-log upgrade').waitFor();

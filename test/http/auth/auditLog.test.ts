@@ -31,6 +31,7 @@ Deeds('record the caller, the address, the request and the outcome', async () =>
       const { port, node } = given;
       const change = (body: string, who = anna, more = {}): Promise<unknown> =>
         call(port, '/cluster', { method: 'PATCH', body, headers: { ...by(who), ...more } });
+      node.orderOutcome = { kind: 'done', revision: 7 };
       await change('{"first_id":7}');
       node.orderOutcome = { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'because' };
       await change('{"keep":{"bytes":0,"seconds":60}}', anna, { 'X-Forwarded-For': '192.0.2.7' });

@@ -6,8 +6,8 @@ import { errors, HttpError } from '../../../http/answer/errors.ts';
 import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLog.ts';
 import { Access } from '../../../http/auth/access.ts';
 import { createGuard } from '../../../http/auth/guards.ts';
+import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 
 /** Like fetch, but with whatever headers the test wants to forge. */
 const ask = (
@@ -134,7 +134,8 @@ Tokens(
           assert.is(answer.headers['www-authenticate'], 'Bearer realm="distributed-log"');
         }
       }
-      assert.is(node.appends.length + node.resets, 0);
+      assert.is(node.appends.length, 0);
+      assert.is(node.metrics().leaderElections, 1, 'the metrics were not reset');
       assert.is((await ask(world, 'POST', '/', { authorization: 'bearer s3cret' }, 'a')).status, 200);
       for (const path of ['/messages', '/health', '/metrics']) assert.is((await ask(world, 'GET', path)).status, 200);
       assert.not.match(JSON.stringify(world.lines), /s3cret/, 'and stay out of the log');
@@ -255,8 +256,9 @@ Chaos('kills and resets on a local POST, but not through a proxy', async () => {
       assert.is(kills, 0);
       await ask(world, 'POST', '/kill');
       assert.is(kills, 1);
+      assert.is(world.node.metrics().leaderElections, 1);
       await ask(world, 'POST', '/metrics/reset');
-      assert.is(world.node.resets, 1);
+      assert.is(world.node.metrics().leaderElections, 0);
     },
     { kill: () => kills++ },
   )();

@@ -29,6 +29,7 @@ Archive(
   'is shown in /cluster beside the local start, and its changes are passed on and audited',
   inWorld(async ({ url, port, node, lines }) => {
     node.clusterPatch = { archive, firstId: 90 };
+    node.orderOutcome = { kind: 'done', revision: 7 };
     const view = await jsonOf(await fetch(`${url}/cluster`));
     assert.equal([view.first_id, view.archive], [90, { timeline: archive.timeline, first_id: 5, seconds: 86_400 }]);
     const patch = (change: unknown) => call(port, '/cluster', { method: 'PATCH', body: JSON.stringify(change) });
@@ -99,7 +100,7 @@ Archive(
 Archive(
   'is named in the hint for a full disk when it holds back retention',
   inWorld(async ({ url, node }) => {
-    const hint = async (progress: ArchiveProgress | null, leaderId = 8001): Promise<string> => {
+    const hint = async (progress: ArchiveProgress | null, leaderId = 1): Promise<string> => {
       node.statusPatch = { diskFull: true, archive: progress, leaderId };
       return (
         (await problemsAt(url)).find(({ code }) => code === 'DISK_FULL')?.hint ??
@@ -111,7 +112,7 @@ Archive(
     assert.not.match(await hint({ lagSeconds: 2, error: null }), 'archive');
     assert.match(await hint({ lagSeconds: 0, error: denied }), 'The archive is holding back retention');
     assert.match(await hint(null), /holding back retention.*no ARCHIVE_URL/);
-    assert.match(await hint({ lagSeconds: null, error: null }, 8003), 'Only archived messages can be removed');
+    assert.match(await hint({ lagSeconds: null, error: null }, 3), 'Only archived messages can be removed');
   }),
 );
 
@@ -122,13 +123,14 @@ Archive(
     node.statusPatch = { archive: { lagSeconds: 1.23456, error: null } };
     assert.equal(await progress(), { lag_seconds: 1.235, error: null });
 
-    node.statusPatch = { leaderId: 8003, archive: { lagSeconds: null, error: null } };
+    node.statusPatch = { leaderId: 3, archive: { lagSeconds: null, error: null } };
+    node.holdingViews = true;
     const asked = progress();
     await until(() => node.watchers.size > 0, 'the node to watch its peers');
     const viewOf = (id: number, archive: ArchiveProgress) => ({ node: id, status: { archive } }) as NodeView;
     node.show(
-      { ageMs: 0, view: viewOf(8002, { lagSeconds: 1, error: null }) },
-      { ageMs: 0, view: viewOf(8003, { lagSeconds: 70, error: denied }) },
+      { ageMs: 0, view: viewOf(2, { lagSeconds: 1, error: null }) },
+      { ageMs: 0, view: viewOf(3, { lagSeconds: 70, error: denied }) },
     );
     assert.equal(await asked, { lag_seconds: 70, error: denied.message });
     assert.equal(await progress(), { lag_seconds: null, error: null }, 'the leader is silent');

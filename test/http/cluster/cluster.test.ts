@@ -17,8 +17,11 @@ Cluster(
     assert.ok(one);
     node.clusterPatch = {
       revision: 7,
+      format: { agreed: 1, known: 2 },
       isChanging: true,
-      nodes: [{ ...one, role: 'copies', isUp: false, missing: 12 }],
+      nodes: [
+        { ...one, role: 'copies', isUp: false, missing: 12, address: '127.0.0.1:9001', space: { log: 1e9, free: 9e9 } },
+      ],
     };
     const { status, json } = await call(port, '/cluster');
     assert.is(status, 200);
@@ -31,14 +34,14 @@ Cluster(
       rescue: null,
       nodes: [
         {
-          id: 8001,
-          disk: 'disk8001',
+          id: 1,
+          disk: one.disk,
           role: 'copies',
-          release: '0.4.0',
-          format: 3,
+          release: one.release,
+          format: one.format,
           address: '127.0.0.1:9001',
           missing: 12,
-          is_leader: false,
+          is_leader: true,
           is_up: false,
           log_bytes: 1e9,
           free_bytes: 9e9,
@@ -51,13 +54,14 @@ Cluster(
 Cluster(
   'is changed by admin requests, which carry the revision if the caller gives one',
   inWorld(async ({ port, node, lines }) => {
-    const voters = [8001, 8002, { id: 8003, disk: '9f' }];
+    node.orderOutcome = { kind: 'done', revision: 7 };
+    const voters = [1, 2, { id: 3, disk: '9f' }];
     const { status, json } = await patch(port, { voters }, { 'If-Match': '"5"' });
     assert.equal([status, json], [200, { revision: 7 }]);
     await patch(port, { format: 2 });
     await patch(port, { format: 2 }, { 'If-Match': '*' });
     assert.equal(node.orders, [
-      { revision: 5, change: { voters: [{ id: 8001 }, { id: 8002 }, { id: 8003, disk: '9f' }] } },
+      { revision: 5, change: { voters: [{ id: 1 }, { id: 2 }, { id: 3, disk: '9f' }] } },
       { revision: null, change: { format: 2 } },
       { revision: null, change: { format: 2 } },
     ]);
@@ -79,8 +83,8 @@ Cluster(
 Cluster(
   'rejects a request that is not entirely valid',
   inWorld(async ({ port, node }) => {
-    const bodies = ['', '[]', '{', '{}', { voters: [] }, { voters: ['8001'] }, { format: 2, voters: [8001] }];
-    for (const body of [...bodies, { voters: [8001], force: true }, `{"voters": [${'8001,'.repeat(2000)}8001]}`]) {
+    const bodies = ['', '[]', '{', '{}', { voters: [] }, { voters: ['1'] }, { format: 2, voters: [1] }];
+    for (const body of [...bodies, { voters: [1], force: true }, `{"voters": [${'1,'.repeat(2000)}1]}`]) {
       const { status, json } = await patch(port, body);
       assert.ok(status === 400 || status === 413, `${JSON.stringify(body)}: ${status}`);
       assert.is(json.outcome, 'not_done');

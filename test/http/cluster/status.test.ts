@@ -1,25 +1,36 @@
 /** The status routes of a node: health, leader, state, time and metrics. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { MetricsReading } from '../../../actors/facade.ts';
 import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
 import type { HealthProblem } from '../../../http/cluster/problems.ts';
 import { exposition } from '../../../http/metrics/prometheus.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
-import { inWorld } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/faultyFacade.ts';
+import { type HttpWorld, inWorld } from '../../support/httpWorld.ts';
 
 const Status = suite('http status');
 
+const disconnected = { link: 'down', up: false, rttMs: null, lastRttMs: null, pingsAnswered: 0 } as const;
+
+async function killNode3({ cluster }: HttpWorld): Promise<void> {
+  await cluster.node(3).kill();
+  await cluster.settle();
+}
+
 Status(
   'is healthy when the node serves and knows a leader',
-  inWorld(async ({ url, node }) => {
-    node.fill(['a']);
-    node.statusPatch = { leaderId: 8003, role: 'follower' };
-    const answer = await fetch(`${url}/health`);
-    assert.is(answer.status, 200);
-    const expected = { node_id: 8001, leader_id: 8003, is_leader: false, lamport_time: 1, uptime: 12.5 };
-    assert.equal(await answer.json(), { status: 'healthy', ...expected });
-  }),
+  inWorld(
+    async ({ url, node }) => {
+      node.fill(['a']);
+      node.statusPatch = { lamportTime: 1, uptimeSeconds: 12.5 };
+      const answer = await fetch(`${url}/health`);
+      assert.is(answer.status, 200);
+      const expected = { node_id: 1, leader_id: 3, is_leader: false, lamport_time: 1, uptime: 12.5 };
+      assert.equal(await answer.json(), { status: 'healthy', ...expected });
+    },
+    { nodes: 3 },
+  ),
 );
 Status(
   'is unhealthy without a leader, during startup, and when its identity is in doubt',
@@ -34,92 +45,101 @@ Status(
     node.statusPatch = { serving: false };
     assert.equal(await health(), [503, 'unhealthy', 'no_leader', undefined, 'undefined']);
     for (const identityTrouble of ['TWO_PROCESSES', 'IDENTITY_LOST', 'CONFIG_MISMATCH', 'DAMAGED'] as const) {
-      node.statusPatch = { identityTrouble, doubles: [{ node: 8001, first: 'here', second: 'there' }] };
+      node.statusPatch = { identityTrouble, doubles: [{ node: 1, first: 'here', second: 'there' }] };
       assert.equal(await health(), [503, 'unhealthy', 'no_id', identityTrouble, 'string']);
     }
   }),
 );
 Status(
   'names the command that makes a learner a voter',
-  inWorld(async ({ url, node }) => {
-    const hint = async (): Promise<string> =>
-      String(((await (await fetch(`${url}/health`)).json()) as { hint: string }).hint);
-    const { nodes } = node.cluster();
-    const [one, two, three] = nodes.map((each) => ({ ...each, release: '0.3.0' }));
-    assert.ok(one && two && three);
-    const copying = { ...one, disk: 'new', role: 'copies' as const };
-    const format = { agreed: 2, known: 2 };
-    node.statusPatch = { identityTrouble: 'IDENTITY_LOST' };
-    node.clusterPatch = { format, nodes: [{ ...one, isUp: false }, copying, two, three] };
-    assert.match(await hint(), /gone for good: distributed-log voters 8001,8002,8003 --new-disk 8001\.$/);
-    node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
-    node.clusterPatch = { format, nodes: [two, three, { ...one, id: 8004 }, copying] };
-    assert.match(
-      await hint(),
-      'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters',
-    );
-  }),
+  inWorld(
+    async ({ url, node }) => {
+      const hint = async (): Promise<string> =>
+        String(((await (await fetch(`${url}/health`)).json()) as { hint: string }).hint);
+      const { nodes } = node.cluster();
+      const [one, two, three] = nodes.map((each) => ({ ...each, release: '0.3.0' }));
+      assert.ok(one && two && three);
+      const copying = { ...one, disk: 'new', role: 'copies' as const };
+      const format = { agreed: 2, known: 2 };
+      node.statusPatch = { identityTrouble: 'IDENTITY_LOST' };
+      node.clusterPatch = { format, nodes: [{ ...one, isUp: false }, copying, two, three] };
+      assert.match(await hint(), /gone for good: distributed-log voters 1,2,3 --new-disk 1\.$/);
+      node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
+      node.clusterPatch = { format, nodes: [two, three, { ...one, id: 4 }, copying] };
+      assert.match(
+        await hint(),
+        'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters',
+      );
+    },
+    { nodes: 3 },
+  ),
 );
 Status(
   'lists the nodes that it is waiting for before the cluster has formed',
   inWorld(async ({ url, node }) => {
-    node.statusPatch = { leaderId: null, clusterId: null, voters: [8001, 8002, 8003] };
+    node.statusPatch = { leaderId: null, clusterId: null, voters: [1, 2, 3] };
     const answer = await fetch(`${url}/health`);
     const { reason, hint } = (await answer.json()) as Record<string, unknown>;
     assert.equal([answer.status, reason], [503, 'no_leader']);
-    assert.match(String(hint), 'The cluster forms once all of 8001, 8002, 8003 are connected');
+    assert.match(String(hint), 'The cluster forms once all of 1, 2, 3 are connected');
   }),
 );
 Status(
   'lists disconnected peers with a different secret, and gives a hint if it has no leader',
   inWorld(
-    async ({ url, node }) => {
+    async (world) => {
+      const { url, node } = world;
+      await killNode3(world);
       const health = async (): Promise<unknown[]> => {
         const answer = await fetch(`${url}/health`);
         const { wrong_secret, hint } = (await answer.json()) as Record<string, unknown>;
         return [answer.status, wrong_secret, /CLUSTER_SECRET/.test(String(hint))];
       };
-      assert.equal(await health(), [200, [8003], false]);
+      assert.equal(await health(), [200, [3], false]);
       node.statusPatch = { leaderId: null };
-      assert.equal(await health(), [503, [8003], true]);
+      assert.equal(await health(), [503, [3], true]);
     },
-    { wrongSecretWith: () => [8002, 8003] }, // 8002 is connected.
+    { nodes: 3, wrongSecretWith: () => [2, 3] }, // 2 is connected.
   ),
 );
 Status(
   'lists its own problems and those of its peers, with hints, whether or not it is healthy',
-  inWorld(async ({ url, node }) => {
-    const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
-    assert.is((await health()).troubles, undefined);
-    const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 8003 }));
-    for (const leaderId of [8003, null]) {
-      node.statusPatch = { leaderId, peers, diskFull: true };
-      const { status, disk_full, troubles, hint } = await health();
-      const [full, ...more] = troubles as readonly Record<string, unknown>[];
-      assert.equal([disk_full, full?.code, full?.nodes, more], [true, 'DISK_FULL', [8001, 8003], []]);
-      assert.match(String(full?.hint), 'disk of nodes 8001 and 8003. To remove old messages: distributed-log trim');
-      assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
-    }
-    node.statusPatch = { diskUsed: 0.93 };
-    const [early] = (await health()).troubles as readonly Record<string, unknown>[];
-    assert.is(early?.code, 'DISK_NEARLY_FULL');
-    assert.match(String(early?.hint), '93 % full');
-    node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 9.5e9, seconds: 0 } };
-    node.statusPatch = {};
-    const [small] = (await health()).troubles as readonly Record<string, unknown>[];
-    assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [8001, 8002, 8003]]);
-    assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
-    node.clusterPatch = {};
-    const doubles = [{ node: 8002, first: 'here', second: 'there' }];
-    node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
-    const codes = ((await health()).troubles as readonly { readonly code: string }[]).map(({ code }) => code);
-    assert.equal(codes, ['TWO_PROCESSES', 'DAMAGED', 'DISK_FULL']);
-    node.statusPatch = {
-      leaderId: null,
-      peers: peers.filter(({ id }) => id === 8003).map((one) => ({ ...one, diskFull: false })),
-    };
-    assert.match(String((await health()).hint), 'No other node is connecting to this one');
-  }),
+  inWorld(
+    async ({ url, node }) => {
+      const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
+      assert.is((await health()).troubles, undefined);
+      const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 3 }));
+      for (const leaderId of [3, null]) {
+        node.statusPatch = { leaderId, peers, diskFull: true };
+        const { status, disk_full, troubles, hint } = await health();
+        const [full, ...more] = troubles as readonly Record<string, unknown>[];
+        assert.equal([disk_full, full?.code, full?.nodes, more], [true, 'DISK_FULL', [1, 3], []]);
+        assert.match(String(full?.hint), 'disk of nodes 1 and 3. To remove old messages: distributed-log trim');
+        assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
+      }
+      node.statusPatch = { diskUsed: 0.93 };
+      const [early] = (await health()).troubles as readonly Record<string, unknown>[];
+      assert.is(early?.code, 'DISK_NEARLY_FULL');
+      assert.match(String(early?.hint), '93 % full');
+      const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 1e9, free: 9e9 } }));
+      node.clusterPatch = { nodes, keep: { bytes: 9.5e9, seconds: 0 } };
+      node.statusPatch = {};
+      const [small] = (await health()).troubles as readonly Record<string, unknown>[];
+      assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [1, 2, 3]]);
+      assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
+      node.clusterPatch = {};
+      const doubles = [{ node: 2, first: 'here', second: 'there' }];
+      node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
+      const codes = ((await health()).troubles as readonly { readonly code: string }[]).map(({ code }) => code);
+      assert.equal(codes, ['TWO_PROCESSES', 'DAMAGED', 'DISK_FULL']);
+      node.statusPatch = {
+        leaderId: null,
+        peers: peers.filter(({ id }) => id === 3).map((one) => ({ ...one, ...disconnected, diskFull: false })),
+      };
+      assert.match(String((await health()).hint), 'No other node is connecting to this one');
+    },
+    { nodes: 3 },
+  ),
 );
 Status(
   'names a step that can work for each kind of damage, and both limits where it suggests keep',
@@ -132,8 +152,9 @@ Status(
     assert.match(await hintFor({ damageFound: true }), /^DAMAGED: .*Restart this node/);
     assert.not.match(await hintFor({ identityTrouble: 'DAMAGED' }), 'rescue');
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null }), /majority is damaged.*rescue FOLDER/);
-    const refused = [{ id: 8003, cause: 'rescuedThere' }] as const;
+    const refused = [{ id: 3, cause: 'rescuedThere' }] as const;
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null, refused }), /^LEFT_BEHIND: .*$/);
+    node.clusterPatch = { format: { agreed: 1, known: 2 } };
     assert.match(await hintFor({ diskFull: true }), /keep --days N --gb N.*need distributed-log upgrade first/);
     node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
@@ -142,17 +163,20 @@ Status(
 Status(
   'names a voter that is down, and suggests no rescue while voters only have another secret',
   inWorld(
-    async ({ url, node }) => {
+    async (world) => {
+      const { url, node } = world;
+      await killNode3(world);
+      node.statusPatch = { uptimeSeconds: 12.5 };
       const codesWithout = async (...down: readonly number[]): Promise<unknown> => {
         node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, isUp: !down.includes(one.id) })) };
         const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthProblem[] };
         return troubles.map(({ code, nodes }) => `${code} ${nodes}`);
       };
-      assert.equal(await codesWithout(8002), ['WRONG_SECRET 8003', 'VOTER_DOWN 8002']);
-      node.statusPatch = { leaderId: null };
-      assert.equal(await codesWithout(8002, 8003), ['WRONG_SECRET 8003', 'VOTER_DOWN 8002']);
+      assert.equal(await codesWithout(2), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
+      node.statusPatch = { uptimeSeconds: 12.5, leaderId: null };
+      assert.equal(await codesWithout(2, 3), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
     },
-    { wrongSecretWith: () => [8003] },
+    { nodes: 3, wrongSecretWith: () => [3] },
   ),
 );
 Status(
@@ -197,21 +221,46 @@ Status(
 );
 Status(
   'returns the leader as a number or null, and the state as text',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['a', 'b']);
-    assert.is(await (await fetch(`${url}/leader`)).json(), 8001);
-    assert.is(await (await fetch(`${url}/state`)).text(), '8001 8001\n');
-    assert.equal(await (await fetch(`${url}/lamport_time`)).json(), { time: 2 });
+    assert.is(await (await fetch(`${url}/leader`)).json(), 1);
+    assert.is(await (await fetch(`${url}/state`)).text(), '1 1\n');
+    assert.equal(await (await fetch(`${url}/lamport_time`)).json(), { time: timeOf(2) });
     node.statusPatch = { leaderId: null };
     assert.is(await (await fetch(`${url}/leader`)).json(), null);
     const state = await fetch(`${url}/state`);
-    assert.is(await state.text(), '8001 none\n');
+    assert.is(await state.text(), '1 none\n');
     assert.is(state.headers.get('content-type'), 'text/plain; charset=utf-8');
   }),
 );
 Status.run();
 
 const Metrics = suite('http metrics');
+
+/** Values that differ from each other, so that a test can tell where each one is shown. */
+const readings: MetricsReading = {
+  uptimeSeconds: 12.5,
+  messagesSent: 3,
+  messagesReceived: 4,
+  causalityViolations: 0,
+  leaderElections: 1,
+  averageLatencyMs: 1.5,
+  p95LatencyMs: 2.5,
+  messagesPerSecond: 10,
+  latencyMeasurements: [{ source: 1, target: 2, ms: 1.25 }],
+  histograms: {
+    commit_latency: { boundsSeconds: [0.001, 0.01, Number.POSITIVE_INFINITY], counts: [1, 3, 4], sumSeconds: 0.5 },
+    fsync: { boundsSeconds: [0.001, Number.POSITIVE_INFINITY], counts: [2, 2], sumSeconds: 0.0005 },
+    election: { boundsSeconds: [0.1, Number.POSITIVE_INFINITY], counts: [1, 2], sumSeconds: 0.35 },
+  },
+  streamWrites: { written: 0, unchanged: 0, refused: 0 },
+  counters: { frames_sent: 7, messages_sent: 3 },
+};
+const link = { encrypted: true, diskFull: false, lagEntries: 2, lagMs: 150 };
+const peers: NodeStatus['peers'] = [
+  { ...link, id: 2, link: 'up', up: true, rttMs: 0.5, lastRttMs: 0.75, pingsAnswered: 40 },
+  { ...link, id: 3, ...disconnected },
+];
 
 Metrics(
   'count an OPTIONS request as a success',
@@ -225,7 +274,8 @@ Metrics(
 );
 Metrics(
   'are JSON by default, with the field names of the specification',
-  inWorld(async ({ url }) => {
+  inWorld(async ({ url, node }) => {
+    node.metricsPatch = readings;
     assert.equal(await (await fetch(`${url}/metrics`)).json(), {
       uptime_seconds: 12.5,
       messages_sent: 3,
@@ -235,7 +285,7 @@ Metrics(
       avg_latency_ms: 1.5,
       p95_latency_ms: 2.5,
       throughput_msg_per_sec: 10,
-      latency_measurements: [{ source: 8001, target: 8002, ms: 1.25 }],
+      latency_measurements: [{ source: 1, target: 2, ms: 1.25 }],
     });
   }),
 );
@@ -248,11 +298,13 @@ for (const openMetrics of [false, true]) {
     : 'text/plain; version=0.0.4; charset=utf-8';
   Metrics(
     `are valid ${openMetrics ? 'OpenMetrics' : 'Prometheus'} text when the client asks for it`,
-    inWorld(async ({ url, node }) => {
+    inWorld(async ({ url, node, timeOf }) => {
       node.fill(['a', 'b']);
-      const [first, second, third] = node.cluster().nodes as [ClusterNode, ClusterNode, ClusterNode];
-      const copier: ClusterNode = { ...first, id: 8004, role: 'copies' };
-      node.clusterPatch = { nodes: [first, second, { ...third, isUp: false }, copier] };
+      const own = node.cluster().nodes[0] as ClusterNode;
+      const others = [{ id: 2 }, { id: 3, isUp: false }, { id: 4, role: 'copies' }] as const;
+      node.clusterPatch = { nodes: [own, ...others.map((other) => ({ ...own, ...other }))] };
+      node.statusPatch = { peers, diskUsed: 0.25, logBytes: 4096, uptimeSeconds: 12.5 };
+      node.metricsPatch = readings;
       await fetch(url, { method: 'POST', body: 'c' });
       await fetch(`${url}/messages/${Math.random()}`);
       await fetch(`${url}/${Math.random()}`);
@@ -269,16 +321,16 @@ for (const openMetrics of [false, true]) {
         ['dlog_is_leader', 1],
         ['dlog_role', 1, { role: 'leading' }],
         ['dlog_role', 0, { role: 'follower' }],
-        ['dlog_epoch', 73_537],
-        ['dlog_lamport_time', 3],
-        ['dlog_commit_index', 3],
+        ['dlog_epoch', 65_537],
+        ['dlog_lamport_time', timeOf(3)],
+        ['dlog_commit_index', node.status().commitIndex],
         ['dlog_last_message_id', 3],
         ['dlog_voters', 3],
         ['dlog_peers_up', 1],
-        ['dlog_peer_rtt_seconds', 0.0005, { peer: '8002' }],
-        ['dlog_peer_last_rtt_seconds', 0.00075, { peer: '8002' }],
-        ['dlog_peer_pings_answered_total', 40, { peer: '8002' }],
-        ['dlog_peer_pings_answered_total', 0, { peer: '8003' }],
+        ['dlog_peer_rtt_seconds', 0.0005, { peer: '2' }],
+        ['dlog_peer_last_rtt_seconds', 0.00075, { peer: '2' }],
+        ['dlog_peer_pings_answered_total', 40, { peer: '2' }],
+        ['dlog_peer_pings_answered_total', 0, { peer: '3' }],
         ['dlog_disk_used_ratio', 0.25],
         ['dlog_uptime_seconds', 12.5],
         ['dlog_messages_sent_total', 3],
@@ -291,13 +343,13 @@ for (const openMetrics of [false, true]) {
         ['dlog_http_requests_total', 1, { method: 'GET', route: '/messages/:id', status: '4xx' }],
         ['dlog_http_requests_total', 1, { method: 'GET', route: 'other', status: '4xx' }],
         ['dlog_http_request_duration_seconds_count', 1, { method: 'POST', route: '/' }],
-        ['dlog_peer_lag_seconds', 0.15, { peer: '8002' }],
+        ['dlog_peer_lag_seconds', 0.15, { peer: '2' }],
         ['dlog_log_bytes', 4096],
         ['dlog_election_duration_seconds_sum', 0.35],
         ['dlog_election_duration_seconds_count', 2],
       ];
       for (const [name, value, labels] of expected) assert.is(readingOf(name, labels), value, name);
-      assert.is(readingOf('dlog_peer_rtt_seconds', { peer: '8003' }), undefined, 'unknown values are left out');
+      assert.is(readingOf('dlog_peer_rtt_seconds', { peer: '3' }), undefined, 'unknown values are left out');
       assert.ok(Number(readingOf('process_resident_memory_bytes')) > 1e6);
       assert.ok(Number(readingOf('dlog_http_open_connections')) >= 1);
     }),

@@ -25,7 +25,9 @@ const answersIn = (received: string): readonly string[] =>
   received
     .split(/(?=HTTP\/1\.1 )/)
     .filter((answer) => answer !== '')
-    .map((answer) => answer.replace(/^Date: .*$/m, '').replace(/("(id|lamport_timestamp|seen)":|Time: )\d+/g, '$1'));
+    .map((answer) =>
+      answer.replace(/^(Date|Log-Id): .*$/gm, '$1').replace(/("(id|lamport_timestamp|seen)":|Time: )\d+/g, '$1'),
+    );
 
 const hearsAnswers = (client: RawClient, count: number): Promise<void> =>
   until(() => answersIn(client.received).filter((answer) => answer.includes('\r\n\r\n{')).length >= count, 'answers');

@@ -13,9 +13,10 @@ import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import type { Operation } from '../../../http/docs/openapi/vocabulary.ts';
 import { defaultLimits, type Edge } from '../../../http/edge.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
+import { requestError } from '../../support/faultyFacade.ts';
+import { call, type HttpCall } from '../../support/httpCall.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
-import { call, type HttpCall } from '../../support/realCluster.ts';
+import { slow } from '../../support/seeds.ts';
 
 const base = 'http://127.0.0.1:8001';
 const documentOf = (chaos: boolean): OpenApi => openApiOf({ chaos, base }) as unknown as OpenApi;
@@ -239,11 +240,15 @@ const Answers = suite('openapi responses');
 const api = new OpenApiValidator(documentOf(true));
 
 /** The request of the operation's first example, with additions. */
-function requestOf({ method, examples }: Operation, more: HttpCall & { readonly query?: string }): [string, HttpCall] {
+function requestOf(
+  { id, method, examples }: Operation,
+  more: HttpCall & { readonly query?: string },
+): [string, HttpCall] {
   const [example] = examples;
   if (!example) throw new Error('an operation without an example');
   const { path, headers = {}, body } = example;
-  const query = more.query === undefined ? '' : `${path.includes('?') ? '&' : '?'}${more.query}`;
+  const added = more.query ?? (id === 'claimMessages' ? 'timeout=0' : undefined); // A claim would wait for a message.
+  const query = added === undefined ? '' : `${path.includes('?') ? '&' : '?'}${added}`;
   const sent = more.body ?? body?.text;
   const all = { ...headers, ...(body && { 'Content-Type': body.type }), ...more.headers };
   return [path + query, { method, headers: all, ...(sent !== undefined && { body: sent }) }];
@@ -292,7 +297,7 @@ const oddBodies: readonly Parameters<typeof requestOf>[1][] = [
   { headers: { 'Idempotency-Key': 'é' } },
 ];
 
-Answers(
+slow(Answers)(
   'to unusual requests are all described',
   inWorld(
     async (world) => {

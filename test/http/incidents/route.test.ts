@@ -7,9 +7,9 @@ import { IncidentHistory } from '../../../http/incidents/incidentHistory.ts';
 import { investigate } from '../../../http/incidents/route.ts';
 import type { IncidentsView, NodePast } from '../../../http/incidents/view.ts';
 import { sentence } from '../../../http/incidents/words.ts';
+import { requestError } from '../../support/faultyFacade.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 import { until } from '../../support/waiting.ts';
 
 const Route = suite('http incidents');
@@ -65,7 +65,7 @@ Route(
       absences: [{ from: at - 30_000 + 5000, to: at - 20_000 + 5000, kind: 'died' }],
     };
     const nonsense = ['', 'null', '[]', '{"since":1}', JSON.stringify({ ...past, events: [{ at: 'now' }] })];
-    node.pasts = [
+    node.recall = async () => [
       told(8002, JSON.stringify(past)),
       { peer: 8003, kind: 'unreachable' },
       ...nonsense.map((text, i) => told(8004 + i, text)),
@@ -119,6 +119,7 @@ Route(
   'lists the calls in the audit log, except those that were refused or changed nothing',
   inWorld(async ({ port, node }) => {
     const patch = (next_id: number) => call(port, '/cluster', { method: 'PATCH', body: JSON.stringify({ next_id }) });
+    node.orderOutcome = { kind: 'done', revision: 7 };
     await patch(10);
     node.clusterPatch = { revision: 7 };
     await patch(20);
@@ -131,8 +132,9 @@ Route(
       return sentences.at(-1)?.includes('40') ? sentences : undefined;
     });
     assert.equal(listed, [
-      '8001 carried out PATCH /cluster {"next_id":10}',
-      '8001 may have carried out PATCH /cluster {"next_id":40}',
+      `the new cluster chose log format ${node.cluster().format.agreed}`,
+      '1 carried out PATCH /cluster {"next_id":10}',
+      '1 may have carried out PATCH /cluster {"next_id":40}',
     ]);
   }),
 );
@@ -142,7 +144,7 @@ Route(
   inWorld(async ({ port, node }) => {
     const events = [{ at: Date.now() - 1000, kind: 'disk_full' }];
     const bytes = deflateRawSync(JSON.stringify({ since: 0, events, slices: [], absences: [] }));
-    node.pasts = [{ peer: 8002, kind: 'answered', bytes, aheadMs: 7, withinMs: 8 }];
+    node.recall = async () => [{ peer: 8002, kind: 'answered', bytes, aheadMs: 7, withinMs: 8 }];
     assert.equal((await asked(port)).nodes[1]?.events, events);
   }),
 );

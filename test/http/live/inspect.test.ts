@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import { inWorld, until } from '../../support/httpWorld.ts';
+import { anHttpWorld, inWorld, until } from '../../support/httpWorld.ts';
 
 const Inspect = suite('inspect stream');
 
@@ -111,7 +111,6 @@ Inspect(
 );
 
 Inspect('admits only a few listeners, and closes when the node stops', async () => {
-  const { anHttpWorld } = await import('../../support/httpWorld.ts');
   const world = await anHttpWorld({ inspect: actors.inspect });
   const all = Array.from({ length: 4 }, () => aListener(world.port));
   await until(() => all.every(({ said }) => said.length > 0), 'four');

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView } from '../../../actors/observation.ts';
-import { inWorld, until } from '../../support/httpWorld.ts';
-import { aMessage, aTrace, aView, idsOf, LiveClient } from '../../support/liveClient.ts';
+import { until } from '../../support/httpWorld.ts';
+import { aMessage, aTrace, aView, idsOf, inShownWorld, LiveClient } from '../../support/liveClient.ts';
 
 const seen = (view: NodeView, ageMs = 0) => ({ ageMs, view });
 
@@ -13,26 +13,26 @@ const Live = suite('live feed');
 
 Live(
   'sends a hello, then ticks with what is new, but only once the viewer has subscribed',
-  inWorld(async ({ port, node, http }) => {
+  inShownWorld(async ({ port, node, http }) => {
     const client = await new LiveClient(port).opened();
     const { hello } = client;
     assert.equal(
       [hello?.version, hello?.node, hello?.chaos, hello?.inspect, hello?.needsToken],
-      [4, 8001, null, false, false],
+      [4, 1, null, false, false],
     );
-    assert.equal([hello?.charts.length, hello?.voters], [1, [8001]]);
+    assert.equal([hello?.charts.length, hello?.voters], [node.charts().length, [1]]);
     assert.is(node.watchers.size, 0, 'nobody wants anything yet');
     client.want();
     await until(() => node.watchers.size === 1, 'a watch');
-    node.show(seen(aView({ seq: 7 })), seen(aView({ node: 8002, seq: 3 }), 40));
+    node.show(seen(aView({ seq: 7 })), seen(aView({ node: 2, seq: 3 }), 40));
     await client.hears('both views', () => client.ticks.some(({ views }) => views.length > 0));
     const [first] = client.ticks.filter(({ views }) => views.length > 0);
-    assert.equal(first?.views.map(({ view }) => [view.node, view.seq]), [[8001, 7], [8002, 3]]); // biome-ignore format: one line
+    assert.equal(first?.views.map(({ view }) => [view.node, view.seq]), [[1, 7], [2, 3]]); // biome-ignore format: one line
     assert.ok((first?.views[1]?.ageMs ?? 0) >= 40);
     assert.is(first?.missed, 0);
     assert.equal(client.ticks[0]?.cluster, node.cluster());
     const later = await new LiveClient(port).opened();
-    assert.equal(later.hello?.views.map(({ view }) => view.node), [8001, 8002]); // biome-ignore format: one line
+    assert.equal(later.hello?.views.map(({ view }) => view.node), [1, 2]); // biome-ignore format: one line
     assert.ok(http.server.listening);
     client.hangUp();
     later.hangUp();
@@ -41,16 +41,16 @@ Live(
 );
 Live(
   'forwards each view once, however often the node reports it',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     const client = (await new LiveClient(port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
-    const peer = aView({ node: 8002, messages: { count: 1, shown: [aMessage(1)] } });
+    const peer = aView({ node: 2, messages: { count: 1, shown: [aMessage(1)] } });
     for (let seq = 1; seq <= 4; seq++) {
       node.show(seen(aView({ seq })), seen(peer, 100 * seq));
       await until(() => client.ticks.some(({ views }) => views.some(({ view }) => view.seq === seq)), 'it');
     }
     node.show(seen({ ...peer, boot: 2 }));
-    const ofPeer = () => client.ticks.flatMap(({ views }) => views.filter(({ view }) => view.node === 8002));
+    const ofPeer = () => client.ticks.flatMap(({ views }) => views.filter(({ view }) => view.node === 2));
     await until(() => ofPeer().length > 1, 'its next life');
     assert.equal(ofPeer().map(({ view }) => view.boot), [1, 2]); // biome-ignore format: one line
     client.hangUp();
@@ -58,7 +58,7 @@ Live(
 );
 Live(
   'ticks at most ten times a second, and less often on request',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     // The slow client must have subscribed before the first view, or it would miss that view's messages.
     const slow = (await new LiveClient(port).opened()).want({ everyMs: 1000 });
     await until(() => node.watchers.size === 1, 'a watch');
@@ -84,7 +84,7 @@ Live(
 );
 Live(
   'collects what any viewer wants, and sends it only to those viewers',
-  inWorld(
+  inShownWorld(
     async ({ port, node }) => {
       const one = (await new LiveClient(port).opened()).want();
       const other = (await new LiveClient(port).opened()).want({ trace: true, actors: true, oneOf: 6 });
@@ -114,20 +114,20 @@ Live(
 );
 Live(
   'sends the public URLs of the nodes, where it knows them',
-  inWorld(
+  inShownWorld(
     async ({ port }) => {
       const client = await new LiveClient(port).opened();
-      assert.equal(client.hello?.nodeUrls, { 8002: 'http://127.0.0.1:8002' });
+      assert.equal(client.hello?.nodeUrls, { 2: 'http://127.0.0.1:8002' });
       client.hangUp();
     },
-    { nodeUrls: new Map([[8002, 'http://127.0.0.1:8002']]) },
+    { nodeUrls: new Map([[2, 'http://127.0.0.1:8002']]) },
   ),
 );
 Live(
   'sends each event once, and the full list to a viewer that is new or was paused',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     const story = (...times: readonly number[]) =>
-      times.map((wallMs) => ({ wallMs, lamport: wallMs, event: 'leads', words: 'it leads', epoch: 1, leader: 8001 }));
+      times.map((wallMs) => ({ wallMs, lamport: wallMs, event: 'leads', words: 'it leads', epoch: 1, leader: 1 }));
     const steady = (await new LiveClient(port).opened()).want();
     const other = (await new LiveClient(port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
@@ -150,16 +150,16 @@ Live(
     other.want();
     await until(() => other.ticks.some(({ stories }) => stories !== undefined), 'all of them');
     const [whole] = other.ticks.flatMap(({ stories }) => stories ?? []);
-    assert.equal(whole, [8001, story(1, 2, 3)]);
+    assert.equal(whole, [1, story(1, 2, 3)]);
     const later = await new LiveClient(port).opened();
-    assert.equal(later.hello?.history.stories, [[8001, story(1, 2, 3)]]);
+    assert.equal(later.hello?.history.stories, [[1, story(1, 2, 3)]]);
     assert.equal(later.hello?.views.map(({ view }) => view.story), [[]]); // biome-ignore format: one line
     for (const client of [steady, other, later]) client.hangUp();
   }),
 );
 Live(
   'sends messages only to viewers that show them, but violations to all',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     const one = (await new LiveClient(port).opened()).want();
     const other = (await new LiveClient(port).opened()).want({ messages: false });
     await until(() => node.watchers.size === 1, 'a watch');
@@ -176,12 +176,12 @@ Live(
 );
 Live(
   "sends a peer's messages only if its own node does not have them yet, or if they are violations",
-  inWorld(async ({ port, node, url }) => {
+  inShownWorld(async ({ port, node, url }) => {
     for (let i = 0; i < 3; i++) await fetch(`${url}/?message=x`, { method: 'POST' });
     const client = (await new LiveClient(port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
     const shown = [aMessage(1), { ...aMessage(2), violation: true }, aMessage(3), aMessage(4)];
-    node.show(seen(aView({ node: 8002, messages: { count: 4, shown } })));
+    node.show(seen(aView({ node: 2, messages: { count: 4, shown } })));
     await until(() => client.ticks.some(({ views }) => views.length > 0), 'its view');
     const [messages] = client.ticks.flatMap(({ views }) => views.map(({ view }) => view.messages));
     assert.equal([messages?.count, messages && idsOf(messages.shown)], [4, [2, 4]]);
@@ -190,7 +190,7 @@ Live(
 );
 Live(
   'exposes actor internals only if that is switched on',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     const client = (await new LiveClient(port).opened()).want({ actors: true });
     await until(() => node.watchers.size === 1, 'a watch');
     assert.is([...node.watchers.values()][0]?.actors, false);
@@ -206,7 +206,7 @@ const Door = suite('live feed server');
 
 Door(
   'closes the connection with a reason after an invalid message',
-  inWorld(async ({ port, node }) => {
+  inShownWorld(async ({ port, node }) => {
     for (const [said, code, reason] of [
       ['{"type":"send"}', 1008, 'unknown type "send"'],
       ['nonsense', 1008, 'not JSON'],
@@ -229,7 +229,7 @@ Door(
 );
 Door(
   'refuses foreign hosts, and pages of other sites unless they are allowed',
-  inWorld(
+  inShownWorld(
     async ({ port }) => {
       const refused = async (headers: Record<string, string>): Promise<number | undefined> => {
         const client = new LiveClient(port, { headers });
@@ -247,7 +247,7 @@ Door(
 );
 Door(
   'limits the number of viewers, and answers a plain request with 426',
-  inWorld(
+  inShownWorld(
     async ({ port, url }) => {
       const both = await Promise.all([new LiveClient(port).opened(), new LiveClient(port).opened()]);
       const third = new LiveClient(port);
@@ -270,26 +270,26 @@ Door(
     { limits: { maxViewers: 2 } },
   ),
 );
-Door('closes with 1001 when the node stops, and records chart points even without viewers', async () => {
-  const { anHttpWorld } = await import('../../support/httpWorld.ts');
-  const world = await anHttpWorld();
-  const client = await new LiveClient(world.port).opened();
-  await new Promise((resolve) => setTimeout(resolve, 1200));
-  const later = await new LiveClient(world.port).opened();
-  const [point] = later.hello?.history.points ?? [];
-  assert.equal(point?.slice(1), [10, 1.5, 2.5, null, null]);
-  const stopped = world.stop();
-  assert.equal(await client.ends(), { code: 1001, reason: 'the node is stopping' });
-  await later.ends();
-  await stopped;
-});
+Door(
+  'closes with 1001 when the node stops, and records chart points even without viewers',
+  inShownWorld(async (world) => {
+    world.node.metricsPatch = { messagesPerSecond: 10, averageLatencyMs: 1.5, p95LatencyMs: 2.5 };
+    const client = await new LiveClient(world.port).opened();
+    await new Promise((resolve) => setTimeout(resolve, 1200));
+    const later = await new LiveClient(world.port).opened();
+    const [point] = later.hello?.history.points ?? [];
+    assert.equal(point?.slice(1), [10, 1.5, 2.5, null, null]);
+    const stopped = world.stop();
+    assert.equal(await client.ends(), { code: 1001, reason: 'the node is stopping' });
+    await later.ends();
+    await stopped;
+  }),
+);
 Door(
   'records only measured latencies: the leader measures them, and shares them while a viewer is watching',
-  async () => {
-    const { anHttpWorld } = await import('../../support/httpWorld.ts');
-    const world = await anHttpWorld();
+  inShownWorld(async (world) => {
     const { node } = world;
-    node.metricsPatch = { averageLatencyMs: 0, p95LatencyMs: 0 };
+    node.metricsPatch = { messagesPerSecond: 10 };
     /** Polls until the history has more than `count` points. */
     const pointsBehind = async (count: number) => {
       for (;;) {
@@ -302,21 +302,20 @@ Door(
     };
     const idle = await pointsBehind(0);
     assert.equal(idle[0]?.slice(1), [10, null, null, null, null], 'it leads, and nothing went in');
-    node.statusPatch = { leaderId: 8002 };
+    node.statusPatch = { leaderId: 2 };
     const away = await pointsBehind(idle.length);
     assert.equal(away.at(-1)?.slice(1), [10, null, null, null, null], 'nobody looks');
     const client = (await new LiveClient(world.port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
     const metrics = { ...aView().metrics, averageMs: 1.25, p95Ms: 4 };
     let seq = 0;
-    const showing = setInterval(() => node.show(seen(aView({ node: 8002, seq: ++seq, metrics }))), 50);
+    const showing = setInterval(() => node.show(seen(aView({ node: 2, seq: ++seq, metrics }))), 50);
     // Connecting and showing may have taken a second or two. The second point after this one surely covers a watched period.
     const since = await pointsBehind(0);
     const watched = await pointsBehind(since.length + 1);
     clearInterval(showing);
     assert.equal(watched.at(-1)?.slice(1), [10, 1.25, 4, null, null]);
     client.hangUp();
-    await world.stop();
-  },
+  }),
 );
 Door.run();

@@ -59,7 +59,7 @@ Parts('merged views and the history drop other messages before they drop violati
   const both = mergeViews(full(1), full(51)).messages;
   assert.equal(both.shown.map(({ id }) => id), [3, 7, ...Array.from({ length: 48 }, (_, i) => 53 + i)]); // biome-ignore format: one line
   assert.is(both.count, 100);
-  const history = new History(8001);
+  const history = new History(1);
   for (let from = 1; from < 3 * historyMessages; from += 50) history.add(full(from));
   const kept = unpackedMessages(history.read().messages);
   assert.equal(
@@ -74,31 +74,31 @@ Parts('merged views and the history drop other messages before they drop violati
   assert.is(half.length, historyMessages / 2, 'however many are wrong, others have half of the room');
 });
 Parts('the history is bounded, and keeps only the messages of its own node', () => {
-  const history = new History(8001);
+  const history = new History(1);
   for (let i = 1; i <= historyPoints + 5; i++) history.addPoint([i, 0, 0, 0]);
   for (let i = 1; i <= historyMessages + 5; i++) {
     history.add(aView({ messages: { count: 1, shown: [aMessage(i)] }, trace: aTrace(i) }));
-    history.add(aView({ node: 8002, messages: { count: 1, shown: [aMessage(i)] } }));
+    history.add(aView({ node: 2, messages: { count: 1, shown: [aMessage(i)] } }));
   }
   const { points, messages, trace } = history.read();
   assert.equal([points.length, points[0]?.[0]], [historyPoints, 6]);
   assert.equal([messages.length, idsOf(messages)[0]], [historyMessages, 6]);
-  assert.equal(trace.map(([node, { events }]) => [node, events.length]), [[8001, historyTraceEvents]]); // biome-ignore format: one line
+  assert.equal(trace.map(([node, { events }]) => [node, events.length]), [[1, historyTraceEvents]]); // biome-ignore format: one line
 });
 const tracedIn = (history: History) => history.read().trace.flatMap(([node, trace]) => unpacked(node, trace));
 Parts('a trace is packed losslessly into a fifth of its size', () => {
-  const epoch = 65_536 * 3 + 8003;
+  const epoch = 65_536 * 3 + 3;
   const startMs = 1_795_418_878_123;
   const frames = Array.from({ length: 100 }, (_, i): TraceEvent => {
     const at = { seq: 1000 + 2 * i, lamport: 90_000 + 3 * i, wallMs: startMs + i, group: 'replication' } as const;
-    const peer = 8001 + (i % 2);
+    const peer = 1 + (i % 2);
     return i % 3 === 0
-      ? { ...at, kind: 'receive', what: 'ack', frame: `${peer}>8003:${at.lamport - 2}`, peer, epoch }
+      ? { ...at, kind: 'receive', what: 'ack', frame: `${peer}>3:${at.lamport - 2}`, peer, epoch }
       : {
           ...at,
           kind: 'send',
           what: 'append',
-          frame: `8003>${peer}:${at.lamport}`,
+          frame: `3>${peer}:${at.lamport}`,
           peer,
           epoch,
           ids: [500 + i, 503 + i],
@@ -114,19 +114,19 @@ Parts('a trace is packed losslessly into a fifth of its size', () => {
       kind: 'receive',
       what: 'forward',
       group: 'client',
-      frame: '8001>8003:1',
-      peer: 8001,
+      frame: '1>3:1',
+      peer: 1,
       ids: [3, 3],
       violation: true,
     },
   ];
   const events = [...frames, ...rare];
-  const wire = JSON.stringify(packed(8003, events));
-  assert.equal(unpacked(8003, JSON.parse(wire)), events);
+  const wire = JSON.stringify(packed(3, events));
+  assert.equal(unpacked(3, JSON.parse(wire)), events);
   assert.ok(wire.length * 5 < JSON.stringify(events).length, `${wire.length} of ${JSON.stringify(events).length}`);
   const strange = { ...frames[0], frame: 'of my own making' } as TraceEvent;
   const { frame: _frame, ...nameless } = strange;
-  assert.equal(unpacked(8003, packed(8003, [strange])), [nameless], 'what a peer makes up is no frame');
+  assert.equal(unpacked(3, packed(3, [strange])), [nameless], 'what a peer makes up is no frame');
 });
 Parts('elections and faults survive thousands of replication frames, in a tick and in the history', () => {
   const frame = { kind: 'send' as const, what: 'append', group: 'replication' as const };
@@ -136,7 +136,7 @@ Parts('elections and faults survive thousands of replication frames, in a tick a
   };
   const election = { ...anEvent(0), kind: 'local' as const, what: 'leads', group: 'election' as const };
   const first = aView({ trace: { oneOf: 1, dropped: 0, events: [election] } });
-  const history = new History(8001);
+  const history = new History(1);
   history.add(first);
   history.add(aView({ trace: flood(1, 2 * historyTraceEvents) }));
   const events = tracedIn(history);
@@ -148,7 +148,7 @@ Parts('elections and faults survive thousands of replication frames, in a tick a
   assert.is(tracedIn(history).length, 3, 'numbers begin anew with each life');
 });
 Parts("a node's events are kept across its restarts", () => {
-  const history = new History(8001);
+  const history = new History(1);
   const story = (event: string, wallMs = 1): NodeView['story'] => [
     { wallMs, lamport: 1, event, words: event, epoch: 1, leader: null } as NodeView['story'][number],
   ];
@@ -156,7 +156,7 @@ Parts("a node's events are kept across its restarts", () => {
   history.add(aView({ boot: 2, story: story('follows') }));
   history.add(aView({ boot: 2, story: [...story('follows'), ...story('leads', 2)] }));
   const [[node, stories] = []] = history.read().stories;
-  assert.is(node, 8001);
+  assert.is(node, 1);
   assert.equal(stories?.map(({ event }) => event), ['leads', 'follows', 'leads']); // biome-ignore format: one line
 });
 Parts.run();

@@ -1,8 +1,8 @@
 /** Append streams: what they write, and what they acknowledge. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 
 const Streams = suite('append streams');
@@ -38,7 +38,7 @@ Streams(
     let id = 1;
     for (const line of lines) {
       assert.is(line.first_id, id);
-      assert.is(line.lamport_timestamp, id);
+      assert.is(line.lamport_timestamp, world.timeOf(id));
       id += line.count;
       assert.is(line.n, id - 1, 'with text, a frame is a message');
     }
@@ -95,19 +95,17 @@ Streams(
   'start a new acknowledgement line where ids are not consecutive',
   inWorld(async (world) => {
     const { node } = world;
-    node.judge = ({ key }) => {
-      if (key?.key === 's:3') node.fill(['from elsewhere', 'too']);
-      return undefined;
-    };
+    await (await open(world, '?session=s')).send(...numbers(2)).finish();
+    node.fill(['from elsewhere', 'too']);
     node.holding = true;
     const client = await open(world, '?session=s');
     client.send(...numbers(4));
-    await until(() => node.appends.length === 4, 'all arrive');
+    await until(() => node.appends.length === 6, 'all arrive');
     node.release();
     const { lines } = await client.finish();
     assert.equal(lines, [
-      { n: 2, first_id: 1, count: 2, lamport_timestamp: 1 },
-      { n: 4, first_id: 5, count: 2, lamport_timestamp: 5 },
+      { n: 2, first_id: 1, count: 2, lamport_timestamp: world.timeOf(1) },
+      { n: 4, first_id: 5, count: 2, lamport_timestamp: world.timeOf(5) },
     ]);
     assert.is(client.frames, 1, 'what is settled in one turn is answered in one frame');
   }),
@@ -143,18 +141,18 @@ Streams(
     );
     const again = await open(world, '?session=order%3A7&from=4');
     const { lines } = await again.send('m4', 'm5', 'm6').finish();
-    assert.equal(lines[0], { n: 6, first_id: 4, count: 3, lamport_timestamp: 4 });
+    assert.equal(lines[0], { n: 6, first_id: 4, count: 3, lamport_timestamp: world.timeOf(4) });
     assert.equal(await logOf(world), numbers(6));
   }),
 );
 Streams(
   'pass `since` on for resent frames only',
   inWorld(async (world) => {
-    await (await open(world, '?session=s&from=2&since=7&sent=3')).send('2', '3', '4').finish();
-    await (await open(world, '?session=t&since=7')).send('1').finish();
+    await (await open(world, '?session=s&from=2&since=2&sent=3')).send('2', '3', '4').finish();
+    await (await open(world, '?session=t&since=2')).send('1').finish();
     assert.equal(
       world.node.appends.map(({ keySince }) => keySince),
-      [7, 7, undefined, 7],
+      [2, 2, undefined, 2],
     );
   }),
 );
@@ -170,7 +168,7 @@ Streams(
   'pass on the timeout, and the Lamport token until the node has reached it',
   inWorld(async (world) => {
     world.node.fill(numbers(5));
-    const client = await open(world, '?timeout=25000&session=s', { 'Lamport-Time': '6' });
+    const client = await open(world, '?timeout=25000&session=s', { 'Lamport-Time': `${world.timeOf(6)}` });
     client.send('a', 'b');
     await until(() => world.node.appends.length === 2, 'they arrive');
     assert.is(client.lines.length, 0, 'not before the token is reached');
@@ -179,7 +177,7 @@ Streams(
     await client.send('c').finish();
     assert.equal(
       world.node.appends.map(({ lamportTime }) => lamportTime),
-      [6, 6, undefined],
+      [world.timeOf(6), world.timeOf(6), undefined],
     );
     for (const { timeoutMs } of world.node.appends) assert.ok(timeoutMs > 1000 && timeoutMs <= 25_000, `${timeoutMs}`);
   }),
@@ -214,7 +212,7 @@ Failures(
   'acknowledge the frames before the first failure, report it, and close',
   inWorld(async (world) => {
     const { node } = world;
-    node.judge = ({ key }) => (key?.key === 's:3' ? requestError('DISK_FULL') : undefined);
+    node.judge = ({ key }) => (`${key?.key}` >= 's:3' ? requestError('DISK_FULL') : undefined);
     const client = await open(world, '?session=s');
     const { code, reason, lines } = await client.send(...numbers(5)).closed;
     assert.equal([code, reason], [1013, 'DISK_FULL']);
@@ -235,8 +233,7 @@ Failures(
   inWorld(async (world) => {
     const { node } = world;
     node.judge = ({ key, lane }) => {
-      if (key?.key !== 's:1') return undefined;
-      Object.assign(node.appends[1] as object, { lane: undefined }); // It was already in flight when its lane failed.
+      if (key?.key !== 's:1') return undefined; // The second was already in flight when its lane failed.
       assert.type(lane, 'object');
       return requestError('KEY_REUSED');
     };

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { anHttpWorld, type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/faultyFacade.ts';
+import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 import { blockEventLoop, pause } from '../../support/waiting.ts';
 
@@ -111,7 +111,7 @@ Pressure(
     const { code, reason, failure } = await client.closed;
     assert.equal([code, reason], [1013, 'OVERLOADED']);
     assert.equal([failure?.n, failure?.code, failure?.outcome], [1, 'OVERLOADED', 'not_done']);
-    assert.is(world.node.point.lastId, 0);
+    assert.is(world.node.status().lastId, 0);
   }),
 );
 Pressure(
@@ -274,41 +274,53 @@ Patience(
 
 // ------------------------------------------------------------------------------------------------------------ stop
 
-Stop('acknowledge submitted frames, say why they close, and do not delay the server', async () => {
-  const world = await anHttpWorld();
-  world.node.holding = true;
-  const { client } = await open(world, '?session=s');
-  client.send('a', 'b');
-  await until(() => world.node.appends.length === 2, 'they arrive');
-  const stopped = world.http.stop();
-  client.send('too late');
-  await turns(20);
-  world.node.release();
-  const { code, reason, lines, failure } = await client.closed;
-  await stopped;
-  assert.equal([code, reason], [1001, 'STOPPING']);
-  assert.is(lines[0]?.n, 2);
-  assert.equal([failure?.n, failure?.code, failure?.outcome], [3, 'STOPPING', 'not_done']);
-  assert.is(world.node.appends.length, 2);
-});
-Stop('report an unknown outcome if the node does not answer in time', async () => {
-  const world = await anHttpWorld({ limits: { stopGraceMs: 200 } });
-  world.node.holding = true;
-  const { client } = await open(world);
-  client.send('a');
-  await until(() => world.node.appends.length === 1, 'it arrives');
-  const stopped = world.http.stop();
-  const { code, failure } = await client.closed;
-  assert.equal([code, failure?.n, failure?.code, failure?.outcome], [1001, 1, 'STOPPING', 'unknown']);
-  await stopped;
-});
-Stop('do not wait for a client that does not close', async () => {
-  const world = await anHttpWorld({ limits: { stopGraceMs: 100 } });
-  const client = new RawClient(world.port).say(handshake());
-  await client.hears(/101 Switching/);
-  await world.http.stop();
-  assert.match(await client.ends(), /"n":1,"error":"Node stopping"/);
-});
+Stop(
+  'acknowledge submitted frames, say why they close, and do not delay the server',
+  inWorld(async (world) => {
+    world.node.holding = true;
+    const { client } = await open(world, '?session=s');
+    client.send('a', 'b');
+    await until(() => world.node.appends.length === 2, 'they arrive');
+    const stopped = world.http.stop();
+    client.send('too late');
+    await turns(20);
+    world.node.release();
+    const { code, reason, lines, failure } = await client.closed;
+    await stopped;
+    assert.equal([code, reason], [1001, 'STOPPING']);
+    assert.is(lines[0]?.n, 2);
+    assert.equal([failure?.n, failure?.code, failure?.outcome], [3, 'STOPPING', 'not_done']);
+    assert.is(world.node.appends.length, 2);
+  }),
+);
+Stop(
+  'report an unknown outcome if the node does not answer in time',
+  inWorld(
+    async (world) => {
+      world.node.holding = true;
+      const { client } = await open(world);
+      client.send('a');
+      await until(() => world.node.appends.length === 1, 'it arrives');
+      const stopped = world.http.stop();
+      const { code, failure } = await client.closed;
+      assert.equal([code, failure?.n, failure?.code, failure?.outcome], [1001, 1, 'STOPPING', 'unknown']);
+      await stopped;
+    },
+    { limits: { stopGraceMs: 200 } },
+  ),
+);
+Stop(
+  'do not wait for a client that does not close',
+  inWorld(
+    async (world) => {
+      const client = new RawClient(world.port).say(handshake());
+      await client.hears(/101 Switching/);
+      await world.http.stop();
+      assert.match(await client.ends(), /"n":1,"error":"Node stopping"/);
+    },
+    { limits: { stopGraceMs: 100 } },
+  ),
+);
 
 Pressure.run();
 Patience.run();

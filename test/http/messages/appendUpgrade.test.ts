@@ -1,8 +1,8 @@
 /** Who may open an append stream, and which upgrade requests must not be mistaken for one. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 import { pause } from '../../support/waiting.ts';
 
@@ -135,7 +135,7 @@ Opening(
   inWorld(async ({ port, node }) => {
     const h2c = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n';
     const get = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}${h2c}\r\n`);
-    await get.hears(/^HTTP\/1.1 200 OK[\s\S]*8001\n$/);
+    await get.hears(/^HTTP\/1.1 200 OK[\s\S]*\r\n1\n$/);
     const post = new RawClient(port).say(`POST / HTTP/1.1\r\n${host}${h2c}Content-Length: 5\r\n\r\nhel`);
     await pause(50);
     assert.is(node.appends.length, 0, 'half of it');
@@ -166,7 +166,7 @@ Opening(
     client.hangUp();
     // After a response, a handshake may follow on the same connection, even in one chunk with its first frames.
     const next = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}\r\n`);
-    await next.hears(/8001\n$/);
+    await next.hears(/\r\n1\n$/);
     next.say(Buffer.concat([Buffer.from(handshake()), frameOf('at once'), frameOf('', { opcode: 8 })]));
     assert.match(await next.ends(), /HTTP\/1.1 101 [\s\S]*"n":1,"first_id":2,"count":1/);
   }),

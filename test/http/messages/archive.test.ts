@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';
+import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, jsonOf, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 
 const Outage = suite('http: messages during an outage of the archive');
 
@@ -76,16 +76,15 @@ Outage(
 Outage(
   'a bucket that hangs holds up no local list, and its readers get a 503 in the end',
   withArchive(1, async ({ url, node }) => {
-    let hanging = 0;
-    node.bucket = () => new Promise(() => hanging++);
-    const stop = new AbortController();
-    const patient = upTo(5).map(() => fetch(`${url}/messages?timeout=60000`, { signal: stop.signal }).catch(() => {}));
-    await until(() => hanging === 5, 'all reads to reach the bucket');
+    const hanging: ((failure: typeof down) => void)[] = [];
+    node.bucket = () => new Promise((resolve) => hanging.push(resolve));
+    const patient = upTo(5).map(() => fetch(`${url}/messages?timeout=60000`));
+    await until(() => hanging.length === 5, 'all reads to reach the bucket');
     assert.is(idsIn(await (await fetch(`${url}/messages?after=600`)).text()).length, 400);
     const asked = [fetch(`${url}/messages?timeout=1`), fetch(`${url}/messages/5?timeout=1`)];
     for (const answer of await Promise.all([...asked, fetch(`${url}/messages?timeout=1`, { headers: events })]))
       assert.equal([answer.status, (await jsonOf(answer)).code], [503, 'ARCHIVE_UNAVAILABLE']);
-    stop.abort();
+    for (const fail of hanging) fail(down);
     await Promise.all(patient);
   }),
 );

@@ -17,30 +17,33 @@ const list = async ({ url }: HttpWorld, query = '', accept = ndjson): Promise<re
   const { code, first_id } = JSON.parse(text);
   return [answer.status, `${code} ${first_id}`];
 };
-/** Writes the ids 1 to 3, a gap, and then 1001 and 1002. */
-const lose = ({ node }: HttpWorld): void => {
+/** Writes the ids 1 to 3, a gap, and then 2000001 and 2000002. */
+const lose = async ({ node }: HttpWorld): Promise<void> => {
   node.fill(['1', '2', '3']);
-  node.configure({ gap: { firstId: 4, nextId: 1001, wallTime: 5 } });
-  node.fill(['1001', '1002']);
+  await node.change({ next_id: 2000001 });
+  node.fill(['2000001', '2000002']);
 };
 
 Gone(
   'are reported with the id to continue at, while a list that starts before them shows the others',
   inWorld(async (world) => {
-    lose(world);
-    for (const after of [3, 4, 999]) assert.equal(await list(world, `?after=${after}`), [410, 'MESSAGE_GONE 1001']);
-    assert.equal(await list(world, '?after=1000'), [200, '1001,1002']);
-    assert.equal(await list(world), [200, '1,2,3,1001,1002']);
-    assert.equal(await list(world, '?after=1&limit=3'), [200, '2,3,1001']);
-    assert.equal(await list(world, '?last=4'), [200, '2,3,1001,1002']);
-    assert.equal(await list(world, '?last=9'), [200, '1,2,3,1001,1002']);
-    for (const path of ['/4', '/1000', '/1/relation/4'])
-      assert.equal(await list(world, path), [410, 'MESSAGE_GONE 1001']);
-    assert.equal(await list(world, '/1003'), [404, 'MESSAGE_NOT_FOUND undefined']);
+    await lose(world);
+    for (const after of [3, 4, 1999999])
+      assert.equal(await list(world, `?after=${after}`), [410, 'MESSAGE_GONE 2000001']);
+    assert.equal(await list(world, '?after=2000000'), [200, '2000001,2000002']);
+    assert.equal(await list(world), [200, '1,2,3,2000001,2000002']);
+    assert.equal(await list(world, '?after=1&limit=3'), [200, '2,3,2000001']);
+    assert.equal(await list(world, '?last=4'), [200, '2,3,2000001,2000002']);
+    assert.equal(await list(world, '?last=9'), [200, '1,2,3,2000001,2000002']);
+    for (const path of ['/4', '/2000000', '/1/relation/4'])
+      assert.equal(await list(world, path), [410, 'MESSAGE_GONE 2000001']);
+    assert.equal(await list(world, '/2000003'), [404, 'MESSAGE_NOT_FOUND undefined']);
+    const { idsAfter } = world.node;
+    world.node.idsAfter = (id) => ({ ...idsAfter(id), missing: idsAfter(id).missing && 'lost' }); // As after a rescue.
     const gone = (await (await fetch(`${world.url}/messages/4`)).json()) as Readonly<Record<string, unknown>>;
     const { detail, last_id } = gone;
     assert.is(last_id, 3);
-    assert.match(String(detail), /^messages 4 to 1000 cannot be read: anything acknowledged there was lost/);
+    assert.match(String(detail), /^messages 4 to 2000000 cannot be read: anything acknowledged there was lost/);
   }),
 );
 
@@ -48,9 +51,9 @@ Gone(
   'do not hide earlier messages, even if nothing has been written since',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3']);
-    world.node.configure({ gap: { firstId: 4, nextId: 1001, wallTime: 5 } });
+    await world.node.change({ next_id: 2000001 });
     assert.equal([await list(world), await list(world, '?last=2')], [[200, '1,2,3'], [200, '2,3']]); // biome-ignore format: one line
-    assert.equal([await list(world, '?after=3'), await list(world, '?after=1000')], [[410, 'MESSAGE_GONE 1001'], [200, '']]); // biome-ignore format: one line
+    assert.equal([await list(world, '?after=3'), await list(world, '?after=2000000')], [[410, 'MESSAGE_GONE 2000001'], [200, '']]); // biome-ignore format: one line
     assert.equal(await list(world, '?last=0'), [200, '']);
   }),
 );
@@ -58,7 +61,7 @@ Gone(
 Gone(
   'end a live tail and are reported on reconnect, and a browser continues after them by itself',
   inWorld(async (world) => {
-    lose(world);
+    await lose(world);
     const tail = (from: string, more = ''): RawClient =>
       new RawClient(world.port).say(
         `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${from}${more}\r\n`,
@@ -67,12 +70,15 @@ Gone(
     assert.is(idsOf(text), '1,2,3');
     assert.match(
       await tail('Last-Event-ID: 3\r\n', 'Connection: close\r\n').ends(),
-      /^HTTP\/1.1 410 .*"first_id":1001/s,
+      /^HTTP\/1.1 410 .*"first_id":2000001/s,
     );
-    const browser = tail('Last-Event-ID: 3@c1-73537\r\n', 'Cache-Control: no-cache\r\n');
-    const heard = await browser.hears(/id: 1002\n/);
-    assert.match(heard, /event: gone\nid: 1000\ndata: {"error":"Message gone",.*"first_id":1001,"last_id":3}\n\n/);
-    assert.is(idsOf(heard), '1001,1002');
+    const browser = tail(`Last-Event-ID: 3@${world.node.logId()}\r\n`, 'Cache-Control: no-cache\r\n');
+    const heard = await browser.hears(/id: 2000002\n/);
+    assert.match(
+      heard,
+      /event: gone\nid: 2000000\ndata: {"error":"Message gone",.*"first_id":2000001,"last_id":3}\n\n/,
+    );
+    assert.is(idsOf(heard), '2000001,2000002');
     browser.hangUp();
   }),
 );
@@ -81,7 +87,7 @@ Gone(
   'before the start of the log are no error for a reader that asks for everything',
   inWorld(async (world) => {
     const { node } = world;
-    node.configure({ gap: { firstId: 1, nextId: 500, wallTime: 0 } });
+    await node.change({ next_id: 500 });
     assert.equal(await list(world), [200, '']);
     assert.equal(await list(world, '?after=0'), [410, 'MESSAGE_GONE 500']);
     node.fill(['500', '501']);
@@ -104,8 +110,8 @@ Gone(
 Gone(
   'are gone as soon as they are trimmed, even if they are still on disk',
   inWorld(async (world) => {
-    world.node.fill(['1', '2', '3', '4', '5']);
-    world.node.configure({ start: { index: 4, firstId: 4 } });
+    for (const text of ['1', '2', '3', '4', '5']) world.node.fill([text]);
+    await world.node.change({ first_id: 4 });
     assert.equal([await list(world), await list(world, '?last=9')], [[200, '4,5'], [200, '4,5']]); // biome-ignore format: one line
     for (const path of ['/3', '/4/relation/3', '?after=2'])
       assert.equal(await list(world, path), [410, 'MESSAGE_GONE 4']);
@@ -116,7 +122,7 @@ Gone(
 Gone(
   'stop a reader of the client library with an error that says where to continue',
   inWorld(async (world) => {
-    lose(world);
+    await lose(world);
     const log = connect(world.url);
     for (const read of [() => log.read(), () => log.follow()]) {
       const seen: number[] = [];
@@ -128,9 +134,9 @@ Gone(
         }
         return undefined;
       })();
-      assert.equal([seen, error?.code, error?.firstId], [[1, 2, 3], 'MESSAGE_GONE', 1001]);
+      assert.equal([seen, error?.code, error?.firstId], [[1, 2, 3], 'MESSAGE_GONE', 2000001]);
     }
-    for await (const { id } of log.follow({ after: 1000, limit: 1 })) assert.is(id, 1001);
+    for await (const { id } of log.follow({ after: 2000000, limit: 1 })) assert.is(id, 2000001);
     await log.close();
   }),
 );

@@ -1,17 +1,18 @@
 /** How responses identify their log, and what a client gets if it has used another log. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { asJson, inWorld, jsonOf, RawClient } from '../../support/httpWorld.ts';
 import { handshake, StreamClient } from '../../support/streamClient.ts';
 
 const Logs = suite('http log id');
-const ours = 'c1-73537';
 const theirs = 'c1-65537';
 
 Logs(
   'is on every response, and cross-origin pages may read and send it',
   inWorld(
-    async ({ url, port, node }) => {
+    async ({ url, port, node, timeOf }) => {
+      const ours = node.logId();
       node.fill(['one', 'two']);
       for (const path of ['/messages', '/messages/1', '/messages/9', '/health', '/leader', '/metrics', '/nowhere']) {
         const { headers } = await fetch(url + path, { headers: { origin: 'https://log.example' } });
@@ -20,11 +21,11 @@ Logs(
         assert.match(headers.get('access-control-allow-headers') ?? '', /Log-Id/);
       }
       assert.is((await fetch(url, asJson({ message: 'three' }))).headers.get('log-id'), ours);
-      assert.is((await fetch(`${url}/health`)).headers.get('lamport-time'), '3', 'of the newest message');
+      assert.is((await fetch(`${url}/health`)).headers.get('lamport-time'), `${timeOf(3)}`, 'of the newest message');
       const stream = new RawClient(port).say(handshake());
-      await stream.hears(/^HTTP\/1.1 101 [\s\S]*Log-Id: c1-73537\r\n/);
+      await stream.hears(new RegExp(`^HTTP/1.1 101 [\\s\\S]*Log-Id: ${ours}\r\n`));
       stream.hangUp();
-      node.log = null;
+      node.logId = () => null;
       assert.is((await fetch(`${url}/health`)).headers.get('log-id'), null, 'it has no entry yet');
     },
     { allowedOrigins: ['https://log.example'] },
@@ -33,6 +34,7 @@ Logs(
 Logs(
   'in a request must match this log, but a node without entries reports only that it is lagging',
   inWorld(async ({ url, port, node }) => {
+    const ours = `${node.logId()}`;
     node.fill(['one']);
     const outcomes = async (logId: string): Promise<readonly unknown[]> => {
       const headers = { 'log-id': logId };
@@ -52,9 +54,11 @@ Logs(
     assert.equal(new Set(await outcomes(theirs)), new Set(['412 LOG_REPLACED']));
     const stream = new RawClient(port).say(handshake('/append', `Log-Id: ${theirs}\r\n`));
     await stream.hears(
-      /^HTTP\/1.1 412 [\s\S]*"LOG_REPLACED".*"you asked for log c1-65537, but this is log c1-73537".*"c1-73537"/,
+      new RegExp(
+        `^HTTP/1.1 412 [\\s\\S]*"LOG_REPLACED".*"you asked for log c1-65537, but this is log ${ours}".*"${ours}"`,
+      ),
     );
-    node.log = null;
+    node.logId = () => null;
     assert.equal(new Set(await outcomes(ours)), new Set(['503 LOG_NOT_CAUGHT_UP']));
     assert.is(node.appends.length, length, 'nothing was written');
     stream.hangUp();
@@ -71,7 +75,7 @@ Logs(
       (await new StreamClient(port, '?timeout=1', headers).opened().then((one) => one.send('a').closed)).failure?.code,
     ];
     assert.equal(await outcomes(), ['LOG_REPLACED', 'LOG_REPLACED', 'LOG_REPLACED']);
-    node.leaderLastId = null;
+    node.confirmError = requestError('NO_LEADER');
     assert.equal(await outcomes(), ['LOG_NOT_CAUGHT_UP', 'LOG_NOT_CAUGHT_UP', 'LOG_NOT_CAUGHT_UP']);
   }),
 );

@@ -1,8 +1,8 @@
 /** Writing over HTTP, as clients see it: single messages and batches. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { asJson, common, inWorld, jsonOf, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 
 const post = (body?: string | URLSearchParams, headers: Record<string, string> = {}): RequestInit => ({
   method: 'POST',
@@ -16,12 +16,12 @@ const Writes = suite('http writes');
 
 Writes(
   'accept a JSON message and return its position',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['one', 'two']);
     const answer = await fetch(url, asJson({ message: 'three ✓' }));
     assert.is(answer.status, 200);
-    assert.equal(await answer.json(), { id: 3, lamport_timestamp: 3, seen: 2, ...common });
-    assert.is(answer.headers.get('lamport-time'), '3');
+    assert.equal(await answer.json(), { id: 3, lamport_timestamp: timeOf(3), seen: 2, ...common });
+    assert.is(answer.headers.get('lamport-time'), `${timeOf(3)}`);
     assert.is(String(node.appends[0]?.contents[0]), 'three ✓');
   }),
 );
@@ -94,8 +94,8 @@ Writes(
   'pass Key-Since to the node if the client sends it',
   inWorld(async ({ url, node }) => {
     const key = { 'idempotency-key': 'k' };
-    assert.is((await fetch(url, asJson({ message: 'a' }, { ...key, 'key-since': '41' }))).status, 200);
-    assert.is(node.appends[0]?.keySince, 41);
+    assert.is((await fetch(url, asJson({ message: 'a' }, { ...key, 'key-since': '2' }))).status, 200);
+    assert.is(node.appends[0]?.keySince, 2);
     for (const headers of [{ 'key-since': '41' }, { ...key, 'key-since': 'x' }, { ...key, 'key-since': '' }]) {
       const answer = await fetch(url, asJson({ message: 'a' }, headers));
       assert.equal([answer.status, (await jsonOf(answer)).code], [400, 'HEADER_INVALID']);
@@ -134,7 +134,7 @@ Writes(
     const first = await (await fetch(url, asJson({ message: 'a' }, key))).text();
     const again = await (await fetch(url, post('a', { ...key, 'content-type': 'text/plain' }))).text();
     assert.is(again, first);
-    assert.is(node.point.lastId, 1);
+    assert.is(node.status().lastId, 1);
     const other = await fetch(url, asJson({ message: 'b' }, key));
     assert.is(other.status, 422);
     assert.is((await jsonOf(other)).code, 'KEY_REUSED');
@@ -210,7 +210,7 @@ const Batches = suite('http batches');
 
 Batches(
   'become one write, and return the position of every message',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['zero']);
     const answer = await fetch(`${url}/messages`, asJson(['a', { message: 'b' }]));
     assert.is(answer.status, 200);
@@ -218,13 +218,13 @@ Batches(
       count: 2,
       first_id: 2,
       messages: [
-        { id: 2, lamport_timestamp: 2 },
-        { id: 3, lamport_timestamp: 3 },
+        { id: 2, lamport_timestamp: timeOf(2) },
+        { id: 3, lamport_timestamp: timeOf(3) },
       ],
       seen: 1,
       ...common,
     });
-    assert.is(answer.headers.get('lamport-time'), '3');
+    assert.is(answer.headers.get('lamport-time'), `${timeOf(3)}`);
     assert.equal(node.appends[0]?.contents.map(String), ['a', 'b']);
   }),
 );

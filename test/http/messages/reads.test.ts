@@ -1,23 +1,23 @@
 /** Reading over HTTP: lists, single messages, sessions, relations. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { asJson, common, inWorld, jsonOf, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 
 const Reads = suite('http reads');
 
 Reads(
   'show all messages in order as a JSON array',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['one', 'a "quoted"\n✓\u0000\u2028']);
     node.fill(['']);
     const answer = await fetch(`${url}/messages`);
     assert.is(answer.headers.get('content-type'), 'application/json; charset=utf-8');
-    assert.is(answer.headers.get('lamport-time'), '3');
+    assert.is(answer.headers.get('lamport-time'), `${timeOf(3)}`);
     assert.equal(await answer.json(), [
-      { id: 1, content: 'one', lamport_timestamp: 1, seen: 0, ...common },
-      { id: 2, content: 'a "quoted"\n✓\u0000\u2028', lamport_timestamp: 2, seen: 0, ...common },
-      { id: 3, content: '', lamport_timestamp: 3, seen: 2, ...common },
+      { id: 1, content: 'one', lamport_timestamp: timeOf(1), seen: 0, ...common },
+      { id: 2, content: 'a "quoted"\n✓\u0000\u2028', lamport_timestamp: timeOf(2), seen: 0, ...common },
+      { id: 3, content: '', lamport_timestamp: timeOf(3), seen: 2, ...common },
     ]);
   }),
 );
@@ -32,7 +32,7 @@ Reads(
 );
 Reads(
   'select a range with after, last and limit, regardless of batch boundaries',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['1', '2', '3']);
     node.fill(['4', '5']);
     node.fill(['6']);
@@ -41,15 +41,15 @@ Reads(
       const list = (await answer.json()) as { id: number }[];
       return `${list.map(({ id }) => id).join()} @${answer.headers.get('lamport-time')}`;
     };
-    assert.is(await ids('after=1&limit=3'), '2,3,4 @4');
-    assert.is(await ids('after=4'), '5,6 @6');
-    assert.is(await ids('limit=1'), '1 @1');
+    assert.is(await ids('after=1&limit=3'), `2,3,4 @${timeOf(4)}`);
+    assert.is(await ids('after=4'), `5,6 @${timeOf(6)}`);
+    assert.is(await ids('limit=1'), `1 @${timeOf(1)}`);
     assert.is(await ids('limit=0'), ' @0');
     assert.is(await ids('after=6'), ' @0');
     assert.is(await ids('after=99&limit=9007199254740991'), ' @0');
-    assert.is(await ids('last=2'), '5,6 @6');
-    assert.is(await ids('last=3&limit=1'), '4 @4');
-    assert.is(await ids('last=99'), '1,2,3,4,5,6 @6');
+    assert.is(await ids('last=2'), `5,6 @${timeOf(6)}`);
+    assert.is(await ids('last=3&limit=1'), `4 @${timeOf(4)}`);
+    assert.is(await ids('last=99'), `1,2,3,4,5,6 @${timeOf(6)}`);
     assert.is(await ids('last=0'), ' @0');
     for (const query of [
       'after=-1',
@@ -108,12 +108,12 @@ Reads(
 );
 Reads(
   'return a snapshot as of their start, even if it takes many blocks',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     const text = 'x'.repeat(1000);
     for (let i = 0; i < 30; i++) node.fill(new Array(100).fill(text));
     const answer = await fetch(`${url}/messages`);
     node.fill(['too late']);
-    assert.is(answer.headers.get('lamport-time'), '3000');
+    assert.is(answer.headers.get('lamport-time'), `${timeOf(3000)}`);
     const list = (await answer.json()) as { id: number; content: string }[];
     assert.is(list.length, 3000);
     assert.ok(list.every(({ id, content }, i) => id === i + 1 && content === text));
@@ -122,11 +122,11 @@ Reads(
 );
 Reads(
   'return a single message, or 404 if it does not exist',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['one', 'two']);
     const answer = await fetch(`${url}/messages/2`);
-    assert.equal(await answer.json(), { id: 2, content: 'two', lamport_timestamp: 2, seen: 0, ...common });
-    assert.is(answer.headers.get('lamport-time'), '2');
+    assert.equal(await answer.json(), { id: 2, content: 'two', lamport_timestamp: timeOf(2), seen: 0, ...common });
+    assert.is(answer.headers.get('lamport-time'), `${timeOf(2)}`);
     for (const [id, status, code] of [
       ['3', 404, 'MESSAGE_NOT_FOUND'],
       ['0', 404, 'MESSAGE_NOT_FOUND'],
@@ -170,22 +170,22 @@ const Sessions = suite('http sessions');
 
 Sessions(
   'wait until the node has what the client has seen',
-  inWorld(async ({ url, node }) => {
-    const answer = fetch(`${url}/messages`, { headers: { 'lamport-time': '1' } });
-    await until(() => node.listeners.size === 1, 'the read waits');
+  inWorld(async ({ url, node, timeOf }) => {
+    const answer = fetch(`${url}/messages`, { headers: { 'lamport-time': `${timeOf(1)}` } });
+    await until(() => node.reads.length === 1, 'the read waits');
     node.fill(['one']);
     assert.is(((await (await answer).json()) as unknown[]).length, 1);
   }),
 );
 Sessions(
   'give up with a hint when the node does not catch up in time',
-  inWorld(async ({ url, node }) => {
-    node.leaderLastId = null;
+  inWorld(async ({ url, node, timeOf }) => {
+    node.confirmError = requestError('NO_LEADER');
     const answer = await fetch(`${url}/messages?timeout=1`, { headers: { 'lamport-time': '7' } });
     assert.is(answer.status, 503);
     const { code, detail } = await jsonOf(answer);
     assert.is(code, 'LOG_NOT_CAUGHT_UP');
-    assert.is(detail, 'you have seen 7, this node has 0');
+    assert.is(detail, `Lamport-Time 7, this node has ${timeOf(0)}`);
     assert.is(answer.headers.get('retry-after'), '1');
   }),
 );
@@ -199,15 +199,15 @@ Sessions(
 );
 Sessions(
   'never go back: the token is the greater of what was sent and what is shown',
-  inWorld(async ({ url, node }) => {
+  inWorld(async ({ url, node, timeOf }) => {
     node.fill(['one', 'two', 'three']);
     const tokenOf = async (path: string): Promise<string | null> =>
-      (await fetch(url + path, { headers: { 'lamport-time': '2' } })).headers.get('lamport-time');
-    assert.is(await tokenOf('/messages/1'), '2');
-    assert.is(await tokenOf('/messages/3'), '3');
-    assert.is(await tokenOf('/messages?limit=1'), '2');
-    assert.is(await tokenOf('/messages'), '3');
-    assert.is(await tokenOf('/messages/1/relation/3'), '3');
+      (await fetch(url + path, { headers: { 'lamport-time': `${timeOf(2)}` } })).headers.get('lamport-time');
+    assert.is(await tokenOf('/messages/1'), `${timeOf(2)}`);
+    assert.is(await tokenOf('/messages/3'), `${timeOf(3)}`);
+    assert.is(await tokenOf('/messages?limit=1'), `${timeOf(2)}`);
+    assert.is(await tokenOf('/messages'), `${timeOf(3)}`);
+    assert.is(await tokenOf('/messages/1/relation/3'), `${timeOf(3)}`);
   }),
 );
 Sessions.run();
@@ -218,23 +218,30 @@ const Relations = suite('http relations');
 
 Relations(
   'distinguish before, after and concurrent by what the origin node had seen',
-  inWorld(async ({ url, node }) => {
-    node.fill(['1']); // seen 0
-    node.fill(['2', '3']); // One write: seen 1.
-    node.seen = 1;
-    node.fill(['4']); // Its origin had not seen 2 and 3.
-    const relation = async (a: number, b: number): Promise<unknown> =>
-      (await jsonOf(await fetch(`${url}/messages/${a}/relation/${b}`))).relation;
-    assert.is(await relation(1, 2), 'before');
-    assert.is(await relation(2, 1), 'after');
-    assert.is(await relation(2, 3), 'before', 'one write, in order');
-    assert.is(await relation(3, 2), 'after');
-    assert.is(await relation(3, 4), 'concurrent');
-    assert.is(await relation(4, 3), 'concurrent');
-    assert.is(await relation(1, 4), 'before');
-    assert.is(await relation(4, 4), 'same');
-    assert.is((await fetch(`${url}/messages/1/relation/5`)).status, 404);
-    assert.is((await fetch(`${url}/messages/x/relation/1`)).status, 400);
-  }),
+  inWorld(
+    async ({ url, node, cluster }) => {
+      node.fill(['1']); // seen 0
+      await cluster.settle();
+      cluster.cut(1);
+      node.fill(['2', '3']); // One write: seen 1.
+      const fourth = node.append({ contents: [Buffer.from('4')], timeoutMs: 60_000 }); // Its origin has not seen 2 and 3.
+      cluster.heal();
+      await cluster.settle();
+      await fourth;
+      const relation = async (a: number, b: number): Promise<unknown> =>
+        (await jsonOf(await fetch(`${url}/messages/${a}/relation/${b}`))).relation;
+      assert.is(await relation(1, 2), 'before');
+      assert.is(await relation(2, 1), 'after');
+      assert.is(await relation(2, 3), 'before', 'one write, in order');
+      assert.is(await relation(3, 2), 'after');
+      assert.is(await relation(3, 4), 'concurrent');
+      assert.is(await relation(4, 3), 'concurrent');
+      assert.is(await relation(1, 4), 'before');
+      assert.is(await relation(4, 4), 'same');
+      assert.is((await fetch(`${url}/messages/1/relation/5`)).status, 404);
+      assert.is((await fetch(`${url}/messages/x/relation/1`)).status, 400);
+    },
+    { nodes: 3 },
+  ),
 );
 Relations.run();

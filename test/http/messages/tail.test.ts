@@ -1,8 +1,8 @@
 /** Live tails (server-sent events). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 
 const Tails = suite('http tails');
 
@@ -26,7 +26,7 @@ Tails(
     assert.match(text, /^HTTP\/1.1 200 OK\r\n/);
     assert.match(text, /Content-Type: text\/event-stream; charset=utf-8\r\n/);
     assert.match(text, /Cache-Control: no-store, no-transform\r\n/);
-    assert.match(text, /Lamport-Time: 2\r\n/);
+    assert.match(text, `Lamport-Time: ${world.timeOf(2)}\r\n`);
     assert.is(idsOf(text), '1,2,3');
     const events = [...text.matchAll(/^id: (\d+)\ndata: (.*)\n\n/gm)];
     assert.equal(
@@ -52,16 +52,22 @@ Tails(
 );
 Tails(
   'wait when Last-Event-ID is newer than what this node has committed',
-  inWorld(async (world) => {
-    const { node } = world;
-    node.fill(['1']);
-    node.leaderLastId = 4;
-    const client = tail(world, '', 'Last-Event-ID: 3\r\n');
-    await client.hears(/retry: /);
-    node.fill(['2', '3', '4']);
-    assert.is(idsOf(await client.hears(/id: 4\n/)), '4');
-    client.hangUp();
-  }),
+  inWorld(
+    async (world) => {
+      const { node, cluster } = world;
+      node.fill(['1']);
+      await cluster.settle();
+      cluster.cut(1);
+      node.fill(['2', '3', '4']);
+      const client = tail(world, '', 'Last-Event-ID: 3\r\n');
+      await client.hears(/retry: /);
+      cluster.heal();
+      await cluster.settle();
+      assert.is(idsOf(await client.hears(/id: 4\n/)), '4');
+      client.hangUp();
+    },
+    { nodes: 3 },
+  ),
 );
 Tails(
   'end by themselves at their limit',
@@ -97,9 +103,12 @@ Tails(
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3']);
     const client = tail(world, '?last=1');
-    assert.match(await client.hears(/id: 3\n/), /\n\r?\n?.*id: 2@c1-73537\n\n[\s\S]*id: 3\ndata/);
+    assert.match(
+      await client.hears(/id: 3\n/),
+      new RegExp(`\n\r?\n?.*id: 2@${world.node.logId()}\n\n[\\s\\S]*id: 3\ndata`),
+    );
     const fresh = tail(world, '?last=0');
-    await fresh.hears(/id: 3@c1-73537\n\n/);
+    await fresh.hears(new RegExp(`id: 3@${world.node.logId()}\n\n`));
     world.node.fill(['4']);
     assert.is(idsOf(await fresh.hears(/id: 4\n/)), '4');
     const both = tail(world, '?last=1&limit=1');
@@ -162,7 +171,7 @@ Tails(
     const readPoint = node.readPoint.bind(node);
     node.readPoint = async (request) => {
       const point = await readPoint(request);
-      if (node.point.lastId === 0) node.fill(['early']);
+      if (node.status().lastId === 0) node.fill(['early']);
       return point;
     };
     const client = tail(world);
@@ -185,12 +194,17 @@ Tails(
       const client = tail(world, query, `Last-Event-ID: ${said}\r\n`);
       const text = await client.hears(/id: 2\n/);
       const { code, detail, log_id } = JSON.parse(replaced.exec(text)?.[1] ?? '{}');
-      assert.equal([code, log_id], ['LOG_REPLACED', 'c1-73537'], said);
-      assert.match(detail, /^you have read up to (500|1) of (another log|log c1-65537), but this is log c1-73537$/);
+      assert.equal([code, log_id], ['LOG_REPLACED', world.node.logId()], said);
+      assert.match(
+        detail,
+        new RegExp(
+          `^you have read up to (500|1) of (another log|log c1-65537), but this is log ${world.node.logId()}$`,
+        ),
+      );
       assert.is(idsOf(text), '0,1,2');
       client.hangUp();
     }
-    const client = tail(world, '', 'Last-Event-ID: 1@c1-73537\r\n');
+    const client = tail(world, '', `Last-Event-ID: 1@${world.node.logId()}\r\n`);
     assert.is(idsOf(await client.hears(/id: 2\n/)), '2', 'this one');
     client.hangUp();
   }),
@@ -199,22 +213,25 @@ Tails(
   'at a lagging node wait, sending heartbeats, until the node knows which log it has',
   inWorld(
     async (world) => {
-      const { node } = world;
-      node.log = null;
-      node.leaderLastId = 2;
+      const { node, cluster } = world;
+      const { logId } = node;
+      node.logId = () => null; // As if it had no entries yet.
+      cluster.cut(1);
+      node.fill(['1', '2', '3']);
       const ahead = tail(world, '', 'Last-Event-ID: 2\r\n');
       const other = tail(world, '', 'Last-Event-ID: 2@c1-65537\r\n');
       for (const client of [ahead, other]) await client.hears(/: still here\n\n[\s\S]*: still here\n\n/);
-      node.log = 'c1-73537';
-      node.fill(['1', '2', '3']);
+      node.logId = logId;
+      cluster.heal();
+      await cluster.settle();
       assert.is(idsOf(await ahead.hears(/id: 3\n/)), '3');
       assert.is(idsOf(await other.hears(/id: 3\n/)), '0,1,2,3');
-      node.leaderLastId = null;
+      node.confirmError = requestError('NO_LEADER');
       const lost = tail(world, '', 'Connection: close\r\nLast-Event-ID: 9\r\n');
       assert.match(await lost.ends(), /retry: 1000\n\n\r\n0\r\n\r\n$/, 'nobody knows: it asks again');
       for (const client of [ahead, other]) client.hangUp();
     },
-    { limits: { heartbeatMs: 5 } },
+    { nodes: 3, limits: { heartbeatMs: 5 } },
   ),
 );
 
@@ -231,7 +248,7 @@ Tails(
       await tail(world, '', 'Connection: close\r\n').hears(/^HTTP\/1.1 503 [\s\S]*"STARTING"/);
       node.readError = undefined;
       const first = tail(world, '', browser);
-      await first.hears(/id: 0@c1-73537\n\n/);
+      await first.hears(new RegExp(`id: 0@${world.node.logId()}\n\n`));
       const second = tail(world, '', `${browser}Connection: close\r\n`);
       assert.match(await second.ends(), /^HTTP\/1.1 200 [\s\S]*retry: 5000\n: TOO_MANY_TAILS\n\n$/);
       const wrong = tail(world, '?limt=1', browser);
@@ -253,11 +270,11 @@ Tails(
     async (world) => {
       const client = tail(world, '', `${browser}Connection: close\r\n`);
       world.node.fill(['one']);
-      await client.hears(/: still here\nid: 1@c1-73537\n\n/);
+      await client.hears(new RegExp(`: still here\nid: 1@${world.node.logId()}\n\n`));
       world.node.fill(['two']);
       await client.hears(/id: 2\n/);
       await world.stop();
-      assert.match(await client.ends(), /\nid: 2@c1-73537\n\n\r\n0\r\n\r\n$/);
+      assert.match(await client.ends(), new RegExp(`\nid: 2@${world.node.logId()}\n\n\r\n0\r\n\r\n$`));
     },
     { limits: { heartbeatMs: 50 } },
   ),
@@ -295,7 +312,7 @@ Tails(
       calls = node.readCalls;
       await new Promise((resolve) => setImmediate(resolve));
     }
-    const written = node.point.lastId * 10_000;
+    const written = node.status().lastId * 10_000;
     assert.ok(node.bytesRead < written / 2, `read ${node.bytesRead} of ${written} bytes`);
     write();
     assert.is(node.readCalls, calls, 'a commit alone makes it read nothing');
@@ -307,7 +324,7 @@ Tails(
       for (const line of lines) if (line.startsWith('id: ')) ids.push(Number(line.slice(4)));
     });
     slow.socket.resume();
-    await until(() => ids.at(-1) === node.point.lastId, 'the tail catches up');
+    await until(() => ids.at(-1) === node.status().lastId, 'the tail catches up');
     assert.ok(
       ids.every((id, i) => id === i + 1),
       'and nothing is missing',

@@ -23,12 +23,15 @@ const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
 /** What a node tells that has been asked for something. */
 const inExposition = (use: (text: string, families: Map<string, ParsedFamily>) => void): (() => Promise<void>) =>
-  inWorld(async ({ node, url }) => {
-    node.metricsPatch = { counters: {} };
-    await fetch(url, { method: 'POST', body: 'one' });
-    const text = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
-    use(text, parseExposition(text, false));
-  });
+  inWorld(
+    async ({ node, url }) => {
+      node.metricsPatch = { counters: {} };
+      await fetch(url, { method: 'POST', body: 'one' });
+      const text = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
+      use(text, parseExposition(text, false));
+    },
+    { nodes: 3 },
+  );
 
 // -------------------------------------------------------------------------------------------------------- metrics
 

@@ -1,8 +1,8 @@
 /** The cost of many viewers, some of which never read. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { aMessage, aView, LiveClient } from '../../support/liveClient.ts';
+import { RawClient, until } from '../../support/httpWorld.ts';
+import { aMessage, aView, inShownWorld, LiveClient } from '../../support/liveClient.ts';
 import { frameOf, handshake } from '../../support/streamClient.ts';
 
 const Flood = suite('live feed under pressure');
@@ -14,7 +14,7 @@ const aStory = (lamport: number) => ({
   event: 'leads' as const,
   words: text.repeat(5),
   epoch: 1,
-  leader: 8001,
+  leader: 1,
 });
 /** A view of about 128 KiB whose content is all new. */
 const bigView = (seq: number) => ({
@@ -28,7 +28,7 @@ const bigView = (seq: number) => ({
 
 Flood(
   'skips ticks for a viewer that does not read, tells it how many it missed, and keeps serving the others',
-  inWorld(
+  inShownWorld(
     async ({ port, node, url }) => {
       const good = (await new LiveClient(port).opened()).want();
       const lazy = await new LiveClient(port).opened();
@@ -56,7 +56,7 @@ Flood(
 );
 Flood(
   'drops a viewer that reads nothing for a long time',
-  inWorld(
+  inShownWorld(
     async ({ port, node, lines }) => {
       const client = await new RawClient(port).opened();
       client.say(handshake('/live', ''));
@@ -76,7 +76,7 @@ Flood(
 );
 Flood(
   'keeps its memory within bounds with fifty viewers, ten of which never read, while writes go on',
-  inWorld(async ({ port, node, url }) => {
+  inShownWorld(async ({ port, node, url }) => {
     const viewers = await Promise.all(
       Array.from({ length: 50 }, async (_, i) => (await new LiveClient(port).opened()).want({ trace: i % 2 === 0 })),
     );

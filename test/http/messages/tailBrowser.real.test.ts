@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
+import { requestError } from '../../support/faultyFacade.ts';
 import { anHttpWorld, until } from '../../support/httpWorld.ts';
-import { requestError } from '../../support/memoryFacade.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
 const Browser = suite('live tails in a browser');
@@ -46,7 +46,6 @@ test('survive a restart, learn that the log was replaced, and end for good at th
 
       await first.stop();
       second = await anHttpWorld({ port });
-      second.node.log = 'c1-131075';
       second.node.fill(['a', 'b', 'c']); // More than the page has read, so only the log id reveals the change.
       await all('1,2,LOG_REPLACED,1,2,3', '1,2');
       assert.equal(await states(), [1, 2]);
