@@ -12,6 +12,7 @@ import { resolve } from 'node:path';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { createNode } from '../../actors/node.ts';
 import { inspectActors } from '../../actors/observer/inspection.ts';
+import type { Clock } from '../../actors/ports.ts';
 import { IncidentHistory } from '../../http/incidents/incidentHistory.ts';
 import { historyResponder } from '../../http/incidents/recalled.ts';
 import { createHttpServer } from '../../http/server.ts';
@@ -59,6 +60,7 @@ export async function serve(
   config: Config,
   logger: Logger,
   on: { made(facade: NodeFacade): void; failed(reason: string): void },
+  clock: Clock = realClock,
 ): Promise<Serving> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -157,7 +159,7 @@ export async function serve(
     failed: on.failed,
     past: historyResponder(incidentHistory),
     ports: {
-      clock: realClock,
+      clock,
       wallClock: realWallClock,
       random: realRandom,
       failpoints: noFailpoints,

@@ -1,10 +1,21 @@
-/** Data directories that are missing or in use. identity.slow.test.ts covers modified ones. */
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Data directories that are missing, in use or copied. test/operations/identity.test.ts covers modified ones. */
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
-import { freePort, NodeProcess, printNote, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import {
+  call,
+  freePort,
+  type LogLine,
+  longTimeouts,
+  NodeProcess,
+  pause,
+  printNote,
+  untilTrue,
+  withCluster,
+  withRunningCluster,
+} from '../support/realCluster.ts';
 
 const Absent = suite('a data disk that is not mounted');
 const Taken = suite('a second process');
@@ -95,5 +106,55 @@ Taken('can start after the first was killed: a lock does not outlive its process
     assert.is((await cluster.node(1).post('b')).json.id, 2);
   });
 });
+
+Taken(
+  'on a copied data directory gets no vote, does not disturb the original, and is reported by all nodes',
+  async () => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+      const first = cluster.node(3);
+      const folder = join(cluster.folder, 'copy');
+      // Copy everything except the lock, which is a socket.
+      cpSync(first.dataDir, folder, { recursive: true, filter: (path) => !basename(path).startsWith('.') });
+      const port = await freePort();
+      const brokenAt = (id: number): LogLine[] =>
+        cluster
+          .node(id)
+          .logLines()
+          .filter(({ event, peer }) => event === 'peer_disconnected' && peer === 3);
+      // On a busy machine, a connection may drop while the cluster forms.
+      const before = new Map([1, 2].map((id) => [id, brokenAt(id).length]));
+      const second = new NodeProcess({
+        ...first.env,
+        PORT: `${port}`,
+        PEER_PORT: `${await freePort()}`,
+        DATA_DIR: folder,
+        LOG_DIR: join(cluster.folder, 'logs-of-second'),
+      });
+      try {
+        const places = [first.process?.pid, second.pid].map((pid) => `127\\.0\\.0\\.1, process ${pid}`);
+        const both = new RegExp(
+          `"code":"TWO_PROCESSES","nodes":\\[3\\],"hint":"[^"]*the first at ${places.join('.*second at ')}\\.`,
+        );
+        for (const at of [port, ...cluster.nodes.map((node) => node.port)]) {
+          await untilTrue(`/health at ${at} to name both`, async () => {
+            const answer = await call(at, '/health').catch(() => undefined);
+            return answer?.status === (at === port ? 503 : 200) && both.test(answer.body.toString());
+          });
+        }
+        for (const { id } of cluster.nodes) await cluster.node(id).logged('two_processes');
+        await pause(1_000); // The duplicate keeps redialling.
+        const broken = [1, 2].flatMap((id) => brokenAt(id).slice(before.get(id)));
+        assert.equal(
+          broken.filter(({ reason }) => !/refused|the cluster was formed/.test(String(reason))),
+          [],
+        );
+        assert.is((await first.health())?.json.is_leader, true);
+      } finally {
+        second.child.kill('SIGKILL');
+        await second.ended;
+      }
+    });
+  },
+);
 
 for (const each of [Absent, Taken]) each.run();

@@ -1,4 +1,4 @@
-/** A full disk on the leader, and on all nodes. fullFollower.slow.test.ts covers a follower. */
+/** A full disk on the leader, and on all nodes. test/operations/outages.test.ts covers a follower. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
@@ -7,7 +7,7 @@ import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { printNote, until, untilTrue } from '../support/realCluster.ts';
 
-const Disk = suite('a full disk, further cases');
+const Disk = suite('a full disk');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;
 
 Full('on the leader: another node takes over, and no acknowledged write is lost, even after kill -9', async () => {

@@ -6,12 +6,12 @@ import * as assert from 'uvu/assert';
 import { Running, runProcess as run } from '../command/running.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { call } from '../support/httpCall.ts';
-import { longTimeouts, until, withRunningCluster } from '../support/realCluster.ts';
+import { until, withRunningCluster } from '../support/realCluster.ts';
 
 const Switch = suite('switching to HTTPS');
 
 Switch('fails no call, and loses and doubles nothing, when clients have both addresses of each node', () =>
-  withRunningCluster({ env: longTimeouts }, async (cluster) => {
+  withRunningCluster({}, async (cluster) => {
     const { cert, key } = aCertificate();
     const files = { TLS_CERT: join(cluster.folder, 'cert.pem'), TLS_KEY: join(cluster.folder, 'key.pem') };
     writeFileSync(files.TLS_CERT, cert);

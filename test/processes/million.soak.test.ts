@@ -7,6 +7,7 @@ import {
   productionDefaults,
   type RealCluster,
   type RealNode,
+  untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
 
@@ -45,17 +46,14 @@ async function fill(cluster: RealCluster, look: (done: number) => void): Promise
   await Promise.all(Array.from({ length: writers }, (_, i) => writer(cluster.node((i % 3) + 1))));
 }
 
-/**
- * Streams the whole log, counts the messages, and checks that ids and Lamport times increase. The read is linearizable, because a
- * follower is healthy while it is still catching up.
- */
+/** Streams the whole log, counts the messages, and checks that ids and Lamport times increase. */
 function scan(node: RealNode): Promise<{ count: number; bytes: number; wrong: string | undefined }> {
   return new Promise((resolve, reject) => {
     const asked = request(
       {
         host: '127.0.0.1',
         port: node.port,
-        path: '/messages?consistency=linearizable&timeout=60000',
+        path: '/messages',
         headers: { Accept: 'application/x-ndjson' },
         agent: false,
       },
@@ -145,6 +143,8 @@ Million('are written with flat memory use, are all stored, and reopen quickly', 
     await repeatEarly(cluster);
 
     for (const node of cluster.nodes) {
+      // A follower is healthy while it is still catching up, but it is not ready.
+      await untilTrue(`${node.id} to be ready`, async () => (await node.call('/health/ready')).status === 200, 60_000);
       const before = node.rssMib();
       const scannedAt = performance.now();
       const { count, bytes, wrong } = await scan(node);

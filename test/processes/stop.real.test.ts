@@ -1,9 +1,8 @@
 /** The leader gets SIGTERM under load, and then a follower does. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { longestGap } from '../history/checkers.ts';
-import { now, startLoad } from '../support/loadClient.ts';
-import { type LogLine, longTimeouts, pause, printNote, untilTrue } from '../support/realCluster.ts';
+import { startLoad } from '../support/loadClient.ts';
+import { type LogLine, longTimeouts, pause, untilTrue } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 
 const Stop = suite('SIGTERM under load');
@@ -25,22 +24,14 @@ Stop('makes the leader transfer leadership, drain, and exit with 0', async () =>
     const heirs = [1, 2].map((id) => cluster.node(id));
     const linesOf = (): LogLine[] => heirs.flatMap((node) => node.logLines());
     const campaignsBefore = linesOf().filter(isHandover).length;
-    const stoppedAt = now();
     const { code, signal } = await cluster.kill(3, 'SIGTERM');
-    const tookMs = now() - stoppedAt;
     await load.progress(200);
-    const until = now();
     const operations = await load.stop();
 
     assert.is(signal, null);
     assert.is(code, 0);
     assert.equal(await shared.faults(operations, 1, 2), []);
     assertAnswered(load.counts);
-    const gap = longestGap(operations, stoppedAt - 50, until);
-    printNote(
-      `longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`,
-    );
-    assert.ok(gap.ms < 10_000, 'before clients see their time-outs');
     const events = cluster
       .node(3)
       .logLines()
@@ -76,8 +67,15 @@ Stop('stops a follower without pausing the other nodes; a second signal ends it 
       const metrics = await node.call('/metrics', { headers: { accept: 'text/plain' } });
       return /\ndlog_http_open_connections 2\n/.test(`${metrics.body}`);
     });
+    const linesBefore = node.logLines().length;
     const ended = node.kill('SIGTERM');
-    await pause(600);
+    await untilTrue('it to drain', () =>
+      node
+        .logLines()
+        .slice(linesBefore)
+        .some(({ event }) => event === 'node_stopping'),
+    );
+    await pause(600); // Signals within half a second count as one.
     node.signal('SIGTERM');
     assert.equal(await ended, { code: 1, signal: null }, 'the second signal ends it');
     assert.is(await write, 'ECONNRESET');

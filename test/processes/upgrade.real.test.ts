@@ -5,14 +5,16 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
-import { succeeds } from '../support/operator.ts';
-import { type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
+import { hearsAll, succeeds } from '../support/operator.ts';
+import { type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import {
   agreedFormat,
   allIsWell,
+  type Clients,
   failedStart,
+  hasStreams,
   newestFormatOf,
   refusesStreams,
   remembersStarts,
@@ -31,11 +33,12 @@ async function refusesUpgrade(cluster: RealCluster): Promise<void> {
   await cluster.leads(3);
   // A voter that is down does not block an upgrade, so all must be connected first.
   for (const node of cluster.nodes.filter(({ release }) => release === undefined)) {
-    await untilTrue(`${node.id} to hear all nodes`, async () => {
-      const members = (await node.call('/cluster')).json.nodes as readonly { readonly is_up: boolean }[];
-      return members.every(({ is_up }) => is_up);
+    await hearsAll(node);
+    // A node may answer 503 while the leader changes.
+    const { status, json } = await until(`${node.id} to refuse the upgrade`, async () => {
+      const answer = await node.call('/cluster', { method: 'PATCH', body: '{"format":5}' });
+      return answer.status === 503 ? undefined : answer;
     });
-    const { status, json } = await node.call('/cluster', { method: 'PATCH', body: '{"format":5}' });
     assert.equal([status, json.code, json.outcome], [409, 'CLUSTER_REFUSED', 'not_done']);
   }
   const { code, err } = await upgrade(cluster);
@@ -54,22 +57,54 @@ async function administer(cluster: RealCluster): Promise<void> {
 }
 
 /** Appends to a stream at each node, reads all of it at each node, and consumes it in a group. */
-async function servesStreams({ nodes }: RealCluster): Promise<void> {
+async function servesStreams({ nodes }: RealCluster, name: string): Promise<void> {
   const logs = nodes.map((node) => connect(urlOf(node)));
   let expected = '-1';
-  for (const [i, log] of logs.entries()) expected = await log.stream('chat/tea').append([i], { expected });
+  for (const [i, log] of logs.entries()) expected = await log.stream(`${name}/tea`).append([i], { expected });
   for (const log of logs) {
     const values: unknown[] = [];
-    for await (const { value } of log.stream('chat/tea').read()) values.push(value);
+    for await (const { value } of log.stream(`${name}/tea`).read()) values.push(value);
     assert.equal(values, [0, 1, 2]);
     await log.close();
   }
   const [first, second] = nodes as [RealNode, RealNode];
-  await createGroup(first, 'tasters', { streams: 'chat/*' });
+  await createGroup(first, name, { streams: `${name}/*` });
   assert.equal(
-    (await drain(second, 'tasters')).map(({ value }) => value),
+    (await drain(second, name)).map(({ value }) => value),
     [0, 1, 2],
   );
+}
+
+/** Upgrades the log format while node 1 is down. From then on, no node can go back to the release. */
+async function upgradesFormat(cluster: RealCluster, clients: Clients, release: string): Promise<void> {
+  const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
+  await refusesStreams(cluster);
+  assert.is(await cluster.violations(), 0);
+  await first.kill();
+  const { code, out, err } = await upgrade(cluster);
+  assert.equal([code, out], [0, 'The log has format 5 now.\n'], err);
+
+  // Node 1 missed the upgrade. The release starts there, but the others do not let it take part.
+  first.release = release;
+  first.start();
+  await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes('agreed on format 5')));
+  await clients.served(20, [second, third]);
+  await first.kill();
+  first.release = undefined;
+  first.start();
+  await cluster.ready();
+  await clients.served(20);
+
+  // The way back is closed as soon as the format is agreed, even before there is a stream.
+  assert.is(await cluster.violations(2), 0);
+  await second.kill('SIGTERM');
+  await refusesFolder(second, release);
+  second.start();
+  await cluster.ready();
+}
+
+async function refusesFolder(node: RealNode, release: string): Promise<void> {
+  assert.match(await failedStart(node, release), /written by a newer version of this program/);
 }
 
 for (const release of keptReleases) {
@@ -99,35 +134,25 @@ for (const release of keptReleases) {
           await remembersStarts(cluster, starts);
           if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
           // On the way forward the leader is the last old voter. On the way back a follower is the first.
-          if (pass < 2 && node.id < 3) await refusesUpgrade(cluster);
+          if (pass < 2 && node.id < 3)
+            await (hasStreams(release) ? servesStreams(cluster, `mixed-${pass}-${node.id}`) : refusesUpgrade(cluster));
         }
         await cluster.leads(3);
       }
-      const [first, second] = cluster.nodes as [RealNode, RealNode];
+      const first = cluster.node(1);
       assert.is(await agreedFormat(first), newestFormatOf[release]);
-      await refusesStreams(cluster);
-
-      const { code, out, err } = await upgrade(cluster);
-      assert.equal([code, out], [0, 'The log has format 5 now.\n'], err);
+      if (!hasStreams(release)) await upgradesFormat(cluster, clients, release);
+      await servesStreams(cluster, 'chat');
       await clients.served(20);
-      // The way back is closed as soon as the format is agreed, even before there is a stream.
-      assert.is(await cluster.violations(1), 0);
-      await first.kill('SIGTERM');
-      const refusals = [await failedStart(first, release)];
-      first.start();
-      await cluster.ready();
-      await servesStreams(cluster);
-      await clients.served(20);
-      await allIsWell(cluster, await clients.stop(), 13);
+      await allIsWell(cluster, await clients.stop(), hasStreams(release) ? 12 : 15);
       await succeeds(cluster.nodes, ['backup', backup]);
       assert.ok(
         readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
         'the backup differs',
       );
 
-      await second.kill();
-      refusals.push(await failedStart(second, release));
-      for (const refusal of refusals) assert.match(refusal, /written by a newer version of this program/);
+      await first.kill();
+      if (!hasStreams(release)) await refusesFolder(first, release);
     });
   });
 }

@@ -41,7 +41,7 @@ function catchesUp(scenario: Scenario, id: NodeId, ms: number): number {
   return scenario.now - since;
 }
 
-Catchup("sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)", () => {
+slow(Catchup)("sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)", () => {
   for (const away of someOf([1, 2])) {
     const scenario = Scenario.up({ ...small, seed: away });
     const { cluster } = scenario;
@@ -69,7 +69,29 @@ Catchup("sends a follower 4,000 missed messages from the leader's disk during li
   }
 });
 
-Catchup('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
+Catchup('does not slow writes down while a follower is paused, and sends it the rest when it resumes (R7, R9)', () => {
+  const scenario = Scenario.up(small);
+  const { cluster } = scenario;
+  const slowestWriteMs = (): number => {
+    const since = scenario.now;
+    for (let i = 0; i < 20; i++) {
+      fill(scenario, 2 + (i % 2), 20);
+      scenario.run(100);
+    }
+    return Math.max(...scenario.done(since).map(({ askedAt, answeredAt }) => answeredAt - askedAt));
+  };
+  const withThreeMs = slowestWriteMs();
+  const at = scenario.now;
+  cluster.pause(1);
+  const withTwoMs = slowestWriteMs();
+  assert.ok(withTwoMs < 2 * withThreeMs, `${withThreeMs} ms with three nodes, ${withTwoMs} ms with two`);
+  assert.ok(inMemory(scenario, 3) < 4 * tailBytes, 'the leader keeps what the follower missed in memory');
+  cluster.resume(1);
+  assert.equal(scenario.verdict(), []);
+  assert.equal(scenario.lines('election_started', at), []);
+});
+
+slow(Catchup)('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
   for (const why of someOf(['its link', 'its disk'] as const)) {
     const scenario = Scenario.up({ ...small });
     const { cluster } = scenario;
@@ -103,32 +125,35 @@ Catchup('does not depose a leader with one follower dead and the other one far b
   }
 });
 
-Catchup('does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)', () => {
-  for (const bytesPerSecond of someOf([150_000, 2_000_000, 10_000_000])) {
-    const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
-    const { cluster } = scenario;
-    cluster.kill(1);
-    fill(scenario, 3, 1000);
-    for (const [a, b] of [
-      [3, 1],
-      [1, 3],
-    ] as const)
-      cluster.network.shape(a, b, { bytesPerSecond });
-    scenario.writeAlways(20);
-    const at = scenario.now;
-    cluster.start(1);
-    scenario.run(20);
-    catchesUp(scenario, 1, 30_000);
-    scenario.run(500);
-    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${bytesPerSecond} bytes a second`));
-    // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
-    if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
-    assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
-    assert.equal(scenario.verdict(), []);
-  }
-});
+slow(Catchup)(
+  'does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)',
+  () => {
+    for (const bytesPerSecond of someOf([150_000, 2_000_000, 10_000_000])) {
+      const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
+      const { cluster } = scenario;
+      cluster.kill(1);
+      fill(scenario, 3, 1000);
+      for (const [a, b] of [
+        [3, 1],
+        [1, 3],
+      ] as const)
+        cluster.network.shape(a, b, { bytesPerSecond });
+      scenario.writeAlways(20);
+      const at = scenario.now;
+      cluster.start(1);
+      scenario.run(20);
+      catchesUp(scenario, 1, 30_000);
+      scenario.run(500);
+      assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${bytesPerSecond} bytes a second`));
+      // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
+      if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
+      assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
+      assert.equal(scenario.verdict(), []);
+    }
+  },
+);
 
-Catchup('continues when acknowledgements arrive seconds late, in the middle of a disk read', () => {
+slow(Catchup)('continues when acknowledgements arrive seconds late, in the middle of a disk read', () => {
   for (const seed of seeds(6)) {
     const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, seed });
     const { cluster } = scenario;
@@ -144,7 +169,7 @@ Catchup('continues when acknowledgements arrive seconds late, in the middle of a
   }
 });
 
-Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
+slow(Catchup)('resumes where it left off when the connection breaks (R7, R9)', () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;
@@ -198,7 +223,7 @@ slow(Catchup)('sends a learner each message about once, despite repeated disconn
   assert.equal(scenario.verdict([1, 2, 3, 4]), []);
 });
 
-Catchup("continues from the new leader's disk when the leader dies during catch-up (R5, R7)", () => {
+slow(Catchup)("continues from the new leader's disk when the leader dies during catch-up (R5, R7)", () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;

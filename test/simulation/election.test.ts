@@ -69,7 +69,7 @@ slow(Election)('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)',
   }
 });
 
-Election('is not disturbed by followers that pause (R12, R13, R20)', () => {
+slow(Election)('is not disturbed by followers that pause (R12, R13, R20)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -105,7 +105,7 @@ slow(Election)('has few leader changes when the highest node flaps 30 times (R17
   assertHeals(scenario);
 });
 
-Election('has few leader changes when the highest node is killed every few seconds (R17)', () => {
+slow(Election)('has few leader changes when the highest node is killed every few seconds (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -120,7 +120,7 @@ Election('has few leader changes when the highest node is killed every few secon
   assertHeals(scenario);
 });
 
-Election('recovers from a promise made to a candidate that died (R18)', () => {
+slow(Election)('recovers from a promise made to a candidate that died (R18)', () => {
   for (const seed of seeds(6)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
@@ -139,7 +139,7 @@ Election('recovers from a promise made to a candidate that died (R18)', () => {
   }
 });
 
-Election(
+slow(Election)(
   "renews the leader's epoch, without stepping down, if a follower promised a dead candidate a higher one (R18)",
   () => {
     const scenario = busy();
@@ -170,7 +170,7 @@ Election(
   },
 );
 
-Election('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
+slow(Election)('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
   const scenario = busy();
   const { cluster, told } = scenario;
   const random = new SeededRandom('stalls');
@@ -188,7 +188,7 @@ Election('keeps its leader when both followers stall together (check quorum, R16
   assertHeals(scenario);
 });
 
-Election('recovers from a restart of all nodes, three first and the rest later (R21, R15)', () => {
+slow(Election)('recovers from a restart of all nodes, three first and the rest later (R21, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -205,7 +205,7 @@ Election('recovers from a restart of all nodes, three first and the rest later (
   }
 });
 
-Election('ranks by priority before id, in the first election and when a node returns (R14, R15, R17)', () => {
+slow(Election)('ranks by priority before id, in the first election and when a node returns (R14, R15, R17)', () => {
   const scenario = new Scenario({
     priorities: new Map([
       [1, 10],
@@ -232,7 +232,7 @@ Election('ranks by priority before id, in the first election and when a node ret
   assert.equal(scenario.verdict(), []);
 });
 
-Election('resolves duelling candidates even if most disks are slow (R15)', () => {
+slow(Election)('resolves duelling candidates even if most disks are slow (R15)', () => {
   const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5, 6, 7] });
   const { cluster } = scenario;
   for (const id of [1, 2, 3, 4]) cluster.disk(id).faults.slowFsyncMs = 600;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { decodeSlot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 
 const Full = suite('a full disk that missed a trim');
 
@@ -60,7 +60,7 @@ const cases: readonly (readonly [string, number, (scenario: Scenario) => void])[
   ['when it has no retained message and must reset its log', allGone, () => {}],
   ['in a new epoch, although it cannot persist the promise', allGone, (scenario) => restart(scenario, 3, 'kill')],
 ];
-for (const [when, firstId, happens] of cases)
+for (const [when, firstId, happens] of someOf(cases))
   Full(`frees space by itself ${when}`, () => {
     const scenario = aNodeBehind();
     happens(scenario);
@@ -69,7 +69,7 @@ for (const [when, firstId, happens] of cases)
     assertIsBack(scenario, firstId);
   });
 
-Full('frees space by itself despite a power cut at any step', () => {
+slow(Full)('frees space by itself despite a power cut at any step', () => {
   for (const step of seeds(9)) {
     const scenario = aNodeBehind();
     trim(scenario, allGone);

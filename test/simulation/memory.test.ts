@@ -2,14 +2,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertAgrees, busyDisks, errorOf, serves, three } from '../support/scenes.ts';
+import { assertAgrees, busyDisks, codeOf, errorOf, serves, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 
 /** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
 const Memory = suite('memory');
 
-Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
+slow(Memory)('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   const log = cluster.node(1).facade.logId();
@@ -28,7 +28,7 @@ Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)',
   assert.ok(cluster.messages(2).length > 100);
 });
 
-Memory('stalls but loses nothing when two of three logs are lost (--memory, R-D3)', () => {
+slow(Memory)('stalls but loses nothing when two of three logs are lost (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   scenario.stopWriting();
@@ -37,6 +37,7 @@ Memory('stalls but loses nothing when two of three logs are lost (--memory, R-D3
   for (const id of [1, 2]) cluster.start(id);
   scenario.run(20_000);
   assert.is(cluster.leader, null);
+  for (const id of three) assert.is(codeOf(scenario.written(id, { timeoutMs: 500 })), 'NO_LEADER');
   assert.is(cluster.messages(3).length, scenario.done().length);
 });
 
@@ -84,7 +85,7 @@ function assertBeginsAnew(scenario: Scenario, what: string): void {
   assert.is(scenario.written(1).kind, 'done', what);
 }
 
-Memory('recovers from a restart of all nodes although connections break at any moment', () => {
+slow(Memory)('recovers from a restart of all nodes although connections break at any moment', () => {
   for (const at of someOf(Array.from({ length: 60 }, (_, i) => 2 * i))) {
     const scenario = Scenario.up({ memory: true, seed: at });
     const { cluster } = scenario;
@@ -105,7 +106,7 @@ Memory('recovers from a restart of all nodes although connections break at any m
   }
 });
 
-Memory('recovers from a restart of all nodes although one detects it long before the others', () => {
+slow(Memory)('recovers from a restart of all nodes although one detects it long before the others', () => {
   for (const early of three)
     for (const afterMs of someOf([60, 200, 1000, 5000])) {
       const [a, b] = three.filter((id) => id !== early) as [NodeId, NodeId];
@@ -125,7 +126,7 @@ Memory('recovers from a restart of all nodes although one detects it long before
     }
 });
 
-Memory('keeps writes made after a restart of all nodes when one node restarts again (R-D3)', () => {
+slow(Memory)('keeps writes made after a restart of all nodes when one node restarts again (R-D3)', () => {
   for (const again of three) {
     const scenario = Scenario.up({ memory: true, seed: again });
     const { cluster } = scenario;

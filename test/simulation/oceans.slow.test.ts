@@ -83,6 +83,7 @@ for (const megabits of someOf([10, 50]))
       fill(scenario, leader, 12);
       for (const [a, b] of pairs) shape(scenario, a, b, megabits);
       scenario.writeAlways(40);
+      const startedAt = scenario.now;
       cluster.start(away);
       scenario.run(2000); // Let it finish the handshake and measure the links.
       const at = scenario.now;
@@ -91,6 +92,8 @@ for (const megabits of someOf([10, 50]))
       assert.ok(tookMs < 4 * transmitMs + 4000, `${tookMs} ms, its bytes alone take ${transmitMs} ms`);
       scenario.run(2000);
       assertCalm(scenario, at, `node ${away} catches up`);
+      const informed = scenario.lines('leader_elected', startedAt).map(({ node }) => node);
+      assert.equal(informed, [away], scenario.withLogLines('only the node that returns learns of a leader, once'));
       assert.ok(scenario.longestPauseMs(at) < 1500, `${scenario.longestPauseMs(at)} ms without a write`);
       assert.equal(scenario.verdict(), []);
     }

@@ -63,7 +63,7 @@ slow(Partitions)('stays available with any single link cut in any one direction 
     }
 });
 
-Partitions('stays available with any two links of five nodes cut in any one direction', () => {
+slow(Partitions)('stays available with any two links of five nodes cut in any one direction', () => {
   for (const seed of seeds(3)) {
     const random = new SeededRandom(`links ${seed}`);
     const scenario = busy({ voters: five, seed });
@@ -78,7 +78,7 @@ Partitions('stays available with any two links of five nodes cut in any one dire
   }
 });
 
-Partitions("keeps its leader in Cloudflare's partial partition of November 2020 (R12, R13)", () => {
+slow(Partitions)("keeps its leader in Cloudflare's partial partition of November 2020 (R12, R13)", () => {
   const scenario = busy();
   const at = scenario.now;
   scenario.cluster.network.cut(1, 3);
@@ -98,7 +98,7 @@ Partitions("keeps its leader in Cloudflare's partial partition of November 2020 
   assertHeals(scenario);
 });
 
-Partitions('elects the hub when it is the only node that reaches a majority (R14, R15)', () => {
+slow(Partitions)('elects the hub when it is the only node that reaches a majority (R14, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     cutEach(scenario, [2, 3, 4, 5]);
@@ -107,7 +107,7 @@ Partitions('elects the hub when it is the only node that reaches a majority (R14
   }
 });
 
-Partitions('elects a hub that has the oldest log, which then adopts what it missed (R13, R5)', () => {
+slow(Partitions)('elects a hub that has the oldest log, which then adopts what it missed (R13, R5)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -123,7 +123,7 @@ Partitions('elects a hub that has the oldest log, which then adopts what it miss
   }
 });
 
-Partitions('keeps its leader in a ring where each node reaches a bare majority (R12)', () => {
+slow(Partitions)('keeps its leader in a ring where each node reaches a bare majority (R12)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const at = scenario.now;
@@ -134,21 +134,26 @@ Partitions('keeps its leader in a ring where each node reaches a bare majority (
   }
 });
 
-Partitions('does not change the leader when one link heals (R12, R13)', () => {
-  for (const [a, b] of [
-    [1, 3],
-    [2, 3],
-    [1, 2],
-  ] as const) {
-    const scenario = busy({ seed: a + b });
-    scenario.cluster.network.cut(a, b);
-    scenario.run(5000);
-    scenario.cluster.network.heal();
-    const at = scenario.now;
-    scenario.run(5000);
-    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${a} and ${b}`));
-    assertHeals(scenario);
-  }
-});
+slow(Partitions)(
+  'does not change the leader when one link is cut or heals, and fails no write that has a path (R12, R13)',
+  () => {
+    for (const [a, b] of [
+      [1, 3],
+      [2, 3],
+      [1, 2],
+    ] as const) {
+      const scenario = busy({ seed: a + b });
+      const at = scenario.now;
+      scenario.cluster.network.cut(a, b);
+      scenario.run(5000);
+      scenario.cluster.network.heal();
+      scenario.run(5000);
+      assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${a} and ${b}`));
+      assertHeals(scenario);
+      const failed = scenario.told.filter((write) => write.answer?.kind !== 'done' && (write.at !== a || b !== 3));
+      assert.is(failed.length, 0, scenario.withLogLines(`${a} and ${b}`));
+    }
+  },
+);
 
 Partitions.run();

@@ -49,6 +49,7 @@ Voters('a machine that was lost before the log format was upgraded can also be r
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
+  const lostAt = scenario.now;
   cluster.kill(1);
   cluster.join(4);
   cluster.start(4);
@@ -58,6 +59,7 @@ Voters('a machine that was lost before the log format was upgraded can also be r
   cluster.start(1);
   scenario.run(2000);
   assert.equal(votersOf(scenario, 2), ['1 copies', '2 votes', '3 votes', '4 votes']);
+  assert.ok(scenario.longestPauseMs(lostAt) < 200, `${scenario.longestPauseMs(lostAt)} ms without a write`);
   assert.equal(scenario.verdict([1, 2, 3, 4]), []);
 });
 

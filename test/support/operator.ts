@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { HealthProblem } from '../../http/cluster/problems.ts';
 import { type Ran, run } from '../command/running.ts';
 import type { RealNode } from './realNode.ts';
-import { until } from './waiting.ts';
+import { until, untilTrue } from './waiting.ts';
 
 export const urlsOf = (nodes: readonly RealNode[]): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 
@@ -21,10 +21,17 @@ export async function statusSays(nodes: readonly RealNode[], advice: RegExp): Pr
     last = await run(urlsOf(nodes), ['status']);
     return advice.test(last.err) ? last : undefined;
   };
-  return until(`status to say ${advice}`, look, 60_000, 300).catch((error: Error) => {
+  return until(`status to say ${advice}`, look, 60_000, 100).catch((error: Error) => {
     throw new Error(`${error.message}; it said:\n${last?.out}${last?.err}`);
   });
 }
+
+/** Waits until this node is connected to all the others in a cluster of `count`. */
+export const hearsAll = (node: RealNode, count = 3): Promise<void> =>
+  untilTrue(`${node.id} to hear ${count} nodes`, async () => {
+    const members = (await node.call('/cluster')).json.nodes as readonly { readonly is_up: boolean }[];
+    return members.filter(({ is_up }) => is_up).length === count;
+  });
 
 export async function problemsAt(node: RealNode): Promise<readonly HealthProblem[]> {
   return ((await node.health())?.json.troubles ?? []) as readonly HealthProblem[];

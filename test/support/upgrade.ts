@@ -14,11 +14,11 @@ import { ok } from './wholeReads.ts';
 
 export interface Clients {
   /** Waits until every running node has served `count` more writes of each kind and `count` more linearizable reads. */
-  served(count: number): Promise<void>;
+  served(count: number, running?: readonly RealNode[]): Promise<void>;
   stop(): Promise<readonly Event[]>;
 }
 
-/** These tests spend most of their time starting nodes, so the clients pause to leave them CPU time. */
+/** Each client pauses this long after a call, however slow the nodes are. */
 const thinkMs = 50;
 
 /** Starts three kinds of client: writers that never retry, writers that retry with an idempotency key, and readers. */
@@ -27,10 +27,9 @@ export function startClients({ targets, nodes }: RealCluster): Clients {
   const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs });
   const reading = startReading(nodes, once, thinkMs);
   return {
-    served: async (count) => {
+    served: async (count, running = nodes.filter((node) => node.running)) => {
       const lists: readonly (readonly (Append | Read)[])[] = [once.operations, byKey.operations, reading.reads];
       const since = lists.map(({ length }) => length);
-      const running = nodes.filter((node) => node.running);
       await untilTrue(`${running.map(({ id }) => id).join(' and ')} to serve all clients`, () =>
         lists.every((list, i) => {
           const done = list.slice(since[i]).filter((each) => each.kind === 'read' || isDone(each));
@@ -48,24 +47,9 @@ export function startClients({ targets, nodes }: RealCluster): Clients {
   };
 }
 
-/**
- * Has an earlier release write the cluster's first message, so that only an operator can upgrade the log format. Then restarts
- * all nodes on the current build.
- */
-export async function begunBy(release: string, cluster: RealCluster): Promise<void> {
-  for (const next of [release, undefined]) {
-    for (const node of cluster.nodes) node.release = next;
-    cluster.start();
-    await cluster.ready();
-    await cluster.leads(Math.max(...cluster.ids));
-    if (next === undefined) return;
-    assert.is((await cluster.nodes[0]?.post('the first'))?.status, 200);
-    for (const node of cluster.nodes) await node.kill('SIGTERM');
-  }
-}
-
 /** The newest log format that each kept release knows. */
-export const newestFormatOf: Readonly<Record<string, number>> = { '0.1.0': 1, '0.7.1': 4 };
+export const newestFormatOf: Readonly<Record<string, number>> = { '0.1.0': 1, '0.7.1': 4, '0.8.0': 5 };
+export const hasStreams = (release: string): boolean => (newestFormatOf[release] as number) >= 5;
 
 /** The cluster's log format, according to a node of this release. */
 export const agreedFormat = async (node: RealNode): Promise<number> =>

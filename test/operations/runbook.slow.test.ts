@@ -2,9 +2,12 @@
 import { renameSync, rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { run } from '../command/running.ts';
-import { commandIn, healthSays, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';
-import { longTimeouts, type RealNode, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { inProcess, withRunningInProcess } from '../support/inProcessCluster.ts';
+import { commandIn, healthSays, hearsAll, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';
+import type { RealNode } from '../support/realCluster.ts';
+import { agreedFormat } from '../support/upgrade.ts';
 
 const Runbook = suite('the runbook');
 
@@ -17,7 +20,7 @@ const restartEmpty = (node: RealNode): Promise<void> =>
   restart(node, () => rmSync(node.dataDir, { recursive: true, force: true }));
 
 Runbook('leads from one lost disk to voters, and from two to a rescue and back to three voters', async () => {
-  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+  await withRunningInProcess({}, async (cluster) => {
     const { nodes } = cluster;
     const [one, two, three] = nodes as [RealNode, RealNode, RealNode];
     for (const text of ['a', 'b', 'c']) await one.post(text);
@@ -74,6 +77,7 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
 
     await Promise.all([two, three].map(restartEmpty));
     await statusSays(nodes, /^NOT_A_VOTER: \[nodes 2 and 3\] .*voters LIST.*\n$/);
+    await hearsAll(one);
     await succeeds(nodes, ['voters', '1,2,3', '--yes']);
     await statusSays(nodes, /^$/);
 
@@ -86,7 +90,7 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
 });
 
 Runbook('tells a split network, a wrong secret and a foreign folder from lost nodes', async () => {
-  await withRunningCluster({ env: longTimeouts, cables: true }, async (cluster) => {
+  await withRunningInProcess({ cables: true }, async (cluster) => {
     const { nodes } = cluster;
     const [one, two] = nodes as [RealNode, RealNode, RealNode];
     cluster.cut(1);
@@ -104,7 +108,7 @@ Runbook('tells a split network, a wrong secret and a foreign folder from lost no
     assert.not.match(await healthSays(two, 'WRONG_SECRET', /nodes 1 and 3/), 'rescue');
     await statusSays(nodes, /^(?:WRONG_SECRET: .*\n)+$/);
 
-    await withRunningCluster({}, async (other) => {
+    await withRunningInProcess({}, async (other) => {
       await other.stop();
       await restart(two, () => Object.assign(two.env, { CLUSTER_SECRET, DATA_DIR: other.node(2).dataDir }));
       await healthSays(one, 'CONFIG_MISMATCH', /node 2 have data folders of different clusters/);
@@ -116,13 +120,14 @@ Runbook('tells a split network, a wrong secret and a foreign folder from lost no
 });
 
 Runbook('goes on working with the old addresses after a move to new machines', async () => {
-  await withRunningCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
+  await withRunningInProcess({ nodes: 1 }, async (cluster) => {
     const old = cluster.node(1);
     await old.post('a');
     await old.post('b');
-    const next = await cluster.join(2);
+    const next = inProcess(cluster, await cluster.join(2));
     next.start();
     await healthSays(next, 'NOT_A_VOTER', /It replicates the log/);
+    await hearsAll(old, 2);
     for (const _ of ['changes it', 'finds it done']) await succeeds([old], ['voters', '2', '--yes']);
     await cluster.leads(2);
     for (const words of [['keep', '--days', '7', '--yes'], ['trim', '2', '--yes'], ['upgrade'], ['incidents']])
@@ -136,64 +141,18 @@ Runbook('goes on working with the old addresses after a move to new machines', a
 });
 
 Runbook('says how to start again when a majority has lost a log that was kept in memory', async () => {
-  await withRunningCluster({ env: { ...longTimeouts, MEMORY: '1' } }, async (cluster) => {
+  await withRunningInProcess({ env: { MEMORY: '1' } }, async (cluster) => {
     const { nodes } = cluster;
     await cluster.node(1).post('a');
     await Promise.all([cluster.kill(2), cluster.kill(3)]);
     cluster.start(2, 3);
     assert.is((await statusSays(nodes, /\[nodes 2 and 3\] .*in memory.*stop all nodes, then start them/)).code, 3);
-    await cluster.stop();
+    for (const id of [2, 3]) assert.is((await cluster.node(id).post('first again?', { timeoutMs: 50 })).status, 503);
+    await Promise.all(nodes.map((node) => node.kill()));
     cluster.start();
     await cluster.ready();
     assert.is((await cluster.node(1).post('anew')).json.id, 1);
-  });
-});
-
-Runbook('refuses a change at once while release 0.1.0 is in the way, and names the nodes to restart', async () => {
-  await withCluster({ env: longTimeouts }, async (cluster) => {
-    const { nodes } = cluster;
-    const [one, two, three] = nodes as [RealNode, RealNode, RealNode];
-    const restartWith = async (node: RealNode, release?: string): Promise<void> => {
-      await restart(node, () => Object.assign(node, { release }));
-      await cluster.ready();
-      await cluster.leads(3);
-      // The advice names only the nodes that the restarted one is connected to.
-      await untilTrue(`${node.id} to hear all nodes`, async () => {
-        const members = (await node.call('/cluster')).json.nodes as readonly { readonly is_up: boolean }[];
-        return members.every(({ is_up }) => is_up);
-      });
-    };
-    const refuses = async (words: readonly string[], reason: RegExp): Promise<void> => {
-      const { code, err } = await run(urlsOf(nodes), [...words, '--yes']);
-      assert.equal([code, reason.test(err)], [1, true], err);
-    };
-    for (const node of nodes) node.release = '0.1.0';
-    cluster.start();
-    await cluster.ready();
-    await one.post('a');
-    await one.post('b');
-    await succeeds(nodes, ['status']);
-    await refuses(['upgrade'], /These nodes run release 0\.1\.0/);
-
-    await restartWith(one);
-    await untilTrue('1 to follow 3', async () => (await one.health())?.json.leader_id === 3);
-    const { status, json } = await one.call('/cluster', { method: 'PATCH', body: '{"format": 4}' });
-    assert.equal([status, json.code, json.outcome], [409, 'CLUSTER_REFUSED', 'not_done']);
-    for (const words of [['upgrade'], ['trim', '2'], ['keep', '--days', '7'], ['voters', '1']])
-      await refuses(words, /the leader, node 3, runs release 0\.1\.0, .* Restart nodes 2 and 3/);
-    await succeeds(nodes, ['voters', '1,2,3']);
-
-    await restartWith(three);
-    for (const words of [['upgrade'], ['trim', '2']]) await refuses(words, /Restart node 2 with the new release/);
-
-    // A voter that is down does not block the upgrade, but it is refused when it comes back with the old release.
-    await two.kill();
-    await statusSays(nodes, /no connection to node 2/);
-    await succeeds(nodes, ['upgrade', '--yes']);
-    two.start();
-    await statusSays(nodes, /^OLD_RELEASE: .*refuses node 2.*\n$/);
-    await restartWith(two);
-    await statusSays(nodes, /^$/);
+    assert.is(await agreedFormat(cluster.node(1)), newestFormat);
   });
 });
 

@@ -1,8 +1,9 @@
-/** One node has a different secret. Both sides report it, and neither logs the secret. */
+/** Environment variables that differ between the nodes of a cluster. */
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RealNode, until, withCluster } from '../support/realCluster.ts';
+import { withInProcessCluster } from '../support/inProcessCluster.ts';
+import { type RealNode, until } from '../support/realCluster.ts';
 
 const Secret = suite('a wrong secret');
 
@@ -18,7 +19,7 @@ const strangersOf = (node: RealNode): Promise<readonly unknown[]> =>
 
 Secret("is reported in the listener's log, and by /health on both sides", async () => {
   const envOf = (id: number): NodeJS.ProcessEnv => ({ CLUSTER_SECRET: secrets[id === 1 ? 1 : 0] });
-  await withCluster({ envOf }, async (cluster) => {
+  await withInProcessCluster({ envOf }, async (cluster) => {
     for (const node of cluster.nodes) node.start();
     const odd = cluster.node(1);
     const { msg, address, claimed } = await odd.logged('greeting_refused');
@@ -37,4 +38,19 @@ Secret("is reported in the listener's log, and by /health on both sides", async 
   });
 });
 
-Secret.run();
+const Priority = suite('NODE_PRIORITY');
+
+Priority('decides which node leads, and appears in the metrics', async () => {
+  const priorities = ['10', '5', '0'];
+  await withInProcessCluster({ envOf: (id) => ({ NODE_PRIORITY: priorities[id - 1] }) }, async (cluster) => {
+    cluster.start();
+    await cluster.ready();
+    await cluster.leads(1);
+    for (const node of cluster.nodes) {
+      const { body } = await node.call('/metrics', { headers: { Accept: 'text/plain' } });
+      assert.match(String(body), `\ndlog_priority ${priorities[node.id - 1]}\n`);
+    }
+  });
+});
+
+for (const each of [Secret, Priority]) each.run();

@@ -19,11 +19,11 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
-import { folderOf, unpacked, unpackFolder } from '../formats/folders.ts';
-import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from '../formats/recording.ts';
+import { folderOf, unpacked, unpackFolder } from './folders.ts';
+import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from './recording.ts';
+import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { urlsOf } from '../support/operator.ts';
-import { type RealCluster, type RealNode, withCluster } from '../support/realCluster.ts';
-import { slow, someOf } from '../support/seeds.ts';
+import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 
@@ -34,7 +34,7 @@ Formats(
   async () => {
     const folder = folderOf(1);
     const whole = unpacked(join(folder, 'messages.ndjson'));
-    await withCluster({ nodes: 5 }, async (cluster) => {
+    await withInProcessCluster({ nodes: 5 }, async (cluster) => {
       const ids = [1, 4, 5];
       for (const id of ids) unpackFolder(join(folder, `${id}`), cluster.node(id).dataDir);
       cluster.start(...ids);
@@ -48,12 +48,12 @@ Formats(
   },
 );
 
-for (const version of someOf([2, 3, 4]))
+for (const version of [2, 3, 4])
   Formats(
     `version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`,
     async () => {
       const folder = folderOf(version);
-      await withCluster({ nodes: 1 }, async (cluster) => {
+      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
         const node = cluster.node(1);
         unpackFolder(join(folder, '1'), node.dataDir);
         cluster.start();
@@ -82,14 +82,19 @@ const recording: Recording = JSON.parse(String(unpacked(join(folderOf(5), 'recor
 const mustMatch = (actual: unknown, recorded: unknown, what: string): void =>
   assert.equal(withFieldsOf(recorded, actual), recorded, what);
 
-/** Gives the node the saved archive. Its clock is set to an hour after the recording, or its history would expire in a week. */
+const { now } = Date;
+Formats.after.each(() => {
+  Date.now = now;
+});
+
+/** Gives the node the saved archive. The clock is set to an hour after the recording, or its history would expire in a week. */
 function withSavedArchive(cluster: RealCluster): RealNode {
   const node = cluster.node(1);
   const archive = join(cluster.folder, 'archive');
   unpackFolder(join(folderOf(5), 'archive'), archive);
-  const setClock = `const { now } = Date; Date.now = () => now() + ${recording.period.to + 3_600_000 - Date.now()};`;
+  const offsetMs = recording.period.to + 3_600_000 - now();
+  Date.now = () => now() + offsetMs;
   node.env.ARCHIVE_URL = pathToFileURL(archive).href;
-  node.env.NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(setClock)}`;
   return node;
 }
 
@@ -112,7 +117,7 @@ async function continuesRecording(node: RealNode): Promise<void> {
 }
 
 Formats('version 5 keeps its messages, keys, streams, groups, settings and incident history', async () => {
-  await withCluster({ nodes: 1 }, async (cluster) => {
+  await withInProcessCluster({ nodes: 1 }, async (cluster) => {
     const node = withSavedArchive(cluster);
     unpackFolder(join(folderOf(5), '1'), node.dataDir);
     cluster.start();
@@ -132,8 +137,8 @@ Formats('version 5 keeps its messages, keys, streams, groups, settings and incid
   });
 });
 
-slow(Formats)('the archive of version 5 passes verification, and restores all of that but the history', async () => {
-  await withCluster({ nodes: 1 }, async (cluster) => {
+Formats('the archive of version 5 passes verification, and restores all of that but the history', async () => {
+  await withInProcessCluster({ nodes: 1 }, async (cluster) => {
     const node = withSavedArchive(cluster);
     const url = node.env.ARCHIVE_URL as string;
     for (const words of [

@@ -6,30 +6,23 @@ import * as assert from 'uvu/assert';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { type Ran, run } from '../command/running.ts';
 import { messagesIn } from '../history/messages.ts';
+import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { startLoad } from '../support/loadClient.ts';
-import {
-  longTimeouts,
-  type RealCluster,
-  type RealNode,
-  untilTrue,
-  withCluster,
-  withRunningCluster,
-} from '../support/realCluster.ts';
+import { hearsAll, urlsOf } from '../support/operator.ts';
+import type { RealCluster, RealNode } from '../support/realCluster.ts';
 
 const Rescue = suite('a rescue');
 
-const urlsOf = ({ nodes }: RealCluster): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 const rescue = ({ nodes }: RealCluster, { dataDir, env }: RealNode, ...more: readonly string[]): Promise<Ran> => {
   const { PEERS = '', CLUSTER_SECRET = '' } = env;
-  const urls = nodes.map(({ port }) => `http://127.0.0.1:${port}`);
-  return run(urls, ['rescue', dataDir, ...more], { env: { PEERS, CLUSTER_SECRET } });
+  return run(urlsOf(nodes), ['rescue', dataDir, ...more], { env: { PEERS, CLUSTER_SECRET } });
 };
 const idOf = async (node: RealNode, text: string): Promise<unknown> => (await node.post(text)).json.id;
 const listOf = async (node: RealNode): Promise<readonly (readonly [number, string])[]> =>
   messagesIn(await node.messages()).map(({ id, text }) => [id, text]);
 
 Rescue('keeps every message of the surviving log, and the cluster grows again', async () => {
-  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+  await withRunningInProcess({}, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     const load = startLoad({ targets: cluster.targets, connections: 8 });
     await load.progress(300);
@@ -38,8 +31,8 @@ Rescue('keeps every message of the surviving log, and the cluster grows again', 
     await load.progress(100);
     const early = await rescue(cluster, first);
     assert.equal([early.code, /nothing to rescue: 2 and 3 answer/.test(early.err)], [1, true], early.err);
-    await cluster.kill(2);
     await load.stop();
+    await cluster.kill(2);
     rmSync(second.dataDir, { recursive: true });
 
     // Node 3 is still running.
@@ -73,8 +66,8 @@ Rescue('keeps every message of the surviving log, and the cluster grows again', 
     }
     const viewOf = async (node: RealNode): Promise<ClusterView> =>
       (await node.call('/cluster')).json as unknown as ClusterView;
-    await untilTrue('both to copy', async () => (await viewOf(first)).nodes.filter((one) => one.is_up).length === 3);
-    const voters = await run(urlsOf(cluster), ['voters', '1,2,3', '--yes']);
+    await hearsAll(first);
+    const voters = await run(urlsOf(cluster.nodes), ['voters', '1,2,3', '--yes']);
     assert.is(voters.code, 0, voters.err);
     await cluster.ready();
     await cluster.leads(3);
@@ -86,21 +79,21 @@ Rescue('keeps every message of the surviving log, and the cluster grows again', 
       const { body } = await node.call('/metrics', { headers: { Accept: 'text/plain' } });
       assert.match(body.toString(), /^dlog_rescued 1$/m);
     }
-    assert.match((await run(urlsOf(cluster), ['status'])).out, /^rescued 20.*may be lost/m);
+    assert.match((await run(urlsOf(cluster.nodes), ['status'])).out, /^rescued 20.*may be lost/m);
 
     // A backup contains the gap in the ids, and so does a cluster restored from it.
     const file = join(first.dataDir, '..', 'backup.ndjson');
-    const saved = await run(urlsOf(cluster), ['backup', file]);
+    const saved = await run(urlsOf(cluster.nodes), ['backup', file]);
     assert.equal([saved.code, /are missing/.test(saved.err)], [0, true], saved.err);
-    const again = await run(urlsOf(cluster), ['backup', file, '--json']);
+    const again = await run(urlsOf(cluster.nodes), ['backup', file, '--json']);
     assert.equal([again.code, JSON.parse(again.out).new], [0, 0], again.err);
     const all = await listOf(first);
-    await withCluster({ nodes: 1 }, async (other) => {
+    await withInProcessCluster({ nodes: 1 }, async (other) => {
       const node = other.node(1);
       node.start();
       await other.ready();
       for (const _ of [1, 2]) {
-        const restored = await run(urlsOf(other), ['restore', file]);
+        const restored = await run(urlsOf(other.nodes), ['restore', file]);
         assert.equal([restored.code, restored.out], [0, `${all.length} messages restored\n`], restored.err);
       }
       assert.equal(await listOf(node), all);

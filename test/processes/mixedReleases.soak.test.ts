@@ -1,0 +1,3 @@
+import { runMixedReleases } from './mixedReleases.ts';
+
+runMixedReleases('soak');
