@@ -5,10 +5,11 @@ import { fileURLToPath } from 'node:url';
 const folder = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
 const built = (path: string): string => fileURLToPath(new URL(`../../scripts/${path}`, import.meta.url));
 
-/** The versions of the kept releases. */
+/** The versions of the kept releases, oldest first. */
 export const keptReleases: readonly string[] = readdirSync(folder)
   .filter((name) => name.endsWith('.mjs'))
-  .map((name) => name.slice(0, -'.mjs'.length));
+  .map((name) => name.slice(0, -'.mjs'.length))
+  .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 
 /** Stands for the current build as separate modules, which a preloaded script can patch and a profile can tell apart. */
 export const unbundled = 'unbundled';

@@ -223,7 +223,9 @@ class Run {
     const random = this.#random.fork(`releases of ${node.id}`);
     const start = node.start.bind(node);
     node.start = () => {
-      node.release = random.pick([undefined, ...keptReleases]);
+      // A new cluster agrees on the newest format that all its nodes know, and that would lock the older releases out.
+      const isFounder = node.id === 1 && node.process === undefined;
+      node.release = isFounder ? keptReleases[0] : random.pick([undefined, ...keptReleases]);
       start();
     };
   }
