@@ -9,6 +9,11 @@ import { Slowness } from '../runtime/slowness.ts';
 
 /** The number of unanswered pings after which a leader would be suspected. */
 const silentPings = 5;
+/**
+ * After a silence, the peer has measured very long round trips, and for a while it answers only once in five heartbeats. That is
+ * not another silence, so we wait for more pings.
+ */
+const recovery = { ms: 2000, silentPings: 7 };
 /** This many pings in a row must be slow. A single slow ping points to a busy process rather than to the link. */
 const slowPings = 3;
 const slowFromMs = 25;
@@ -23,6 +28,7 @@ export class PeerHealthLog {
   readonly #slowness = new Slowness(slowFromMs, timesUsual);
   #answeredAt = 0;
   #isSilent = false;
+  #recoveredAt = Number.NEGATIVE_INFINITY;
   #slowInRow = 0;
   #toldAt = Number.NEGATIVE_INFINITY;
 
@@ -42,13 +48,17 @@ export class PeerHealthLog {
   /** Called after each outgoing ping with the number of pings that are still unanswered. */
   pinged(unanswered: number): void {
     if (this.#isSilent || unanswered < silentPings) return;
+    if (unanswered < recovery.silentPings && this.#clock.now() - this.#recoveredAt < recovery.ms) return;
     this.#isSilent = true;
     this.#tell('peer_silent', 'has not answered for', this.#clock.now() - this.#answeredAt);
   }
 
   answered(rttMs: number): void {
     const now = this.#clock.now();
-    if (this.#isSilent) this.#tell('peer_heard', 'is answering again after', now - this.#answeredAt);
+    if (this.#isSilent) {
+      this.#recoveredAt = now;
+      this.#tell('peer_heard', 'is answering again after', now - this.#answeredAt);
+    }
     this.#isSilent = false;
     this.#answeredAt = now;
     this.#slowInRow = this.#slowness.isSlow(rttMs) ? this.#slowInRow + 1 : 0;

@@ -18,6 +18,8 @@ const handBackMs = 40_000;
 const togetherMs = 3000;
 /** Brief delays this soon after an outage count as part of the recovery. */
 const recoveryMs = 3000;
+/** A slow call is recorded when it ends, or at the next full second while it waits. So it began at most this much earlier. */
+const unrecordedMs = 1000;
 /** No call waits longer than this. */
 const longestWaitMs = 60_000;
 /** An outage is major if a call failed, or if clients were held up for this long. */
@@ -67,8 +69,8 @@ function explains(fault: Incident, symptom: Incident): boolean {
 const sameCause = (a: Cause, b: Cause): boolean => a.kind === b.kind && `${culpritsOf(a)}` === `${culpritsOf(b)}`;
 
 function belongTogether(a: Incident, b: Incident): boolean {
-  // A slow call may be recorded only after it has ended, so its wait began earlier.
-  const began = (one: Incident): number => one.from - (isWait(one) && isWait(a) !== isWait(b) ? one.max_ms : 0);
+  const began = (one: Incident): number =>
+    one.from - (isWait(one) && isWait(a) !== isWait(b) ? Math.min(one.max_ms, unrecordedMs) : 0);
   if (Math.max(began(a), began(b)) - Math.min(a.to, b.to) > slackMs) return false;
   return follows(a, b) || follows(b, a);
 }

@@ -21,17 +21,18 @@ export const sum = (all: readonly number[]): number => all.reduce((total, one) =
 
 /** Sorts the histories, and corrects what each node recorded with what the others know. */
 export function reconciled(nodes: readonly NodePast[]): readonly NodePast[] {
-  /** A single slow round trip says nothing about the link if the peer stalled, or may have. */
-  const isOfLink = ({ at, until = at, peer = 0, ms = 0 }: PastEvent): boolean => {
+  /** A single slow round trip says nothing about the link's speed if the peer stalled or may have, or if the link was cut. */
+  const isOfLink = (node: NodePast, { at, until = at, peer = 0, ms = 0 }: PastEvent): boolean => {
     const other = pastOf(nodes, peer);
-    const stalls = covers(other, at) ? other.absences.map((one) => overlap(one, { from: at, to: until })) : [ms];
-    return until - at >= 2 * sum(stalls.filter((stall) => stall > 0));
+    const msOf = (spans: readonly Span[]): number =>
+      sum(spans.map((one) => Math.max(0, overlap(one, { from: at, to: until }))));
+    return until - at >= 2 * Math.max(covers(other, at) ? msOf(other.absences) : ms, msOf(cutsOf(node, peer)));
   };
   return [...nodes]
     .sort((a, b) => a.id - b.id)
     .map((node) => ({
       ...node,
-      events: node.events.filter((event) => event.kind !== 'link_slow' || isOfLink(event)),
+      events: node.events.filter((event) => event.kind !== 'link_slow' || isOfLink(node, event)),
       absences: node.absences.map((one) => (one.kind === 'died' ? { ...one, from: diedAt(nodes, node.id, one) } : one)),
     }));
 }

@@ -24,7 +24,9 @@ export const historyResponder = (history: IncidentHistory, now: () => number = D
     const ago = agoIn(question);
     if (!ago) return done(nothing);
     const [from, to] = ago.map((ms) => now() - ms) as [number, number];
-    pack(history.past(from, to), done);
+    // A process that resumes may read this request before the overdue timer that records its pause. A history without that pause
+    // would put the blame on the links, so we let that timer run first.
+    setTimeout(() => pack(history.past(from, to), done));
   },
 });
 

@@ -8,6 +8,7 @@ import { ClientWaits } from '../../../http/incidents/clientWaits.ts';
 import { maxEvents } from '../../../http/incidents/eventList.ts';
 import { headerOf } from '../../../http/incidents/historyFormat.ts';
 import { IncidentHistory, type KeptPast } from '../../../http/incidents/incidentHistory.ts';
+import { historyResponder, pastIn } from '../../../http/incidents/recalled.ts';
 import { aged, type KeptSlice, shownOf } from '../../../http/incidents/slices.ts';
 import { waitsOf } from '../../../http/incidents/tally.ts';
 import { HistoryInFolder } from '../../../scripts/node/historyFile.ts';
@@ -225,6 +226,18 @@ Kept('gets coarser with age without losing any request', () => {
   const shown = shownOf(kept, 0, now);
   assert.ok(shown.length <= 600, `${shown.length}`);
   assert.is(countIn(shown), day.length);
+});
+
+Kept('tells a peer of a pause, even if it reads the request before it has noticed the pause', async () => {
+  const history = new IncidentHistory({ nodeId: 8001, release: '0.6.0', file: null });
+  history.listening(nothing).write('info', 'node_started', '');
+  setTimeout(() => history.paused(4000));
+  const bytes = await new Promise<Buffer>((done) => historyResponder(history).recall('[10000,0]', done));
+  const { absences } = await pastIn({ peer: 8001, kind: 'answered', bytes, aheadMs: 0, withinMs: 0 });
+  assert.equal(
+    absences.map(({ kind, from, to }) => [kind, to - from]),
+    [['paused', 4000]],
+  );
 });
 
 Kept.run();
