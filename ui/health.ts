@@ -54,7 +54,7 @@ export function healthOf(evidence: Evidence): Health {
   if (listenedMs < settleMs || own.status.uptimeSeconds < connectSeconds) return { kind: 'waiting', reasons: [] };
   if (!shortfall) return { kind: 'electing', reasons: [leaderless, ...problems] };
   const others = members.filter(({ node }) => reaches(own, node)).flatMap((member) => problemsOf(member, evidence));
-  return { kind: 'noMajority', reasons: [shortfall, (w) => w.noLeaderLong, ...others] };
+  return { kind: 'noMajority', reasons: [shortfall, (w) => w.noMajorityLong, ...others] };
 }
 
 const opinion =

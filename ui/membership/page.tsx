@@ -2,14 +2,12 @@
 import { computed } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
-import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
-import { viewOf } from '../../http/cluster/clusterView.ts';
-import { leader, members, own, state, useSubscription } from '../live.ts';
+import { health, leader, members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { Table } from '../table.tsx';
-import { copiedShare, cutOffIn, votersOf } from './parts.ts';
+import { adviceFor, copiedShare, votersOf } from './parts.ts';
 import { Retention } from './retention.tsx';
 import { clusterWords } from './words.ts';
 
@@ -36,7 +34,13 @@ export function ClusterPage() {
           <>
             <Members self={self} cluster={cluster} />
             <Agreed self={self} cluster={cluster} />
-            <WhatWaits self={self} cluster={cluster} />
+            {adviceFor(self, cluster, members.value, health.value, w).map(({ text, command }) => (
+              <p key={text} class="waits">
+                {text}
+                {command && ': '}
+                {command && <code>distributed-log {command}</code>}
+              </p>
+            ))}
           </>
         )}
       </section>
@@ -138,33 +142,4 @@ function Agreed({ self, cluster: { format: formats, isChanging, rescue, nodes } 
       )}
     </>
   );
-}
-
-function WhatWaits({ self, cluster }: Known) {
-  const w = words.value;
-  const cutOff = cutOffIn(votersOf(cluster), members.value);
-  const isCutOff = (id: NodeId): boolean => cutOff.some(({ node }) => node === id);
-  // A node that others can still reach is not lost, so it does not need to be replaced.
-  const steps = stepsFor(viewOf(cluster)).filter((step) => step.kind !== 'replace' || !step.lost.some(isCutOff));
-  const silent = votersOf(cluster).filter(({ id, isUp }) => !isUp && !isCutOff(id));
-  if (cutOff.length > 0)
-    return cutOff.map(({ node, heardBy }) => (
-      <p key={node} class="waits">
-        {w.cutOff(node, self, heardBy.join(', '))}
-      </p>
-    ));
-  const silentIds = silent.map(({ id }) => id).join(', ');
-  if (silent.length > 0 && !hasMajority(viewOf(cluster)))
-    return (
-      <p class="waits">
-        {w.noMajority(silentIds, self)}: <code>distributed-log rescue FOLDER</code>
-      </p>
-    );
-  if (steps.length === 0 && silent.length > 0 && !cluster.isChanging)
-    return <p class="waits">{w.lost(silentIds, self)}</p>;
-  return steps.map((step) => (
-    <p key={step.command} class="waits">
-      {reasonFor(step, w.steps)}: <code>distributed-log {step.command}</code>
-    </p>
-  ));
 }

@@ -1,6 +1,11 @@
 /** Values that the cluster page derives from the cluster status. Pure. */
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import { viewOf } from '../../http/cluster/clusterView.ts';
 import type { Member } from '../cluster.ts';
+import type { Health } from '../health.ts';
+import type { clusterWords } from './words.ts';
 
 /** The voters. During a membership change this is the new set: it includes joining nodes but not leaving ones. */
 export const votersOf = ({ nodes }: ClusterStatus): readonly ClusterNode[] =>
@@ -8,10 +13,29 @@ export const votersOf = ({ nodes }: ClusterStatus): readonly ClusterNode[] =>
 
 /** The voters that the serving node cannot reach, although other nodes can. */
 export const cutOffIn = (voters: readonly ClusterNode[], members: readonly Member[]): readonly Member[] =>
-  members.filter(
-    ({ node, standing, heardBy }) =>
-      standing === 'unheard' && heardBy.length > 0 && voters.some(({ id, isUp }) => id === node && !isUp),
-  );
+  members.filter(({ node, heardBy }) => heardBy.length > 0 && voters.some(({ id, isUp }) => id === node && !isUp));
+
+/** What an operator should do next. Each `command` is a subcommand of `distributed-log`. */
+export function adviceFor(
+  self: NodeId,
+  cluster: ClusterStatus,
+  members: readonly Member[],
+  health: Health,
+  w: (typeof clusterWords)['en'],
+): readonly { readonly text: string; readonly command?: string }[] {
+  // A node that has just started has not reached its peers yet, which is no reason for a rescue.
+  if (health.kind === 'waiting') return [];
+  // A node that others can still reach is not lost, so it does not need to be replaced.
+  const cutOff = cutOffIn(votersOf(cluster), members);
+  if (cutOff.length > 0) return cutOff.map(({ node, heardBy }) => ({ text: w.cutOff(node, self, heardBy.join(', ')) }));
+  const silent = votersOf(cluster)
+    .flatMap(({ id, isUp }) => (isUp ? [] : id))
+    .join(', ');
+  if (silent && !hasMajority(viewOf(cluster))) return [{ text: w.noMajority(silent, self), command: 'rescue FOLDER' }];
+  const steps = stepsFor(viewOf(cluster));
+  if (steps.length === 0 && silent && !cluster.isChanging) return [{ text: w.lost(silent, self) }];
+  return steps.map((step) => ({ text: reasonFor(step, w.steps), command: step.command }));
+}
 
 /** Catch-up progress from 0 to 1. It is rounded down, so it is 1 only if no entries are missing. */
 export const copiedShare = (missing: number, longest: number): number =>
