@@ -16,6 +16,9 @@ import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
 import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
 import { breakMs, LiveState } from './state.ts';
+// These two imports keep the shell in one chunk, which compresses better.
+import './standing.tsx';
+import './usePolled.ts';
 
 export const state = new LiveState();
 

@@ -1,10 +1,10 @@
 /** The pages. Each is loaded when it is first shown. */
 import { computed, effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
-import { useEffect } from 'preact/hooks';
 import { needsSignIn, wantsSignIn } from './access.ts';
 import { type Route, route } from './address.ts';
 import { words } from './preferences.ts';
+import { usePolled } from './usePolled.ts';
 
 type Shown = Route | 'signIn';
 export const shown = computed<Shown>(() => (needsSignIn.value || wantsSignIn.value ? 'signIn' : route.value));
@@ -65,18 +65,14 @@ const hasReloadFailed = (): boolean =>
 function Failed() {
   const w = words.value;
   const isRetrying = !hasReloadFailed();
-  useEffect(() => {
-    if (!isRetrying) return;
-    const leaving = new AbortController();
-    const timer = setInterval(async () => {
-      const response = await fetch(location.pathname, { cache: 'no-store', signal: leaving.signal }).catch(() => null);
-      if (response?.ok) location.reload();
-    }, retryMs);
-    return () => {
-      clearInterval(timer);
-      leaving.abort();
-    };
-  }, [isRetrying]);
+  usePolled<true>(
+    async (signal, hasWaited) => {
+      if (isRetrying && hasWaited && (await fetch(location.pathname, { cache: 'no-store', signal })).ok)
+        location.reload();
+      return true;
+    },
+    { pauseMs: () => retryMs },
+  );
   return (
     <p class="loading">
       {w.pageFailed} {isRetrying && `${w.pageRetries} `}

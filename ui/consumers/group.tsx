@@ -9,8 +9,7 @@ import { Chart, type Line } from '../overview/chart.tsx';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { type Sample, withMinute } from './history.ts';
-import { Counts, Progress, words } from './parts.tsx';
-import { usePolled } from './polling.ts';
+import { Counts, Progress, useEverySecond, words } from './parts.tsx';
 
 const shownLetters = 20;
 
@@ -20,7 +19,7 @@ type Props = { readonly summary: GroupSummary; readonly isOld: boolean };
 export function Group({ summary, samples, isOld }: Props & { readonly samples: readonly Sample[] }) {
   const [w, f] = [words.value, format.value];
   const { group, streams, lease_ms, backoff_ms, tries } = summary;
-  const status = usePolled((options) => log.describeGroup(group, options));
+  const status = useEverySecond((options) => log.describeGroup(group, options));
   const lines = useMemo<Line<Sample>[]>(
     () => [{ word: 'lag', colour: '--accent', value: ({ lags }) => lags.get(group) ?? null }],
     [group],
@@ -101,13 +100,15 @@ function Positions({ title, none, rows, of }: PositionsProps) {
 function Letters({ summary: { group, dead }, isOld }: Props) {
   const w = words.value;
   const name = `dead/${group}`;
-  const read = usePolled<{ readonly dead: number; readonly letters: readonly Letter[] }>(async (options, before) => {
-    if (before?.dead === dead) return before;
-    const letters: Letter[] = [];
-    for await (const { offset, value } of log.stream(name).read({ ...options, last: Math.min(dead, shownLetters) }))
-      letters.unshift({ ...(ArrayBuffer.isView(value) ? {} : Object(value)), value: undefined, at: offset });
-    return { dead, letters };
-  });
+  const read = useEverySecond<{ readonly dead: number; readonly letters: readonly Letter[] }>(
+    async (options, before) => {
+      if (before?.dead === dead) return before;
+      const letters: Letter[] = [];
+      for await (const { offset, value } of log.stream(name).read({ ...options, last: Math.min(dead, shownLetters) }))
+        letters.unshift({ ...(ArrayBuffer.isView(value) ? {} : Object(value)), value: undefined, at: offset });
+      return { dead, letters };
+    },
+  );
   const letters = read.value?.letters ?? [];
   return (
     <>

@@ -10,15 +10,14 @@ import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { Group } from './group.tsx';
 import { lastMinuteOf, type Sample, withSample } from './history.ts';
-import { Counts, Progress, words } from './parts.tsx';
-import { usePolled } from './polling.ts';
+import { Counts, Progress, useEverySecond, words } from './parts.tsx';
 
 /** This is outside the component, so that it survives a visit to another page. */
 let samples: readonly Sample[] = [];
 
 export function ConsumersPage() {
   const w = words.value;
-  const listed = usePolled(async (options) => {
+  const listed = useEverySecond(async (options) => {
     const groups = await log.listGroups(options);
     samples = withSample(samples, groups, Date.now());
     return groups;

@@ -1,10 +1,14 @@
 /** What the list of groups and the view of one group share. */
 import { computed } from '@preact/signals';
+import type { CallOptions } from '../../client/index.ts';
 import { format, words as sharedWords, wordsOf } from '../preferences.ts';
-import type { Polled } from './polling.ts';
+import { type Polled, usePolled } from '../usePolled.ts';
 import { consumerWords } from './words.ts';
 
 export const words = computed(() => ({ ...sharedWords.value, ...wordsOf(consumerWords) }));
+
+export const useEverySecond = <T,>(ask: (options: CallOptions, before: T | undefined) => Promise<T>): Polled<T> =>
+  usePolled<T>((signal, before) => ask({ signal, timeoutMs: 4000 }, before), { pauseMs: () => 1000, retryMs: 1000 });
 
 /** Says that an answer is awaited, or why the latest call failed and how old the data is. */
 export function Progress({ atMs, error }: Polled<unknown>) {

@@ -11,10 +11,11 @@ import type { IncidentsView } from '../../http/incidents/view.ts';
 import { place, route } from '../address.ts';
 import { download } from '../download.ts';
 import { asOfNodeMs, isLive } from '../live.ts';
+import { usePolled } from '../usePolled.ts';
 import { type Asked, type Chosen, placeIn, spanOf, textOf } from './address.ts';
 import { selectionIn } from './answer.ts';
 import type { Span } from './drawing.ts';
-import { fetchIncidents, poll, retryMs } from './polling.ts';
+import { fetchIncidents, incidentPolling } from './fetching.ts';
 import { readSaved, type Unreadable, viewIn } from './reading.ts';
 
 export const shownPlace = computed(() => placeIn(route.value === 'incidents' ? place.value : ''));
@@ -54,22 +55,15 @@ export const shownSpan = computed<Span>(() => {
 /** The polling interval: short enough to follow events, and long enough to put no real load on the node. */
 const pauseFor = (lengthMs: number): number => Math.min(60_000, Math.max(5000, lengthMs / 120));
 
-/** Fetches the range `to`, and returns the pause before the next request, or null if none is needed. */
-async function ask(to: string, isWanted: () => boolean): Promise<number | null> {
+/** Fetches the range `to`, and returns the pause before the next request. */
+async function ask(to: string, signal: AbortSignal): Promise<number> {
   const { asked: wanted } = placeIn(to);
-  if (isFinal(wanted)) return null;
+  if (file.peek() !== null || isFinal(wanted)) return Infinity;
   const time = 'lastMs' in wanted ? `since=${wanted.lastMs / 1000}s` : `from=${wanted.from}&to=${wanted.to}`;
-  try {
-    const view = viewIn(await fetchIncidents(time));
-    if ('why' in view) throw new Error(`The response has no valid “${view.detail}”`);
-    if (!isWanted()) return null;
-    answered.value = { to, view };
-    failure.value = null;
-    return pauseFor(lengthOf(wanted));
-  } catch (error) {
-    if (isWanted()) failure.value = error instanceof Error ? error.message : String(error);
-    return retryMs;
-  }
+  const view = viewIn(await fetchIncidents(time));
+  if ('why' in view) throw new Error(`The response has no valid “${view.detail}”`);
+  if (!signal.aborted) answered.value = { to, view };
+  return pauseFor(lengthOf(wanted));
 }
 
 /** Whether the data can no longer change: the range is in the past, and all nodes have responded. */
@@ -82,11 +76,14 @@ const lengthOf = (wanted: Asked): number => ('lastMs' in wanted ? wanted.lastMs 
 
 /** Polls for data while the page is mounted. */
 export function useAnswers(): void {
-  const [range, isFile] = [askedText.value, file.value !== null];
+  const inputs = [askedText.value, file.value !== null] as const;
+  const { error } = usePolled((signal) => ask(inputs[0], signal), { ...incidentPolling, pauseMs: (ms) => ms, inputs });
   useEffect(() => {
-    failure.value = null;
-    return isFile ? undefined : poll((isWanted) => ask(range, isWanted));
-  }, [range, isFile]);
+    failure.value = error?.message ?? null;
+    return () => {
+      failure.value = null;
+    };
+  }, [error]);
 }
 
 // -------------------------------------------------------------------------------------------------------- selection

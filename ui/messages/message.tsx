@@ -9,7 +9,7 @@ import type { Browser } from './browser.ts';
 import { hexDump, indented, isJson } from './content.ts';
 import { manyLines, type Row } from './rowWindow.ts';
 import type { Source } from './source.ts';
-import { useAsked } from './useAsked.ts';
+import { usePolled } from '../usePolled.ts';
 import { messageWords } from './words.ts';
 
 /** Rendering a megabyte of text at once would block the page. */
@@ -129,7 +129,7 @@ function Facts({ message }: { readonly message: Row }) {
 function Cause({ message, source }: { readonly message: Row; readonly source: Source }) {
   const w = wordsOf(messageWords);
   const f = format.value;
-  const cause = useAsked((signal) => causeOf(source, message, signal), [message.id])?.value;
+  const cause = usePolled((signal) => causeOf(source, message, signal), { inputs: [message.id] }).value;
   if (!cause) return null;
   const id = f.count(cause.id);
   return (
@@ -151,11 +151,12 @@ export function MessageDialog({ browser, stream, id, onClose }: DialogProps) {
   const w = wordsOf(messageWords);
   const dialog = useRef<HTMLDialogElement>(null);
   const { source, removals, search, window } = browser;
-  const answer = useAsked((signal) => source.get(id, signal), [removals.value]);
-  const trace = useAsked(async () => (stream === null ? traceOf(id) : undefined), [])?.value;
+  const answer = usePolled((signal) => source.get(id, signal), { inputs: [removals.value] });
+  const trace = usePolled(async () => (stream === null ? traceOf(id) : undefined)).value;
   useEffect(() => dialog.current?.showModal(), []);
   const violation = (search.found.value ?? window.value)?.rows.some((row) => row.id === id && row.violation) ?? false;
-  const message = answer?.value && { ...answer.value, violation };
+  const message = !answer.error && answer.value && { ...answer.value, violation };
+  const isLoading = !answer.atMs && !answer.error;
   return (
     <dialog ref={dialog} class="message" aria-labelledby="whole-name" {...{ closedby: 'any' }} onClose={onClose}>
       <div class="panel-head">
@@ -164,8 +165,8 @@ export function MessageDialog({ browser, stream, id, onClose }: DialogProps) {
           {w.close}
         </button>
       </div>
-      {answer === null && <p class="faint">{words.value.loading}</p>}
-      {answer !== null && !message && (
+      {isLoading && <p class="faint">{words.value.loading}</p>}
+      {!isLoading && !message && (
         <p class="warn">{answer.error ? `${w.readFailed} (${answer.error.message})` : w.absent}</p>
       )}
       {message && (

@@ -17,7 +17,7 @@ import { logSource, streamSource, verbatim } from './source.ts';
 import { Table, withGaps } from './table.tsx';
 import { Progress, Tools } from './tools.tsx';
 import { StreamTree } from './tree.tsx';
-import { useAsked } from './useAsked.ts';
+import { usePolled } from '../usePolled.ts';
 import { messageWords } from './words.ts';
 
 const fetch = verbatim(fetchInSession);
@@ -119,10 +119,10 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   }, []);
   const [found, error, isFollowing] = [browser.search.found.value, browser.error.value, browser.isFollowing.value];
   const isMissing = error?.code === 'STREAM_NOT_FOUND';
-  const listed = useAsked(
+  const listed = usePolled(
     async (signal) => (stream === null ? [] : log.session().listStreams({ prefix: stream, limit: 1, signal })),
-    [isMissing, found === null, browser.removals.value],
-  )?.value?.find((entry) => entry.stream === stream);
+    { inputs: [isMissing, found === null, browser.removals.value] },
+  ).value?.find((entry) => entry.stream === stream);
   const close = (): void => {
     location.replace(linkTo(stream));
     if (id !== null) browser.jumpTo(id); // This returns the focus to the message's row.

@@ -1,8 +1,7 @@
 /** Keeps one level of the stream tree up to date. */
-import { useEffect, useRef, useState } from 'preact/hooks';
-import type { LogError } from '../../client/index.ts';
-import { sleep } from '../../client/waiting.ts';
+import { useEffect, useRef } from 'preact/hooks';
 import { log } from '../log.ts';
+import { type Polled, usePolled } from '../usePolled.ts';
 import { nameOf, nextRow, type Row } from './levels.ts';
 
 export interface Level {
@@ -12,7 +11,7 @@ export interface Level {
   /** If there are more entries, the number of rows that come before them. */
   readonly moreAt?: number | undefined;
   /** Why the latest listing failed. The rows are then old. */
-  readonly error?: LogError;
+  readonly error?: Polled<Level>['error'];
 }
 
 /** Each listing costs the node a pass over all streams, so a page makes about one a second, however many folders are open. */
@@ -37,35 +36,24 @@ async function list(prefix: string, limit: number, wanted: string | undefined, s
 }
 
 export function useLevel(prefix: string, limit: number, wanted: string | undefined): Level {
-  const [level, setLevel] = useState<Level>({ rows: [] });
-  // Selecting a stream among the first entries needs no new listing.
-  const isShown = level.rows.slice(0, level.moreAt).some(({ entry }) => nameOf(entry) === wanted);
   const sought = useRef(wanted);
+  const shown = useRef<Level>({ rows: [] });
+  // Selecting a stream among the first entries needs no new listing.
+  const isShown = shown.current.rows.slice(0, shown.current.moreAt).some(({ entry }) => nameOf(entry) === wanted);
   if (wanted !== undefined && !isShown) sought.current = wanted;
   useEffect(() => {
-    const stop = new AbortController();
-    const refresh = async (): Promise<void> => {
-      const { entries, moreAt } = await list(prefix, limit, sought.current, stop.signal);
-      const now = performance.now();
-      setLevel(({ rows }) => {
-        const old = new Map(rows.map((row) => [nameOf(row.entry), row]));
-        const rated = entries.map((entry) => nextRow(old.get(nameOf(entry)), entry, now, 5 * pauseMs()));
-        return { rows: rated, isListed: true, moreAt };
-      });
-    };
-    const fail = (error: LogError): void => {
-      if (!stop.signal.aborted) setLevel(({ rows }) => ({ rows: rows.map(({ entry }) => ({ entry })), error }));
-    };
     openLevels++;
-    void (async () => {
-      await refresh().catch(fail);
-      for (await sleep(untilRefreshMs(), stop.signal); !stop.signal.aborted; await sleep(untilRefreshMs(), stop.signal))
-        if (!document.hidden) await refresh().catch(fail);
-    })();
-    return () => {
-      openLevels--;
-      stop.abort();
-    };
-  }, [prefix, limit, sought.current]);
-  return level;
+    return () => void openLevels--;
+  }, []);
+  const { value = shown.current, error } = usePolled(
+    async (signal): Promise<Level> => {
+      const { entries, moreAt } = await list(prefix, limit, sought.current, signal);
+      const old = new Map(shown.current.rows.map((row) => [nameOf(row.entry), row]));
+      const rows = entries.map((entry) => nextRow(old.get(nameOf(entry)), entry, performance.now(), 5 * pauseMs()));
+      return { rows, isListed: true, moreAt };
+    },
+    { pauseMs: untilRefreshMs, inputs: [prefix, limit, sought.current] },
+  );
+  shown.current = error ? { rows: value.rows.map(({ entry }) => ({ entry })), error } : value;
+  return shown.current;
 }

@@ -5,7 +5,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
 import { members, own, state } from '../live.ts';
 import { format, words } from '../preferences.ts';
-import { useWriteWaits, writeWaits } from './waits.ts';
+import { useWriteWaits } from './waits.ts';
 
 interface CardProps {
   readonly name: string;
@@ -44,8 +44,7 @@ export function Cards() {
   const f = format.value;
   const metrics = own.value?.view?.metrics;
   const say = (figure: (metrics: MetricsView) => string): string => (metrics === undefined ? '–' : figure(metrics));
-  useWriteWaits();
-  const waits = writeWaits.value;
+  const waits = useWriteWaits();
   const waitAt = (node: NodeId | undefined, which: 'p50_ms' | 'max_ms' = 'p50_ms'): string => {
     const known = waits.get(node ?? 0);
     return known === undefined ? '?' : known === null ? '–' : f.duration(known[which] ?? 0);
