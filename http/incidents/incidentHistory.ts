@@ -41,6 +41,8 @@ export interface IncidentHistoryOptions {
   readonly file: HistoryFile | null;
   /** Returns milliseconds since the Unix epoch. */
   readonly now?: () => number;
+  /** The clock by which `waits` are timed. Default: `performance.now`. */
+  readonly monotonicNow?: () => number;
 }
 
 export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences' | 'delays'> & { readonly since: number };
@@ -145,7 +147,7 @@ export class IncidentHistory {
   tick(): void {
     this.#settleDoubts();
     const now = this.#now();
-    const clock = performance.now();
+    const clock = this.#options.monotonicNow?.() ?? performance.now();
     const slice = {
       from: this.#sliceFrom,
       ms: now - this.#sliceFrom,

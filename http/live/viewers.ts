@@ -46,7 +46,7 @@ interface Arrived {
   readonly view: NodeView;
 }
 
-const toLiveView = ({ messages, trace, ...rest }: NodeView): LiveView => {
+export const toLiveView = ({ messages, trace, ...rest }: NodeView): LiveView => {
   const view = { ...rest, messages: { ...messages, shown: packedMessages(messages.shown) } };
   if (trace === undefined) return view;
   const { events, ...sampling } = trace;

@@ -8,7 +8,7 @@ import type { Cause, Incident, Judgement, Outage } from '../../http/incidents/vi
 import { sentence } from '../../http/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { someOf } from '../support/seeds.ts';
+import { seeds, slow } from '../support/seeds.ts';
 
 const Incidents = suite('incidents of a simulated cluster');
 
@@ -22,7 +22,9 @@ function vacancyIn({ incidents }: Pick<Judgement, 'incidents'>): Extract<Inciden
 Incidents('a paused leader loses leadership, and reports the cause afterwards', () => {
   const town = new RecordedCluster();
   const at = town.now;
-  town.freeze(3, 2000, 1, 2);
+  town.pause(3);
+  town.run(2000, 1, 2);
+  town.resume(3);
   const before = vacancyIn(town.judge(1, 2));
   assert.equal(before.cause, { kind: 'not_heard', node: 3, by: [1, 2] });
   assert.ok(isNear(before.from, at), `${before.from} ${at}`);
@@ -39,10 +41,10 @@ Incidents('a paused leader loses leadership, and reports the cause afterwards', 
 Incidents('a leader that died reports that after its restart', () => {
   const town = new RecordedCluster();
   const at = town.now;
-  town.scenario.cluster.kill(3);
+  town.kill(3);
   town.run(3000, 1, 2);
   assert.equal(vacancyIn(town.judge(1, 2)).cause, { kind: 'not_heard', node: 3, by: [1, 2] });
-  town.restart(3);
+  town.start(3);
   town.run(5000, 1, 2, 3);
   const judgement = town.judge(1, 2, 3);
   const vacancy = vacancyIn(judgement);
@@ -56,6 +58,7 @@ Incidents('a leader that died reports that after its restart', () => {
 Incidents('a leader survives losing one follower, but not both', () => {
   const town = new RecordedCluster();
   const { cluster } = town.scenario;
+  town.content = null;
   cluster.network.cut(3, 1);
   town.run(2000, 1, 2);
   town.run(1000, 2, 3);
@@ -100,67 +103,147 @@ Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
   assert.equal(town.contradictions(), []);
 });
 
+// ------------------------------------------------------------------------------------------ two paused followers
+
+const wires = [1, 2, 3].flatMap((a) => [1, 2, 3].flatMap((b) => (a === b ? [] : [[a, b] as const])));
+const noMajority: Cause = { kind: 'no_majority', away: [1, 2], state: 'paused' };
+const linkFaultsIn = ({ incidents }: Pick<Judgement, 'incidents'>): readonly string[] =>
+  incidents
+    .map((one) => sentence(one).replace(/\d+ ms/, '…'))
+    .filter((text) => /cut off|disconnected|round trips/.test(text));
+
+for (const seed of seeds(8))
+  slow(Incidents)(
+    `no link is blamed, however two followers pause and resume, and whenever we ask (seed ${seed})`,
+    () => {
+      const random = new SeededRandom(seed);
+      const town = new RecordedCluster({ seed });
+      const pauseMs = 3000 + random.int(4000); // Connections are closed after 5 s of silence.
+      for (const id of random.shuffle([1, 2])) {
+        town.run(random.int(30));
+        town.pause(id);
+      }
+      // A busy machine reads what has piled up in the sockets only a while after the timers have fired.
+      for (const [a, b] of wires) if (b !== 3) town.scenario.cluster.network.stall(a, b, pauseMs + random.int(150));
+      town.run(pauseMs);
+      for (const id of random.shuffle([1, 2])) {
+        town.resume(id);
+        town.run(random.int(30));
+      }
+      for (let asked = 0; asked < 12; asked++) {
+        town.run(250);
+        assert.equal(linkFaultsIn(town.judge(1, 2, 3)), []);
+      }
+      assert.equal(
+        town.judge(1, 2, 3).outages.map(({ cause }) => cause),
+        [noMajority],
+      );
+    },
+  );
+
+// This is what nodes see if their connections go through a proxy, and the proxy's process stalls.
+slow(Incidents)('links that freeze just after such a pause are on its card, and do not change its cause', () => {
+  const town = new RecordedCluster();
+  town.pause(1, 2);
+  town.run(3500);
+  town.resume(1, 2);
+  town.run(2500);
+  for (const [a, b] of wires) if (a === 1 || b === 1) town.scenario.cluster.network.stall(a, b, 400);
+  town.run(3000);
+  assert.equal(
+    town.judge(1, 2, 3).outages.map(({ cause, details }) => [cause, linkFaultsIn({ incidents: details })]),
+    [
+      [
+        noMajority,
+        [
+          'writes at 1 took up to …: 1 was cut off from 2 and 3',
+          '1 and 2 were disconnected for …',
+          '1 and 3 were disconnected for …',
+        ],
+      ],
+    ],
+  );
+});
+
 // ------------------------------------------------------------------------------------- outages with a known cause
 
 /** Each fault strikes while 3 leads, lasts for `ms`, and returns its true cause. */
 const faults: Readonly<Record<string, (town: RecordedCluster, ms: number) => Cause>> = {
   'the leader is killed': (town, ms) => {
-    town.kill([3], ms);
+    town.kill(3);
+    town.run(ms);
+    town.start(3);
     return { kind: 'died', node: 3 };
   },
   'a follower is down for minutes': (town) => {
-    town.kill([1], 200_000);
+    town.kill(1);
+    town.content = null;
+    town.run(200_000);
+    town.content = 'tea';
+    town.start(1);
     return { kind: 'died', node: 1 };
   },
   'both followers are killed': (town, ms) => {
-    town.kill([1, 2], ms);
+    town.kill(1, 2);
+    town.run(ms);
+    town.start(1, 2);
     return { kind: 'no_majority', away: [1, 2], state: 'died' };
   },
   'all nodes are killed': (town, ms) => {
-    town.kill([1, 2, 3], ms);
+    town.kill(1, 2, 3);
+    town.run(ms);
+    town.start(1, 2, 3);
     return { kind: 'no_majority', away: [1, 2, 3], state: 'died' };
   },
   'the leader is paused': (town, ms) => {
-    town.pause([3], ms);
+    town.pause(3);
+    town.run(ms);
+    town.resume(3);
     return { kind: 'paused', node: 3, ms };
   },
   'a follower is paused': (town, ms) => {
-    town.pause([2], ms);
+    town.pause(2);
+    town.run(ms);
+    town.resume(2);
     return { kind: 'paused', node: 2, ms };
   },
   'both followers are paused': (town, ms) => {
-    town.pause([1, 2], ms);
+    town.pause(1, 2);
+    town.run(ms);
+    town.resume(1, 2);
     return { kind: 'no_majority', away: [1, 2], state: 'paused' };
   },
   'a link is cut': (town, ms) => {
     town.scenario.cluster.network.cut(1, 3);
-    town.work(ms);
+    town.run(ms);
     town.scenario.cluster.network.heal();
     return { kind: 'cut_off', node: 1, peers: [3] };
   },
   'the leader is cut off': (town, ms) => {
     town.scenario.cluster.network.isolate(3);
-    town.work(ms);
+    town.run(ms);
     town.scenario.cluster.network.heal();
     return { kind: 'cut_off', node: 3, peers: [1, 2] };
   },
 };
 
-for (const seed of someOf([5, 1]))
-  Incidents(
+for (const seed of [5, 1])
+  slow(Incidents)(
     `each fault is one outage with its true cause, however and whenever it is asked for (seed ${seed})`,
     async () => {
       const random = new SeededRandom(seed);
       const town = new RecordedCluster();
       const truths = random.shuffle(Object.entries(faults)).map(([name, strike]) => {
-        town.work(2000);
+        town.run(2000);
         const from = town.now;
         const cause = strike(town, 1000 * (2 + random.int(6)));
         const to = town.now;
-        do town.work(4000);
+        do town.run(4000);
         while (town.scenario.cluster.leader !== 3);
         return { name, from, to, cause };
       });
+      town.content = null; // No write may be waiting while the histories age.
+      town.run(1500);
       const end = town.now;
       const ask = async (period: Span): Promise<readonly Outage[]> =>
         (await investigate(async (span) => random.shuffle(town.pasts(span)), period, town.now))!.outages;
@@ -206,24 +289,27 @@ for (const seed of someOf([5, 1]))
     },
   );
 
-Incidents('each change is listed once with its call, although nodes catch up and restart', () => {
+slow(Incidents)('each change is listed once with its call, although nodes catch up and restart', () => {
   const town = new RecordedCluster();
   const week = { keep: { bytes: 0, seconds: 7 * 86_400 } };
   const changes = [week, { first_id: 3 }, { first_id: 5 }, { keep: { bytes: 0, seconds: 0 } }, week];
-  town.work(2000);
-  town.scenario.cluster.kill(1);
+  town.run(2000);
+  town.kill(1);
   const from = town.now;
   for (const change of changes) town.order(change);
-  town.work(8000);
-  town.restart(1);
-  town.work(2000);
-  town.kill([1, 2, 3], 1000);
-  town.work(90_000);
+  town.run(8000);
+  town.start(1);
+  town.run(2000);
+  town.kill(1, 2, 3);
+  town.run(1000);
+  town.start(1, 2, 3);
+  town.content = null;
+  town.run(90_000);
   const late = town.now;
-  town.scenario.cluster.kill(2);
+  town.kill(2);
   town.scenario.cluster.wipe(2);
-  town.restart(2);
-  town.work(5000);
+  town.start(2);
+  town.run(5000);
   const listed = (since: number): readonly Incident[] =>
     changesIn(town.pasts({ from: since, to: town.now })).filter((one) => one.from >= since);
   assert.equal(

@@ -1,4 +1,4 @@
-/** Three simulated nodes, each with an incident history. */
+/** Three simulated nodes, each with an incident history and a writer. */
 import type { LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
@@ -6,12 +6,15 @@ import { type HistoryFile, IncidentHistory } from '../../http/incidents/incident
 import { judge } from '../../http/incidents/judge.ts';
 import type { Span } from '../../http/incidents/leaderTerms.ts';
 import type { Judgement, NodePast } from '../../http/incidents/view.ts';
-import { type RecordedWrite, Scenario } from './scenario.ts';
-import type { LogLine } from './simulatedCluster.ts';
+import { tickMs } from '../../http/incidents/waits.ts';
+import { Scenario } from './scenario.ts';
+import type { ClusterOptions, Ending, LogLine } from './simulatedCluster.ts';
 
 /** How long it takes until a silent leader can be detected. */
 const noticedMs = 350;
 export const heartbeatMs = 50;
+/** How long a writer waits between a response and its next write. */
+const thinkMs = 250;
 
 class MemoryHistoryFile implements HistoryFile {
   readonly hasLost = false;
@@ -29,92 +32,94 @@ class MemoryHistoryFile implements HistoryFile {
 
 export class RecordedCluster {
   readonly scenario: Scenario;
+  readonly begunAt: number;
   readonly #histories = new Map<NodeId, IncidentHistory>();
-  readonly #papers = new Map<NodeId, MemoryHistoryFile>();
+  readonly #files = new Map<NodeId, MemoryHistoryFile>();
   readonly #lines = new Map<NodeId, LogLines>();
+  readonly #pausedAt = new Map<NodeId, number>();
   /** The intermediate reports, made while the scenario was running. */
   readonly #said: Judgement[] = [];
-  #writes: RecordedWrite[] = [];
-  #at = 1;
-  readonly begunAt: number;
+  #agedMs = 0;
+  /** What each node's writer sends next, or null for nothing. */
+  content: string | null = null;
 
-  constructor() {
-    for (const id of [1, 2, 3]) this.#open(id);
-    const line = ({ at, node, level, event, message, fields }: LogLine): void => {
-      this.#at = at;
+  constructor(options: ClusterOptions = {}) {
+    const line = ({ node, level, event, message, fields }: LogLine): void =>
       this.#lines.get(node)?.write(level as 'info', event, message, fields);
-    };
-    this.scenario = Scenario.up({ watch: { line } });
-    this.run(1000);
-    this.begunAt = this.#at;
+    const ended = (id: NodeId, how: Ending): unknown => how === 'stop' && this.#histories.get(id)?.stop();
+    this.scenario = new Scenario({ ...options, watch: { line, ended } });
+    this.start(1, 2, 3);
+    this.scenario.cluster.settleLeader(3);
+    this.scenario.run(1000);
+    this.begunAt = this.now;
+    this.content = 'tea'; // A new cluster adopts the newest log format only while its log is empty.
     this.run(500, 1, 2, 3);
   }
   get now(): number {
-    return this.#at;
-  }
-  #open(id: NodeId): void {
-    const paper = this.#papers.get(id) ?? new MemoryHistoryFile();
-    this.#papers.set(id, paper);
-    const history = new IncidentHistory({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
-    this.#histories.set(id, history);
-    this.#lines.set(id, history.listening({ write: () => {} }));
+    return Math.round(this.scenario.now) + this.#agedMs;
   }
 
-  /** Runs the cluster and makes a report at every heartbeat. `heard` lists the nodes whose history is reachable. */
-  run(ms: number, ...heard: readonly NodeId[]): void {
-    for (let left = ms; left > 0; left -= heartbeatMs) {
-      this.scenario.run(Math.min(left, heartbeatMs));
-      this.#at = this.scenario.now;
-      for (const id of heard) if (this.scenario.cluster.isUp(id)) this.#histories.get(id)?.tick();
-      if (heard.length > 0) this.#said.push(this.judge(...heard));
-    }
-  }
-  freeze(id: NodeId, ms: number, ...heard: readonly NodeId[]): void {
+  /** Starts each node with its history, and with a client that writes one message at a time. */
+  start(...ids: readonly NodeId[]): void {
     const { cluster } = this.scenario;
-    const since = this.now;
-    cluster.pause(id);
-    this.run(ms, ...heard);
-    this.#histories.get(id)?.paused(this.now - since);
-    cluster.resume(id);
-  }
-  restart(id: NodeId): void {
-    this.#open(id);
-    this.scenario.cluster.start(id);
-  }
-
-  /** Runs the cluster with a writer, and records the latencies once a second like a real node. */
-  work(ms: number): void {
-    const { scenario } = this;
-    const isRunning = (id: NodeId): boolean => scenario.cluster.isUp(id) && !scenario.cluster.isPaused(id);
-    for (let left = ms; left > 0; left -= 250) {
-      for (const id of this.#histories.keys()) if (isRunning(id)) this.#writes.push(scenario.write(id));
-      scenario.run(250);
-      this.#at = scenario.now;
-      for (const { at, askedAt, answer, answeredAt } of this.#writes.filter((write) => write.answer)) {
-        const waits = this.#histories.get(at)?.waits.writes;
-        waits?.begin(askedAt);
-        waits?.end(askedAt, answeredAt, answer?.kind === 'done');
-      }
-      this.#writes = this.#writes.filter((write) => !write.answer);
-      if (left % 1000 === 250) for (const [id, history] of this.#histories) if (isRunning(id)) history.tick();
+    for (const id of ids) {
+      const file = this.#files.get(id) ?? new MemoryHistoryFile();
+      const now = (): number => this.now;
+      const history = new IncidentHistory({ nodeId: id, release: '0.6.0', file, now, monotonicNow: now });
+      this.#files.set(id, file);
+      this.#histories.set(id, history);
+      this.#lines.set(id, history.listening({ write: () => {} }));
+      cluster.start(id);
+      const node = cluster.node(id);
+      const later = (task: () => void, ms: number): unknown =>
+        cluster.clock.setTimeout(() => cluster.isUp(id) && cluster.node(id) === node && task(), ms);
+      const tick = (): void => {
+        if (!cluster.isPaused(id)) history.tick();
+        later(tick, tickMs);
+      };
+      const write = (): unknown => {
+        if (this.content === null || !cluster.serves(id)) return later(write, thinkMs);
+        const askedAt = this.now;
+        history.waits.writes.begin(askedAt);
+        return cluster.append(id, this.content, ({ kind }) => {
+          history.waits.writes.end(askedAt, this.now, kind === 'done');
+          later(write, thinkMs);
+        });
+      };
+      later(tick, tickMs);
+      later(write, thinkMs);
     }
   }
-  pause(ids: readonly NodeId[], ms: number): void {
-    for (const id of ids) this.scenario.cluster.pause(id);
-    this.work(ms);
+  kill(...ids: readonly NodeId[]): void {
+    for (const id of ids) this.scenario.cluster.kill(id);
+  }
+  stop(id: NodeId): void {
+    this.#histories.get(id)?.stopping();
+    this.scenario.cluster.stop(id);
+  }
+  pause(...ids: readonly NodeId[]): void {
     for (const id of ids) {
-      this.#histories.get(id)?.paused(ms);
+      this.#pausedAt.set(id, this.now);
+      this.scenario.cluster.pause(id);
+    }
+  }
+  resume(...ids: readonly NodeId[]): void {
+    for (const id of ids) {
+      this.#histories.get(id)?.paused(this.now - (this.#pausedAt.get(id) ?? this.now));
       this.scenario.cluster.resume(id);
     }
   }
-  kill(ids: readonly NodeId[], ms: number): void {
-    for (const id of ids) this.scenario.cluster.kill(id);
-    this.work(ms);
-    for (const id of ids) this.restart(id);
+
+  /** Runs the cluster. If `heard` lists nodes, it makes a report from their histories at every heartbeat. */
+  run(ms: number, ...heard: readonly NodeId[]): void {
+    for (let left = ms; left > 0; left -= heartbeatMs) {
+      this.scenario.run(Math.min(left, heartbeatMs));
+      if (heard.length > 0) this.#said.push(this.judge(...heard));
+    }
   }
   /** Lets time pass for the histories alone, so that they age. The cluster cannot be run afterwards. */
   age(ms: number): void {
-    this.#at += ms;
+    this.#agedMs += ms;
     for (const history of this.#histories.values()) history.tick();
   }
   /** Asks the leader for a change, and writes the line that the audit log would get. */
@@ -124,7 +129,7 @@ export class RecordedCluster {
     this.#lines.get(id)?.write('info', 'deed', '', fields);
   }
 
-  pasts({ from, to }: Span, heard: readonly NodeId[] = [1, 2, 3]): readonly NodePast[] {
+  pasts({ from, to }: Span, heard: readonly NodeId[] = [...this.#histories.keys()]): readonly NodePast[] {
     return [...this.#histories].map(([id, history]): NodePast => {
       if (!heard.includes(id))
         return { id, heard: 'unreachable', clock: null, since: null, events: [], slices: [], absences: [] };
