@@ -11,7 +11,7 @@ import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { needs } from './needs.ts';
-import { pause, until } from './waiting.ts';
+import { until } from './waiting.ts';
 
 const launchArguments = [
   '--no-sandbox',
@@ -148,39 +148,29 @@ export async function visitOf(
   return { page, faults, close };
 }
 
-const looks = 3;
-const betweenLooksMs = 400;
-/**
- * Repeats a check and returns only the findings that persist, because the page may have been caught in the middle of an update.
- */
-async function lasting(look: () => Promise<readonly string[]>): Promise<readonly string[]> {
-  let found = await look();
-  for (let again = 1; found.length > 0 && again < looks; again++) {
-    await pause(betweenLooksMs);
-    found = await look();
-  }
-  return found;
-}
+/** Waits until the page has drawn what it knows. Feed messages are applied in one frame, and charts follow in the next ones. */
+export const nextFrames = (page: Page): Promise<void> =>
+  page.evaluate('(async () => { for (let i = 0; i < 3; i++) await new Promise(requestAnimationFrame); })()');
 
 /**
  * Returns the accessibility violations that axe finds, each with its rule and element. Running axe in the page itself and
  * omitting passed checks takes a third of the time on a few thousand elements. `within` is a selector.
  */
-export const accessibilityViolations = (page: Page, within?: string): Promise<readonly string[]> =>
-  lasting(async () => {
-    const axe = new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] });
-    const { violations } = await (within === undefined ? axe : axe.include(within)).analyze();
-    return violations.flatMap(({ id, nodes }) =>
-      nodes.map(({ html, failureSummary = '' }) => `${id}: ${html.slice(0, 200)} ${failureSummary}`),
-    );
-  });
+export async function accessibilityViolations(page: Page, within?: string): Promise<readonly string[]> {
+  await nextFrames(page);
+  const axe = new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] });
+  const { violations } = await (within === undefined ? axe : axe.include(within)).analyze();
+  return violations.flatMap(({ id, nodes }) =>
+    nodes.map(({ html, failureSummary = '' }) => `${id}: ${html.slice(0, 200)} ${failureSummary}`),
+  );
+}
 
 /**
  * Describes each text that is not fully visible, because its container clips it or it extends beyond the page. Text that can be
  * scrolled into view does not count as clipped.
  */
 export const clippedTexts = (page: Page): Promise<readonly string[]> =>
-  lasting(() => page.evaluate<readonly string[]>(findClipped));
+  nextFrames(page).then(() => page.evaluate<readonly string[]>(findClipped));
 const findClipped = `(() => {
     const found = [];
     const hides = (style) => /hidden|clip/.test(style.overflowX) || /hidden|clip/.test(style.overflowY);

@@ -8,7 +8,7 @@ import { until } from './waiting.ts';
 export interface World extends Visit {
   readonly feed: FakeFeed;
 }
-/** `hash` selects the page. */
+/** `hash` selects the page. If `lang` is null, the browser's locale decides. */
 export async function onPage(
   feed: FakeFeed,
   body: (world: World) => Promise<void>,
@@ -16,17 +16,24 @@ export async function onPage(
     hash = 'overview',
     lang = 'en',
     ...options
-  }: VisitOptions & { readonly hash?: string; readonly lang?: string } = {},
+  }: VisitOptions & { readonly hash?: string; readonly lang?: string | null } = {},
 ): Promise<void> {
   try {
     await inBrowser(async (browser) => {
-      const visit = await visitOf(browser, `${feed.url}?lang=${lang}#${hash}`, options);
+      const visit = await visitOf(browser, `${feed.url}${lang ? `?lang=${lang}` : ''}#${hash}`, options);
       await body({ ...visit, feed });
       await visit.close();
     });
   } finally {
     await feed.close();
   }
+}
+
+/** Goes to a page of the dashboard, and waits until it has loaded its code and its data. */
+export async function goTo(page: Page, hash: string): Promise<void> {
+  await page.evaluate(`location.hash = '${hash}'`);
+  await page.locator(`nav a[href^="#${hash.split('/')[0]}"][aria-current=page]`).waitFor({ state: 'attached' });
+  await page.waitForFunction(`document.querySelector('main .panel') && !document.querySelector('main .loading')`);
 }
 
 export const all = (parts: Parameters<typeof aView>[1] = {}) => voters.map((node) => seen(aView(node, parts)));

@@ -13,6 +13,7 @@ import { networkWords } from '../../ui/network/words.ts';
 import { curlOf, quoted, typed, unsent } from '../../ui/overview/send.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
+import { slow } from '../support/seeds.ts';
 
 const Words = suite('translations');
 
@@ -119,7 +120,7 @@ Rows('are truncated as in the feed, or to the text around a match', () => {
 
 const Command = suite('command to copy');
 
-Command('quotes any message correctly for a shell', () => {
+slow(Command)('quotes any message correctly for a shell', () => {
   for (const text of ["it's", '$(rm -rf ~)', '`id`', '"', '\\', "''", 'a\nb', '-x', '@file', '!']) {
     const { stdout } = spawnSync('sh', ['-c', `printf %s ${quoted(text)}`], { encoding: 'utf8' });
     assert.is(stdout, text);

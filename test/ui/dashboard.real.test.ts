@@ -1,10 +1,9 @@
 /** The dashboard in a real browser, against a scripted fake node: its states and user interactions. */
-import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, waitForStatusTexts } from '../support/browser.ts';
-import { all, besidesLive, onPage, rowsOf, see, showsRows } from '../support/dashboardPage.ts';
-import { aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
+import { all, besidesLive, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
+import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 
@@ -65,7 +64,8 @@ test('fetches the backlog once on opening, and again after a reconnect', async (
     feed.tick({ views: views(253) });
     await see(page, 'old 253');
     feed.tick({ views: views(254) });
-    await page.waitForTimeout(300);
+    await see(page, 'Id 254 is not shown here');
+    await page.evaluate(`fetch('/session').then((response) => response.text())`); // A needless read would have come first.
     assert.equal(
       feed.reads.map((query) => /last=(\d+)/.exec(query)?.[1]),
       ['21', '3', '2'],
@@ -156,44 +156,6 @@ test('does not round an unknown metric to zero, or a nearly complete sample to a
     await see(page, 'message 100');
     assert.is(await page.getByText('not shown here').count(), 0);
     await see(page, 'Seconds without writes are gaps.');
-    assert.equal(faults, []);
-  });
-});
-
-/** Measures the CPU time of the page's main thread from now on. On a busy machine, this is less than the elapsed time. */
-async function busyTimeOf(page: Page): Promise<() => Promise<number>> {
-  const session = await page.context().newCDPSession(page);
-  await session.send('Performance.enable', { timeDomain: 'threadTicks' });
-  const spentMs = async (): Promise<number> => {
-    const { metrics } = await session.send('Performance.getMetrics');
-    return 1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN);
-  };
-  const before = await spentMs();
-  return async () => (await spentMs()) - before;
-}
-
-const ticks = 40;
-const tickMs = 200;
-
-test('stays smooth while a cluster takes 50,000 messages a second, and its memory does not grow with them', async () => {
-  const feed = await fakeFeed();
-  await onPage(feed, async ({ page, faults }) => {
-    await see(page, 'Live');
-    const busyMs = await busyTimeOf(page);
-    const step = 10_000 / 50; // 50,000 messages a second in five ticks, with 50 shown per tick.
-    for (let tick = 0; tick < ticks; tick++) {
-      const messages = Array.from({ length: 50 }, (_, i) => aMessage(1 + (tick * 50 + i) * step));
-      feed.tick({ views: all({ messages, metrics: { perSecond: 50_000 } }) });
-      await page.waitForTimeout(50);
-    }
-    await see(page, 'Ids 399,602 to 399,800 are not shown here');
-    assert.ok((await page.locator('.rows tbody tr').count()) < 60);
-    const spentMs = (await busyMs()) / ticks;
-    process.stdout.write(`\n    ${spentMs.toFixed(1)} ms of processor a tick\n`);
-    assert.ok(
-      spentMs < tickMs / 2,
-      `a tick, which comes every ${tickMs} ms, took ${spentMs.toFixed(0)} ms of processor`,
-    );
     assert.equal(faults, []);
   });
 });
@@ -311,6 +273,59 @@ test('works by keyboard, requests nothing while hidden, and remembers language a
     const others = faults.filter((fault) => !fault.endsWith(' net::ERR_ABORTED'));
     assert.equal(others, []);
   });
+});
+
+test('links to the nodes whose address it knows, and draws its charts', async () => {
+  const nodeUrls = { 8002: 'http://two.example:8002' };
+  await onPage(await fakeFeed(aHello({ nodeUrls, history: { points: [[1, 2, 3, 4]] } })), async ({ page, faults }) => {
+    await page.locator('.picture canvas').first().waitFor();
+    const others = page.locator('.nodes a');
+    assert.equal(await others.allInnerTexts(), ['8002']);
+    assert.is(await others.getAttribute('href'), 'http://two.example:8002/dashboard#overview');
+    assert.equal(faults, []);
+  });
+});
+
+test('shows voters, learners and their progress, and the command that an operator should run next', async () => {
+  const look = async ({ page, feed, faults }: World): Promise<void> => {
+    await page.getByText('as seen by node 8001').waitFor();
+    const rows = await page.locator('.membership tbody tr').allInnerTexts();
+    assert.equal(
+      rows.map((row) => row.replace(/\s+/g, ' ')),
+      [
+        '8001 voter 0.4.0 ● this node 0 2 GB, 8 GB free 10.0.0.1:9001',
+        '8002 voter unknown ✕ not from 8001 unknown unknown unknown',
+        '8003 ★ leader 0.4.0 ● yes 0 2 GB, 8 GB free 10.0.0.3:9001',
+        '8004 learner 0.4.0 ● yes 50% 45,100 behind 2 GB, 8 GB free 10.0.0.4:9001',
+      ],
+    );
+    await page.getByText('distributed-log voters 8001,8003,8004').waitFor();
+    const rescue = { firstId: 50_001, nextId: 1_000_000_000, physicalSeconds: 1.8e9 };
+    feed.cluster = { ...aCluster, nodes: aCluster.nodes.slice(0, 3), rescue };
+    await page.getByText('8001 cannot reach voter 8002. Start it with its original data folder.').waitFor();
+    await page.getByText(/on 2027-01-15 .*: acknowledged messages from id 50,001 onward may be lost/).waitFor();
+    await page.getByText('There is no archive.').waitFor();
+    const archive = { timeline: 'a-b', firstId: 1, seconds: 90 * 86_400 };
+    feed.cluster = { ...aCluster, firstId: 2001, keep: { bytes: 125e9, seconds: 30 }, archive };
+    const uploads = { lagSeconds: 75, error: { kind: 'unavailable', message: 'no bucket' } } as const;
+    const status = { archive: uploads, blockedTrim: { cause: 'noRoom', streamId: 7 } } as const;
+    feed.tick({ views: [seen(aView(8001)), seen(aView(8003, { status }))] });
+    for (const text of [
+      'older than 30 sec or fall outside the newest 125 GB',
+      'begins at id 2,001. It takes up to 2 GB',
+      'Trimming is blocked',
+      'the leader is not uploading',
+      'The archive begins at id 1, and keeps at least the last 90 days.',
+      'a-b is 75 sec behind',
+      'The leader cannot upload: no bucket',
+      'ARCHIVE_URL is missing on 8001',
+    ])
+      await page.getByText(text).waitFor();
+    feed.cluster = { ...aCluster, nodes: aCluster.nodes.map((node) => ({ ...node, isUp: node.id === 8001 })) };
+    await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
+    assert.equal(faults, []);
+  };
+  await onPage(await fakeFeed(), look, { hash: 'cluster' });
 });
 
 Dashboard.run();

@@ -1,25 +1,26 @@
-/** The Consumers page in a browser, against a real node. Set DASHBOARD_PICTURES=<folder> to save screenshots. */
-import { createHash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The Consumers page in a browser, against a node in this process. Set DASHBOARD_PICTURES=<folder> to save screenshots. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
+import type { TestNode } from '../../testing/cluster.ts';
+import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { see } from '../support/dashboardPage.ts';
-import { longTimeouts, type RealNode, withCluster } from '../support/realCluster.ts';
+import { call as callPort } from '../support/httpCall.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { judge } from './looks.ts';
 
 const Consumers = suite('the Consumers page');
 const test = hasBrowser() ? Consumers : Consumers.skip;
 
 const owner = 's3cret-of-the-owner';
-const limited = 's3cret-of-the-billing-team';
+const limited = makeToken('team', ['read:orders/']);
 const markup = '<img src=x onerror="document.title=1">';
 
-function callsTo(node: RealNode) {
+function callsTo(node: TestNode) {
   const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
   const call = async (method: string, path: string, body?: unknown) => {
-    const answer = await node.call(path, { method, headers, body: JSON.stringify(body) ?? '' });
+    const answer = await callPort(node.port, path, { method, headers, body: JSON.stringify(body) ?? '' });
     assert.ok(answer.status < 300, `${path}: ${answer.body}`);
     return answer.body.length > 0 ? answer.json : {};
   };
@@ -30,7 +31,7 @@ function callsTo(node: RealNode) {
 }
 
 /** Gives `billing` a dead letter, a back-off, and a lease on a stream that is not among the 20 with the most lag. */
-async function addGroups(node: RealNode): Promise<void> {
+async function addGroups(node: TestNode): Promise<void> {
   const { call, claim, fail } = callsTo(node);
   const append = (stream: string, values: readonly number[]) => call('PUT', `/v1/stream/${stream}`, values);
   await call('PUT', '/v1/groups/secret', { streams: 'payroll' });
@@ -53,23 +54,9 @@ const rowsIn = async (page: Page, title: string): Promise<string[]> => {
   return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' ').trim());
 };
 
-async function judge(page: Page, label: string): Promise<void> {
-  const folder = process.env.DASHBOARD_PICTURES;
-  if (folder) await page.screenshot({ path: join(folder, `consumers-${label}.png`), fullPage: true });
-  assert.equal([await accessibilityViolations(page), await clippedTexts(page)], [[], []], label);
-  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), label);
-}
-
 test('shows groups, leases, back-offs and dead letters, as far as the token allows, and outlasts an outage', () =>
-  withCluster({ nodes: 1, env: { ...longTimeouts, API_TOKEN: owner } }, async (cluster) => {
+  withTestCluster({ nodes: 1, http: { apiToken: owner, tokens: tokensIn(limited.line) } }, async (cluster) => {
     const node = cluster.node(1);
-    node.env.TOKENS_FILE = join(cluster.folder, 'tokens');
-    writeFileSync(
-      node.env.TOKENS_FILE,
-      `team read:orders/ sha256:${createHash('sha256').update(limited).digest('hex')}`,
-    );
-    node.start();
-    await cluster.ready();
     await inBrowser(async (browser) => {
       const open = async (token: string, place: string, options = {}): Promise<Page> => {
         const { page } = await visitOf(browser, `http://127.0.0.1:${node.port}/dashboard${place}`, options);
@@ -81,13 +68,13 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
       const reads: string[] = [];
       page.on('request', (request) => request.url().includes('/v1/stream/') && reads.push(request.url()));
       await see(page, 'distributed-log read --group audit');
-      await judge(page, 'empty');
+      await judge(page, 'consumers empty');
 
       await addGroups(node);
       await see(page, '1,554');
       await page.getByRole('row', { name: /^billing.* 3$/ }).waitFor();
       assert.equal(await rowsIn(page, 'Consumer groups'), ['billing orders/* 1,554 1 1 3', 'secret payroll 0 0 0 0']);
-      await judge(page, 'list');
+      await judge(page, 'consumers list');
       await page.getByRole('link', { name: 'billing' }).press('Enter');
       const behind = await rowsIn(page, 'Streams furthest behind');
       assert.equal([behind.length, behind[0]], [20, 'orders/24 74 0']);
@@ -98,7 +85,7 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
         `orders/poison failed 2 times ${markup} Open`,
       ]);
-      await judge(page, 'group');
+      await judge(page, 'consumers group');
       assert.equal(
         reads.map((url) => new URL(url).searchParams.getAll('touch')),
         [['false']],
@@ -115,21 +102,21 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
       await page.goBack();
       await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The history has survived.
 
-      await cluster.kill(1);
+      await node.kill();
       await see(page, /cannot be read right now; retrying\. What you see is from/);
-      node.start();
+      await node.start();
       await page.getByText(/cannot be read right now/).waitFor({ state: 'detached' });
       await page.goto(`${page.url()}-2`);
       await see(page, 'There is no group “billing-2”.');
 
-      const phone = await open(limited, '?lang=es#consumers', { width: 390, colorScheme: 'dark' });
+      const phone = await open(limited.token, '?lang=es#consumers', { width: 390, colorScheme: 'dark' });
       await phone.getByRole('link', { name: 'billing' }).waitFor();
       assert.is(await phone.locator('.consumers tbody tr').count(), 1);
-      await judge(phone, 'list-limited');
+      await judge(phone, 'consumers list-limited');
       await phone.getByRole('link', { name: 'billing' }).click();
       await see(phone, 'Necesita el permiso read:dead/billing.');
       await see(phone, 'worker-7');
-      await judge(phone, 'group-limited');
+      await judge(phone, 'consumers group-limited');
     });
   }));
 

@@ -37,6 +37,8 @@ test(
     await page.getByText('Invalid token.').waitFor();
     assert.is(await page.locator('.connection, .identity, nav').count(), 0);
     assert.equal(await accessibilityViolations(page), []);
+    const refused: string[] = [];
+    page.on('response', (response) => response.status() === 401 && refused.push(response.url()));
     await enter(page, anna.token);
     await page.locator('.connection.live').waitFor();
     await page.locator('header').getByText('anna').waitFor();
@@ -49,6 +51,7 @@ test(
     await page.locator('.connection.live').waitFor();
     const [cookie] = await page.context().cookies();
     assert.equal([cookie?.httpOnly, cookie?.sameSite], [true, 'Strict']);
+    assert.equal(refused, []);
 
     await page.route('**/session/end', (route) => route.abort(), { times: 1 });
     await button(page, 'Sign out').click();

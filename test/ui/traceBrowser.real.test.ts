@@ -3,15 +3,14 @@ import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView } from '../../actors/observation.ts';
-import { hasBrowser, inBrowser, visitOf, waitForStatusTexts } from '../support/browser.ts';
+import { hasBrowser, inBrowser, nextFrames, visitOf, waitForStatusTexts } from '../support/browser.ts';
+import { see } from '../support/dashboardPage.ts';
 import { aView, fakeFeed, seen, voters } from '../support/fakeFeed.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { aTracedHello } from './traceWorld.ts';
 
 const Trace = suite('space-time page in a browser');
 const test = hasBrowser() ? Trace : Trace.skip;
-
-const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 
 const readers = [
   { width: 360, colorScheme: 'light', locale: 'es-MX' },
@@ -146,7 +145,9 @@ test('can be paused, reports events that the nodes dropped, and exports its reco
       await page.getByRole('button', { name: /Pause/ }).click();
       const standing = await page.locator('.events').innerText();
       tell(9);
-      await page.waitForTimeout(300);
+      feed.tick({ chaos: [{ id: 'k', what: 'killed', node: 8002, healsAtWallMs: null }] });
+      await page.locator('header').getByText(/8002/).waitFor(); // So the page has applied the earlier tick too.
+      await nextFrames(page);
       assert.is(await page.locator('.events').innerText(), standing);
       await page.getByRole('button', { name: /Follow newest/ }).click();
       await see(page, 'The nodes dropped 16 events.');

@@ -1,15 +1,14 @@
-/** The stream tree of the Messages page, in a browser, on a real node. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The stream tree of the Messages page, in a browser, on a node in this process. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { makeToken } from '../../http/auth/tokenFile.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { requestError } from '../support/faultyFacade.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
-import { until, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { until } from '../support/waiting.ts';
 
 const Tree = suite('the stream tree');
 const test = hasBrowser() ? Tree : Tree.skip;
@@ -25,9 +24,9 @@ async function showsNames(page: Page, wanted: readonly string[]): Promise<void> 
 }
 
 test('shows streams as they come and go, and finds any of them', () =>
-  withRunningCluster({ nodes: 1 }, (cluster) =>
+  withTestCluster({ nodes: 1 }, (cluster) =>
     inBrowser(async (browser) => {
-      const url = `http://127.0.0.1:${cluster.node(1).port}`;
+      const { url } = cluster.node(1);
       const log = connect(url);
       const create = (names: readonly string[]) => log.appendAll(names.map((stream) => ({ stream, values: [stream] })));
       const { page, faults } = await visitOf(browser, `${url}/dashboard#messages`, { width: 390 });
@@ -68,45 +67,47 @@ test('shows streams as they come and go, and finds any of them', () =>
       assert.is(await itemOf(page, 'z/').count(), 1);
 
       await itemOf(page, 'many/').getByText('0/s').waitFor();
-      // A rate is shown only until the next listing, and a busy machine could miss that moment after a single append.
-      await untilTrue('a rate', async () => {
-        await log.stream('many/200').append([1, 2, 3]);
-        return itemOf(page, 'many/').locator('.rate.good').isVisible();
+      // A rate is shown only until the next listing, so the page itself has to watch for it.
+      await itemOf(page, 'many/').evaluate((item) => {
+        const { MutationObserver } = item.ownerDocument.defaultView;
+        const note = () => item.querySelector('.rate.good') && item.setAttribute('data-rated', '');
+        new MutationObserver(note).observe(item.querySelector('.rate'), { attributes: true });
       });
+      await log.stream('many/200').append([1, 2, 3]);
+      await page.locator('[data-rated]').waitFor();
       assert.equal(
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],
       );
 
-      await cluster.kill(1);
+      await cluster.node(1).kill();
       await page.getByText('these figures are out of date').waitFor();
       await itemOf(page, 'many/').getByText('?/s').waitFor();
-      cluster.start(1);
+      await cluster.node(1).start();
       await page.getByText('these figures are out of date').waitFor({ state: 'detached' });
       await log.close();
     }),
   ));
 
+const { token, line } = makeToken('billing', ['read:orders/', 'read:inv']);
+
 test('a token with a prefix sees only its own streams', () =>
-  withCluster({ nodes: 1, env: { API_TOKEN: ownerToken, API_TOKEN_FOR: 'all' } }, async (cluster) => {
-    const { token, line } = makeToken('billing', ['read:orders/', 'read:inv']);
-    const file = join(cluster.folder, 'tokens');
-    writeFileSync(file, line);
-    cluster.node(1).env.TOKENS_FILE = file;
-    cluster.start();
-    await cluster.ready();
-    const url = `http://127.0.0.1:${cluster.node(1).port}`;
-    const appends = ['orders/1', 'invoices/1', 'secrets'].map((stream) => ({ stream, values: [1] }));
-    await connect(url, { auth: ownerToken }).appendAll(appends);
-    await inBrowser(async (browser) => {
-      const { page } = await visitOf(browser, `${url}/dashboard#messages`);
-      await page.getByLabel('Token').fill(token);
-      await page.keyboard.press('Enter');
-      await showsNames(page, ['invoices/', 'orders/1']);
-      await page.getByLabel('Filter by prefix').fill('sec');
-      await page.getByText('Your token may not read streams with this prefix.').waitFor();
-    });
-  }));
+  withTestCluster(
+    { nodes: 1, http: { apiToken: ownerToken, tokenFor: 'all', tokens: tokensIn(line) } },
+    async (cluster) => {
+      const { url } = cluster.node(1);
+      const appends = ['orders/1', 'invoices/1', 'secrets'].map((stream) => ({ stream, values: [1] }));
+      await connect(url, { auth: ownerToken }).appendAll(appends);
+      await inBrowser(async (browser) => {
+        const { page } = await visitOf(browser, `${url}/dashboard#messages`);
+        await page.getByLabel('Token').fill(token);
+        await page.keyboard.press('Enter');
+        await showsNames(page, ['invoices/', 'orders/1']);
+        await page.getByLabel('Filter by prefix').fill('sec');
+        await page.getByText('Your token may not read streams with this prefix.').waitFor();
+      });
+    },
+  ));
 
 test('says so if the log format has no streams', async () => {
   const world = await anHttpWorld();

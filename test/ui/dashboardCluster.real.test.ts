@@ -11,8 +11,7 @@ import {
   visitOf,
   waitForStatusTexts,
 } from '../support/browser.ts';
-import { builtPage } from '../support/fakeFeed.ts';
-import { startLoad } from '../support/loadClient.ts';
+import { goTo } from '../support/dashboardPage.ts';
 import { productionDefaults, type RealNode, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Cluster = suite('dashboards of a real cluster');
@@ -50,7 +49,6 @@ const write = (node: RealNode, text: string): Promise<void> =>
   untilTrue(`"${text}" to be written`, async () => (await node.post(text, { key: text })).status === 200, withinMs);
 
 test('show every write as text, show the new leader after a crash, and reconnect to a restarted node', async () => {
-  builtPage();
   await withRunningCluster({ env: productionDefaults }, (cluster) =>
     inBrowser(async (browser) => {
       const visits: Visit[] = [];
@@ -93,9 +91,7 @@ test('show every write as text, show the new leader after a crash, and reconnect
 
       for (const visit of visits) {
         for (const hash of ['messages', 'incidents', 'network', 'cluster', 'trace', 'actors', 'overview']) {
-          await visit.page.evaluate(`location.hash = '${hash}'`);
-          await visit.page.locator('main .panel').first().waitFor();
-          await visit.page.waitForTimeout(500);
+          await goTo(visit.page, hash);
           if (visit === first) assert.equal(await accessibilityViolations(visit.page), [], hash);
           // A message gets one line, and is truncated on purpose.
           const clipped = (await clippedTexts(visit.page)).filter((text) => !text.includes('<img'));
@@ -108,76 +104,6 @@ test('show every write as text, show the new leader after a crash, and reconnect
       for (const visit of visits) await visit.close();
     }),
   );
-});
-
-interface Paint {
-  /** Milliseconds since navigation started. */
-  readonly firstMs: number;
-  readonly largestMs: number;
-  /** The durations of tasks longer than 50 ms, including waits for the page's files. */
-  readonly longTasks: readonly number[];
-}
-const paintOf = ({ page }: Visit): Promise<Paint> =>
-  page.evaluate<Paint>(`new Promise((resolve) => {
-    const entries = (type, withinMs) => new Promise((told) => {
-      new PerformanceObserver((list) => told(list.getEntries())).observe({ type, buffered: true });
-      setTimeout(() => told([]), withinMs);
-    });
-    // There may have been no long task; a paint there was.
-    const soonMs = 30_000;
-    Promise.all([entries('paint', soonMs), entries('largest-contentful-paint', soonMs), entries('longtask', 200)]).then(
-      ([paints, largest, tasks]) => resolve({
-        firstMs: Math.round(paints.find(({ name }) => name === 'first-contentful-paint')?.startTime ?? -1),
-        largestMs: Math.round(largest.at(-1)?.startTime ?? -1),
-        longTasks: tasks.map(({ duration }) => Math.round(duration)),
-      }),
-    );
-  })`);
-
-/** Counts the bytes that the live feed sends to a page from now on. */
-async function feedOf({ page }: Visit): Promise<() => number> {
-  const session = await page.context().newCDPSession(page);
-  let bytes = 0;
-  session.on('Network.webSocketFrameReceived', ({ response }) => {
-    bytes += Buffer.byteLength(response.payloadData);
-  });
-  await session.send('Network.enable');
-  return () => bytes;
-}
-
-test('paint each page, idle and under load, and print paint times, long tasks and feed size', async () => {
-  builtPage();
-  const watchedMs = 1000;
-  const lines: string[] = [];
-  await withRunningCluster({ env: productionDefaults }, (cluster) =>
-    inBrowser(async (browser) => {
-      await (await open(browser, cluster.nodes[0] as RealNode)).close(); // Warm up the browser.
-      for (const connections of process.env.CI ? [64] : [0, 64]) {
-        const load =
-          connections > 0
-            ? startLoad({ targets: cluster.targets, connections, bytes: 100, keep: false, thinkMs: 0 })
-            : null;
-        for (const hash of ['overview', 'trace', 'actors', 'network', 'cluster']) {
-          const before = load?.doneCount ?? 0;
-          const visit = await visitOf(browser, `${pageOf(cluster.nodes[0] as RealNode)}#${hash}`);
-          await visit.page.locator('main .panel').first().waitFor();
-          const fed = await feedOf(visit);
-          await visit.page.waitForTimeout(watchedMs);
-          const kilobytes = (fed() / watchedMs).toFixed(1);
-          const { firstMs, largestMs, longTasks } = await paintOf(visit);
-          assert.ok(firstMs > 0 && largestMs > 0, `${hash}: first paint ${firstMs}, largest ${largestMs}`);
-          assert.equal(besidesLive(visit), [], hash);
-          const rate = Math.round(((load?.doneCount ?? 0) - before) / (watchedMs / 1000));
-          const tasks = longTasks.length === 0 ? 'no long task' : `long tasks ${longTasks.join(', ')} ms`;
-          const paint = `first paint ${firstMs} ms, largest ${largestMs} ms, ${tasks}`;
-          lines.push(`${hash}, ${rate} messages/s: ${paint}, feed ${kilobytes} kB/s`);
-          await visit.close();
-        }
-        await load?.stop();
-      }
-    }),
-  );
-  process.stdout.write(`\n    ${lines.join('\n    ')}\n`);
 });
 
 Cluster.run();

@@ -1,16 +1,19 @@
-/** Runs docs/nginx.conf with a real nginx in front of a real node, at the root and under a path prefix. */
+/** Runs docs/nginx.conf with a real nginx in front of a node in this process, at the root and under a path prefix. */
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { call } from '../support/httpCall.ts';
 import { needs } from '../support/needs.ts';
 import { type DocumentedNginx, documentedNginx, nginxCertificate } from '../support/nginx.ts';
-import { call, RealCluster, untilTrue } from '../support/realCluster.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { untilTrue } from '../support/waiting.ts';
 
 const Nginx = suite('docs/nginx.conf');
 const hasNginx = needs('nginx');
@@ -19,30 +22,26 @@ const WithBrowser = hasNginx && hasBrowser() ? Nginx : Nginx.skip;
 
 const token = 'a-made-up-token';
 const ca = nginxCertificate.cert;
-const env = { API_TOKEN: token, API_TOKEN_FOR: 'all', ALLOWED_ORIGINS: 'https://log.example', INSPECT: 'all' };
-
-/** All tests share one node, which the first of them starts. */
-const cluster = await RealCluster.plan({ nodes: 1, env });
-const node = cluster.node(1);
-Nginx.after(() => cluster.end());
-
-const behindNginx = (prefix: string, body: (nginx: DocumentedNginx) => Promise<void>) => async () => {
-  if (!node.running) node.start();
-  await cluster.ready(node.id);
-  const nginx = await documentedNginx(node.port, prefix);
-  try {
-    await body(nginx);
-  } finally {
-    await nginx.stop();
-  }
+const chaos = { active: () => [], order: async () => undefined, onChange: () => () => {}, supervised: false };
+const http = {
+  ...({ apiToken: token, tokenFor: 'all', allowedOrigins: ['https://log.example'] } as const),
+  ...{ kill: () => {}, chaos, showsActors: true, inspect: () => () => {} },
 };
+
+const behindNginx = (prefix: string, body: (nginx: DocumentedNginx) => Promise<void>) => () =>
+  withTestCluster({ nodes: 1, http }, async (cluster) => {
+    const nginx = await documentedNginx(cluster.node(1).port, prefix);
+    await body(nginx).finally(() => nginx.stop());
+  });
 
 /** Runs Node in a process of its own, because it reads NODE_EXTRA_CA_CERTS only at the start. Returns its output. */
 async function runTrusting(...args: readonly string[]): Promise<string> {
-  const certificateFile = join(cluster.folder, 'nginx.crt');
+  const folder = mkdtempSync(join(tmpdir(), 'nginx-'));
+  const certificateFile = join(folder, 'nginx.crt');
   writeFileSync(certificateFile, ca);
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: certificateFile, API_TOKEN: token };
-  return (await promisify(execFile)(process.execPath, args, { env, timeout: 120_000 })).stdout;
+  const running = promisify(execFile)(process.execPath, args, { env, timeout: 120_000 });
+  return (await running.finally(() => rmSync(folder, { recursive: true }))).stdout;
 }
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
@@ -111,12 +110,8 @@ for (const prefix of ['/', '/log/']) {
           await page.locator('main .loading').waitFor({ state: 'detached' });
         }
         await untilTrue('the incidents in the access log', () => requests().includes(`200 GET ${prefix}incidents`));
-        // The node refuses the page's calls until the sign-in, and the page discards the body of the answer to that.
-        const expected = /Authentication failed|status of 401|\/session net::ERR_ABORTED/;
-        assert.equal(
-          faults.filter((fault) => !expected.test(fault)),
-          [],
-        );
+        assert.equal(faults, []);
+        assert.not.match(requests(), /^401/m);
 
         await page.goto(`${url}dashboard/#cluster`);
         await page.locator('.connection.live').waitFor();

@@ -3,14 +3,13 @@ import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { see } from '../support/dashboardPage.ts';
 import { aHello, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { anActor, anActorsHello, charts } from './actorsWorld.ts';
 
 const Actors = suite('actors in a browser');
 const test = hasBrowser() ? Actors : Actors.skip;
-
-const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 
 /** Inspect the drawings on the page: which states are highlighted, and which texts overflow their boxes. */
 const litStates = (page: Page): Promise<readonly string[]> =>

@@ -1,40 +1,33 @@
-/** The Messages page in a browser, against one real node: named streams, trimming, and tokens with few rights. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The Messages page in a browser, against a node in this process: named streams, trimming, and tokens with few rights. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../client/index.ts';
-import { makeToken } from '../../http/auth/tokenFile.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
+import type { TestCluster } from '../../testing/cluster.ts';
 import { accessibilityViolations, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { see, showsRows } from '../support/dashboardPage.ts';
-import { builtPage } from '../support/fakeFeed.ts';
-import { RealCluster, type RealNode } from '../support/realCluster.ts';
+import { aTestCluster } from '../support/testCluster.ts';
 
-const Messages = suite('the Messages page of a real node');
+const Messages = suite('the Messages page of a node');
 const test = hasBrowser() ? Messages : Messages.skip;
 
 const owner = 'the-token-of-the-owner-of-this-log';
 const billing = makeToken('billing', ['read:orders/', 'write:orders/new/']);
 const reader = makeToken('reader', ['read']);
-let cluster: RealCluster;
+let cluster: TestCluster;
 let url: string;
 let log: Log<string>;
 
 Messages.before(async () => {
-  builtPage();
-  cluster = await RealCluster.plan({ nodes: 1, env: { API_TOKEN: owner, API_TOKEN_FOR: 'all' } });
-  const [node] = cluster.nodes as [RealNode];
-  writeFileSync(join(cluster.folder, 'tokens'), `${billing.line}\n${reader.line}`);
-  Object.assign(node.env, { TOKENS_FILE: join(cluster.folder, 'tokens') });
-  cluster.start();
-  await cluster.ready();
-  url = `http://127.0.0.1:${node.port}`;
+  const tokens = tokensIn(`${billing.line}\n${reader.line}`);
+  cluster = await aTestCluster({ nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens } });
+  url = cluster.node(1).url;
   log = connect(url, { auth: owner });
 });
 Messages.after(async () => {
   await log.close();
-  await cluster.end();
+  await cluster.close();
 });
 
 async function call(method: string, path: string, body?: string, type = 'application/json'): Promise<string> {
