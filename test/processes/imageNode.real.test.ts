@@ -18,8 +18,8 @@ const files = [
     'http/messages/appendUpgrade',
     'http/messages/appendLimits',
   ],
-  ...['transport/peerTls', 'transport/webSocketFrames', 'storage/fileDisk', 'client/stream', 'scripts/node/logger'],
-].map((name) => `test/${name}.test.ts`);
+  ...['transport/peerTls', 'transport/webSocketFrames', 'storage/fileDisk', 'client/appendFrom', 'scripts/node/logger'],
+].map((name) => `test/${name}.`); // The tier follows the dot.
 
 const read = (name: string): string => readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8');
 const major = /^ARG BASE_IMAGE=.*\/node:(\d+)/m.exec(read('Containerfile'))?.[1];
@@ -36,7 +36,7 @@ const whySkipped =
   const runner = fileURLToPath(new URL('../../scripts/test/main.js', import.meta.url));
   const { status, stdout, stderr } = spawnSync(node, [runner, ...files], { encoding: 'utf8', maxBuffer: 2 ** 26 });
   assert.is(status, 0, stdout + stderr);
-  for (const file of files) assert.ok(stdout.includes(` ok    ${file} `), `${file} did not run`);
+  for (const file of files) assert.ok(stdout.includes(` ok    ${file}`), `${file} did not run`);
 });
 
 ImageNode('ws is pinned to the version that is tested, because we read its private fields', () => {
