@@ -12,7 +12,7 @@ import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { call } from '../support/httpCall.ts';
 import { needs } from '../support/needs.ts';
 import { type DocumentedNginx, documentedNginx, nginxCertificate } from '../support/nginx.ts';
-import { withTestCluster } from '../support/testCluster.ts';
+import { largeWrites, withTestCluster } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const Nginx = suite('docs/nginx.conf');
@@ -29,7 +29,7 @@ const http = {
 };
 
 const behindNginx = (prefix: string, body: (nginx: DocumentedNginx) => Promise<void>) => () =>
-  withTestCluster({ nodes: 1, http }, async (cluster) => {
+  withTestCluster({ ...largeWrites, nodes: 1, http }, async (cluster) => {
     const nginx = await documentedNginx(cluster.node(1).port, prefix);
     await body(nginx).finally(() => nginx.stop());
   });

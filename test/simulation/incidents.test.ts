@@ -38,7 +38,7 @@ Incidents('a paused leader loses leadership, and reports the cause afterwards', 
   assert.equal(town.contradictions(), []);
 });
 
-Incidents('a leader that died reports that after its restart', () => {
+slow(Incidents)('a leader that died reports that after its restart', () => {
   const town = new RecordedCluster();
   const at = town.now;
   town.kill(3);
@@ -55,7 +55,7 @@ Incidents('a leader that died reports that after its restart', () => {
   assert.equal(town.contradictions(), []);
 });
 
-Incidents('a leader survives losing one follower, but not both', () => {
+slow(Incidents)('a leader survives losing one follower, but not both', () => {
   const town = new RecordedCluster();
   const { cluster } = town.scenario;
   town.content = null;
@@ -92,7 +92,7 @@ Incidents('a leader survives losing one follower, but not both', () => {
   assert.equal(town.contradictions(), []);
 });
 
-Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
+slow(Incidents)('a shutdown transfers leadership, and shows as a short gap', () => {
   const town = new RecordedCluster();
   const { cluster } = town.scenario;
   town.run(2000, 1, 2, 3);

@@ -55,69 +55,72 @@ const rowsIn = async (page: Page, title: string): Promise<string[]> => {
 };
 
 test('shows groups, leases, back-offs and dead letters, as far as the token allows, and outlasts an outage', () =>
-  withTestCluster({ nodes: 1, http: { apiToken: owner, tokens: tokensIn(limited.line) } }, async (cluster) => {
-    const node = cluster.node(1);
-    await inBrowser(async (browser) => {
-      const open = async (token: string, place: string, options = {}): Promise<Page> => {
-        const { page } = await visitOf(browser, `http://127.0.0.1:${node.port}/dashboard${place}`, options);
-        await page.getByLabel('Token').fill(token);
-        await page.getByLabel('Token').press('Enter');
-        return page;
-      };
-      const page = await open(owner, '?lang=en#consumers');
-      const reads: string[] = [];
-      page.on('request', (request) => request.url().includes('/v1/stream/') && reads.push(request.url()));
-      await see(page, 'distributed-log read --group audit');
-      await judge(page, 'consumers empty');
+  withTestCluster(
+    { nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(limited.line) } },
+    async (cluster) => {
+      const node = cluster.node(1);
+      await inBrowser(async (browser) => {
+        const open = async (token: string, place: string, options = {}): Promise<Page> => {
+          const { page } = await visitOf(browser, `http://127.0.0.1:${node.port}/dashboard${place}`, options);
+          await page.getByLabel('Token').fill(token);
+          await page.getByLabel('Token').press('Enter');
+          return page;
+        };
+        const page = await open(owner, '?lang=en#consumers');
+        const reads: string[] = [];
+        page.on('request', (request) => request.url().includes('/v1/stream/') && reads.push(request.url()));
+        await see(page, 'distributed-log read --group audit');
+        await judge(page, 'consumers empty');
 
-      await addGroups(node);
-      await see(page, '1,554');
-      await page.getByRole('row', { name: /^billing.* 3$/ }).waitFor();
-      assert.equal(await rowsIn(page, 'Consumer groups'), ['billing orders/* 1,554 1 1 3', 'secret payroll 0 0 0 0']);
-      await judge(page, 'consumers list');
-      await page.getByRole('link', { name: 'billing' }).press('Enter');
-      const behind = await rowsIn(page, 'Streams furthest behind');
-      assert.equal([behind.length, behind[0]], [20, 'orders/24 74 0']);
-      assert.equal(await rowsIn(page, 'Leases'), ['orders/small worker-7 1 0']);
-      assert.equal(await rowsIn(page, 'Backing off'), ['orders/declined card declined 3 1']);
-      assert.equal(await rowsIn(page, 'Dead letters'), [
-        'This message is not a dead letter. Open',
-        'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
-        `orders/poison failed 2 times ${markup} Open`,
-      ]);
-      await judge(page, 'consumers group');
-      assert.equal(
-        reads.map((url) => new URL(url).searchParams.getAll('touch')),
-        [['false']],
-        'dead letters are read once, without restarting a TTL',
-      );
+        await addGroups(node);
+        await see(page, '1,554');
+        await page.getByRole('row', { name: /^billing.* 3$/ }).waitFor();
+        assert.equal(await rowsIn(page, 'Consumer groups'), ['billing orders/* 1,554 1 1 3', 'secret payroll 0 0 0 0']);
+        await judge(page, 'consumers list');
+        await page.getByRole('link', { name: 'billing' }).press('Enter');
+        const behind = await rowsIn(page, 'Streams furthest behind');
+        assert.equal([behind.length, behind[0]], [20, 'orders/24 74 0']);
+        assert.equal(await rowsIn(page, 'Leases'), ['orders/small worker-7 1 0']);
+        assert.equal(await rowsIn(page, 'Backing off'), ['orders/declined card declined 3 1']);
+        assert.equal(await rowsIn(page, 'Dead letters'), [
+          'This message is not a dead letter. Open',
+          'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
+          `orders/poison failed 2 times ${markup} Open`,
+        ]);
+        await judge(page, 'consumers group');
+        assert.equal(
+          reads.map((url) => new URL(url).searchParams.getAll('touch')),
+          [['false']],
+          'dead letters are read once, without restarting a TTL',
+        );
 
-      await page.getByRole('link', { name: 'orders/poison' }).click();
-      await page.getByRole('dialog').getByText('666001').waitFor();
-      await page.goBack();
+        await page.getByRole('link', { name: 'orders/poison' }).click();
+        await page.getByRole('dialog').getByText('666001').waitFor();
+        await page.goBack();
 
-      await page.getByRole('link', { name: 'Cluster' }).click();
-      await see(page, 'There is no limit, so messages stay');
-      await callsTo(node).call('DELETE', '/v1/stream/orders/24');
-      await page.goBack();
-      await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The history has survived.
+        await page.getByRole('link', { name: 'Cluster' }).click();
+        await see(page, 'There is no limit, so messages stay');
+        await callsTo(node).call('DELETE', '/v1/stream/orders/24');
+        await page.goBack();
+        await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The history has survived.
 
-      await node.kill();
-      await see(page, /cannot be read right now; retrying\. What you see is from/);
-      await node.start();
-      await page.getByText(/cannot be read right now/).waitFor({ state: 'detached' });
-      await page.goto(`${page.url()}-2`);
-      await see(page, 'There is no group “billing-2”.');
+        await node.kill();
+        await see(page, /cannot be read right now; retrying\. What you see is from/);
+        await node.start();
+        await page.getByText(/cannot be read right now/).waitFor({ state: 'detached' });
+        await page.goto(`${page.url()}-2`);
+        await see(page, 'There is no group “billing-2”.');
 
-      const phone = await open(limited.token, '?lang=es#consumers', { width: 390, colorScheme: 'dark' });
-      await phone.getByRole('link', { name: 'billing' }).waitFor();
-      assert.is(await phone.locator('.consumers tbody tr').count(), 1);
-      await judge(phone, 'consumers list-limited');
-      await phone.getByRole('link', { name: 'billing' }).click();
-      await see(phone, 'Necesita el permiso read:dead/billing.');
-      await see(phone, 'worker-7');
-      await judge(phone, 'consumers group-limited');
-    });
-  }));
+        const phone = await open(limited.token, '?lang=es#consumers', { width: 390, colorScheme: 'dark' });
+        await phone.getByRole('link', { name: 'billing' }).waitFor();
+        assert.is(await phone.locator('.consumers tbody tr').count(), 1);
+        await judge(phone, 'consumers list-limited');
+        await phone.getByRole('link', { name: 'billing' }).click();
+        await see(phone, 'Necesita el permiso read:dead/billing.');
+        await see(phone, 'worker-7');
+        await judge(phone, 'consumers group-limited');
+      });
+    },
+  ));
 
 Consumers.run();

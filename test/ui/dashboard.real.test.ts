@@ -121,14 +121,12 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
 
 test('treats data it has not received as unknown, and shows the source and age of stale data', async () => {
   const feed = await fakeFeed(aHello({ views: [] }));
-  feed.isSilent = true;
   await onPage(feed, async ({ page }) => {
     await see(page, 'Live');
     const head = page.locator('header .identity');
     assert.not.match(await head.innerText(), /⚠/, 'not told yet is not none');
     assert.is(await page.locator('.banner.warn, .banner.bad').count(), 0);
     const links = [{ peer: 8003, up: false, link: 'waiting', error: 'connection refused' }] as const;
-    feed.isSilent = false;
     feed.tick({ views: [seen(aView(8001, { status: { leader: null }, links })), seen(aView(8002))] });
     await head.getByText('none known').waitFor();
     await see(page, /Node 8001 has had no leader for .*, but 8002 reports 8003 as the leader/);
