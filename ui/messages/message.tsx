@@ -4,12 +4,12 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, words, wordsOf } from '../preferences.ts';
+import { usePolled } from '../usePolled.ts';
 import { linkTo, offsetOf } from './address.ts';
 import type { Browser } from './browser.ts';
 import { hexDump, indented, isJson } from './content.ts';
 import { manyLines, type Row } from './rowWindow.ts';
 import type { Source } from './source.ts';
-import { usePolled } from '../usePolled.ts';
 import { messageWords } from './words.ts';
 
 /** Rendering a megabyte of text at once would block the page. */

@@ -9,6 +9,7 @@ import { fetchInSession, log, nodeUrl } from '../log.ts';
 import { SendBox, type Target } from '../overview/sendBox.tsx';
 import { format, words, wordsOf } from '../preferences.ts';
 import { firstReadableId } from '../state.ts';
+import { usePolled } from '../usePolled.ts';
 import { linkTo, placeIn } from './address.ts';
 import { Browser } from './browser.ts';
 import { isJson } from './content.ts';
@@ -17,7 +18,6 @@ import { logSource, streamSource, verbatim } from './source.ts';
 import { Table, withGaps } from './table.tsx';
 import { Progress, Tools } from './tools.tsx';
 import { StreamTree } from './tree.tsx';
-import { usePolled } from '../usePolled.ts';
 import { messageWords } from './words.ts';
 
 const fetch = verbatim(fetchInSession);

@@ -231,6 +231,28 @@ Judge('does not let brief delays chain two freezes into one outage', () => {
   );
 });
 
+Judge('does not let a long wait reach back into an earlier outage', () => {
+  const pauses = [2000, 9000].map((from): Absence => ({ from, to: from + 4000, kind: 'paused' }));
+  const delay = {
+    calls: 'writes',
+    from: 9000,
+    to: 13_000,
+    max_ms: 4000,
+    failed: 0,
+    waiting: 0,
+    is_usual: false,
+  } as const;
+  const nodes = [
+    { ...past(1, [led(1, 500, 1, 3)], pauses), delays: [delay] },
+    past(2, [led(2, 500, 1, 3)]),
+    past(3, [led(3, 500, 1, 3)]),
+  ];
+  assert.equal(
+    judge(nodes, 1000, 20_000).outages.map(({ from, to }) => [from, to]),
+    pauses.map(({ from, to }) => [from, to]),
+  );
+});
+
 Judge('blames no link for a stalled peer, even while it reconnects', () => {
   const slow: PastEvent = { at: 2000, until: 2400, kind: 'link_slow', peer: 1, ms: 400 };
   const cut: PastEvent[] = [
