@@ -32,6 +32,7 @@ interface Scene {
 /** Two nodes with one message, and a reader that has received it. Behind a balancer they share one address. */
 async function inScene(use: (scene: Scene) => Promise<void>, { hasBalancer = false } = {}): Promise<void> {
   const worlds = [await anHttpWorld(), await anHttpWorld()] as const;
+  worlds[1].node.logId = worlds[0].node.logId;
   for (const { node } of worlds) node.fill(['first']);
   const notices: string[] = [];
   const healthUrls: string[] = [];

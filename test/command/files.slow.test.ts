@@ -17,7 +17,8 @@ const fileOf = (name: string, text: string | Buffer): string => {
   writeFileSync(join(folder, name), text);
   return join(folder, name);
 };
-const contentsIn = ({ node }: HttpWorld): string[] => node.appends.flatMap(({ contents }) => contents.map(String));
+const contentsIn = async ({ url }: HttpWorld): Promise<string[]> =>
+  ((await (await fetch(`${url}/messages`)).json()) as { content: string }[]).map(({ content }) => content);
 /** The idempotency key and the message count of each write that the node received. */
 const writesTo = ({ node }: HttpWorld): unknown[] =>
   node.appends.map(({ key, contents }) => [key?.key, contents.length]);
@@ -57,7 +58,7 @@ Append(
       err: '',
     });
     assert.equal(await ran([]), { code: 0, out: '0 messages\n', err: '' });
-    assert.equal(contentsIn(world), ['one', '', 'two  ', 'café €5', 'x', 'b', 'c']);
+    assert.equal(await contentsIn(world), ['one', '', 'two  ', 'café €5', 'x', 'b', 'c']);
   }),
 );
 Append(
@@ -69,7 +70,7 @@ Append(
     assert.equal(await run([world.url], ['append', good, bad]), refused);
     const missing = { code: 1, out: '', err: `${folder}/none: no such file or directory\n` };
     assert.equal(await run([world.url], ['append', good, `${folder}/none`]), missing);
-    assert.equal(contentsIn(world), []);
+    assert.equal(await contentsIn(world), []);
   }),
 );
 Append(
@@ -81,7 +82,7 @@ Append(
         const { code, err } = await run([world.url], ['append', ...session], { input: 'x\n', env });
         assert.is(code, 0, err);
       }
-      assert.equal(contentsIn(world), ['x', 'x']);
+      assert.equal(await contentsIn(world), ['x', 'x']);
     },
     { tokens: tokensIn(writer.line), tokenFor: 'all' },
   ),
@@ -111,7 +112,7 @@ Append('resumes where docs/append.mjs stopped, and vice versa', async () => {
     try {
       await first(world, 3);
       await second(world, 5);
-      assert.equal(contentsIn(world), ['one', '', 'two', 'three', 'four']);
+      assert.equal(await contentsIn(world), ['one', '', 'two', 'three', 'four']);
     } finally {
       await world.stop();
     }
@@ -139,7 +140,7 @@ Backup(
 
     const other = await anHttpWorld();
     assert.equal(await run([other.url], ['restore', file]), { code: 0, out: '10 messages restored\n', err: '' });
-    assert.equal(contentsIn(other), [...odd, 'later']);
+    assert.equal(await contentsIn(other), [...odd, 'later']);
     const again = await run([other.url], ['restore', file, '--json']);
     assert.equal(again, { code: 0, out: '{"count":10}\n', err: 'The cluster already has messages up to id 10\n' });
     await other.stop();
@@ -181,7 +182,7 @@ Backup(
     const file = `${folder}/c.ndjson`;
     const gap = `${file}, line 3: expected message 2; a backup must list every message in order\n`;
     assert.equal(await ran('{"id":1,"content":"a"}\n\n{"id":3,"content":"c"}\n'), { code: 1, out: '', err: gap });
-    assert.equal(contentsIn(world), []);
+    assert.equal(await contentsIn(world), []);
     world.node.fill(['x']);
     const there =
       'The cluster already has messages up to id 1\nmessage 1 in the cluster does not come from this backup: the cluster is not new\n';
@@ -215,7 +216,7 @@ FullDisk(
   inWorld(async (world) => {
     fileOf('report.txt', 'x'.repeat(2048));
     assert.is(await withLittleRoom(world, 'echo one | "$@" append >> report.txt'), 4);
-    assert.equal(contentsIn(world), ['one']);
+    assert.equal(await contentsIn(world), ['one']);
   }),
 );
 FullDisk.run();

@@ -18,7 +18,7 @@ interface Ran {
 
 /** Runs a command against a fresh node, and writes `input` to it chunk by chunk. */
 async function run(commandFor: (world: HttpWorld) => readonly string[], ...input: readonly Buffer[]): Promise<Ran> {
-  const world = await anHttpWorld();
+  const world = await anHttpWorld({ hasLargeWrites: true });
   try {
     const child = spawn(process.execPath, commandFor(world), { cwd: docs, stdio: 'pipe' });
     let said = '';

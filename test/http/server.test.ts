@@ -7,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../support/httpWorld.ts';
+import { slow } from '../support/seeds.ts';
 
 const Server = suite('http server');
 const host = 'Host: localhost\r\n';
@@ -22,7 +23,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-Server(
+slow(Server)(
   'times out incomplete headers',
   inWorld(
     async ({ port, url }) => {
@@ -77,20 +78,23 @@ Server(
 );
 Server(
   'refuses a chunked body once it exceeds the limit, and accepts one within it',
-  inWorld(async ({ port, node }) => {
-    const head = `POST / HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\n`;
-    const chunk = `10000\r\n${'x'.repeat(0x10000)}\r\n`;
-    const fits = new RawClient(port).say(head + chunk.repeat(16)).say('0\r\n\r\n');
-    await fits.hears(/^HTTP\/1.1 200 /);
-    assert.is(node.appends[0]?.contents[0]?.length, mebibyte);
-    const client = new RawClient(port).say(head + chunk.repeat(17));
-    await client.hears(/^HTTP\/1.1 413 [\s\S]*"code":"BODY_TOO_LARGE"/);
-    assert.is(node.appends.length, 1);
-    fits.hangUp();
-    client.hangUp();
-  }),
+  inWorld(
+    async ({ port, node }) => {
+      const head = `POST / HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\n`;
+      const chunk = `10000\r\n${'x'.repeat(0x10000)}\r\n`;
+      const fits = new RawClient(port).say(head + chunk.repeat(16)).say('0\r\n\r\n');
+      await fits.hears(/^HTTP\/1.1 200 /);
+      assert.is(node.appends[0]?.contents[0]?.length, mebibyte);
+      const client = new RawClient(port).say(head + chunk.repeat(17));
+      await client.hears(/^HTTP\/1.1 413 [\s\S]*"code":"BODY_TOO_LARGE"/);
+      assert.is(node.appends.length, 1);
+      fits.hangUp();
+      client.hangUp();
+    },
+    { hasLargeWrites: true },
+  ),
 );
-Server(
+slow(Server)(
   'uses little memory for a body that arrives one byte at a time',
   inWorld(async ({ port, url, http }) => {
     const accepted = once(http.server, 'connection');
@@ -242,7 +246,7 @@ Server(
     client.hangUp();
   }),
 );
-Server(
+slow(Server)(
   'limits how many requests one connection may pipeline',
   inWorld(
     async ({ port, url, node }) => {
@@ -298,7 +302,7 @@ Server(
     { limits: { maxRequests: 5 } },
   ),
 );
-Server(
+slow(Server)(
   'ignores upgrade requests on other routes, and closes the connection once it is idle',
   inWorld(
     async ({ port, url }) => {
@@ -326,7 +330,7 @@ Server(
 Server(
   'decompresses only gzip, and only up to the limit, so a small body stays small',
   inWorld(async ({ port, node }) => {
-    const bomb = gzipSync(Buffer.alloc(64 * mebibyte));
+    const bomb = gzipSync(Buffer.alloc(8 * mebibyte));
     for (const encoding of ['gzip', 'deflate', 'br', 'GZIP', 'x-gzip', 'identity, gzip', 'zstd']) {
       const client = new RawClient(port);
       client.say(`POST / HTTP/1.1\r\n${host}Content-Encoding: ${encoding}\r\nContent-Length: ${bomb.length}\r\n\r\n`);
@@ -350,7 +354,7 @@ Server(
     assert.is(node.appends.length, 0);
   }),
 );
-Server(
+slow(Server)(
   'stops reading the log when the reader of a list goes away',
   inWorld(async ({ port, url, node, http }) => {
     for (let i = 0; i < 60; i++) node.fill(new Array(100).fill('x'.repeat(10_000)));
@@ -370,7 +374,7 @@ Server(
     assert.ok(node.bytesRead < 40 * mebibyte, `read ${node.bytesRead}`);
   }),
 );
-Server(
+slow(Server)(
   'buffers little for a stalled reader, and eventually disconnects it',
   inWorld(
     async ({ port, url, node }) => {
@@ -454,20 +458,21 @@ Server(
   inWorld(
     async ({ http, port, node }) => {
       const ask = `GET /leader HTTP/1.1\r\n${host}\r\n`;
-      const [idle, quiet] = [new RawClient(port).say(ask), new RawClient(port).say(ask)];
-      for (const client of [idle, quiet]) await client.hears(/200 OK/);
       node.holding = true;
       const write = `POST /?message=a HTTP/1.1\r\n${host}\r\n`;
       const busy = new RawClient(port).say(write + write);
       await until(() => node.appends.length === 2, 'the writes arrive');
+      const [idle, quiet] = [new RawClient(port).say(ask), new RawClient(port).say(ask)];
+      for (const client of [idle, quiet]) await client.hears(/200 OK/);
       const left = http.leave();
+      idle.say(ask);
       const refused = new RawClient(port);
       assert.is(await refused.ends(), '');
       busy.say(write);
       await until(() => node.appends.length === 3, 'another one, since none was the last yet');
-      idle.say(ask);
       assert.match(await idle.ends(), /keep-alive[\s\S]*200 OK[\s\S]*Connection: close\r\n/);
       node.release();
+      await busy.hears(/Connection: close/);
       busy.say(write);
       const answers = (await busy.ends()).split('HTTP/1.1 200 OK').slice(1);
       assert.equal(

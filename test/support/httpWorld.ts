@@ -38,7 +38,8 @@ export interface HttpWorld {
 export interface WorldOptions extends Omit<Partial<HttpOptions>, 'node'> {
   /** The size of the cluster. Default: 1. */
   readonly nodes?: number;
-  readonly segmentBytes?: number;
+  /** Whether a write may have 1 MiB or more. Otherwise the segments are small, which halves the cost of a node. */
+  readonly hasLargeWrites?: boolean;
 }
 
 /** The fields that are the same in every message, because the nodes' wall clock stands still. */
@@ -46,7 +47,7 @@ export const common = { node_id: 1, physical_timestamp: 1_700_000_000.25 };
 
 export async function anHttpWorld({
   nodes = 1,
-  segmentBytes = 5 * 1024 * 1024,
+  hasLargeWrites = false,
   ...options
 }: WorldOptions = {}): Promise<HttpWorld> {
   const lines: LoggedLine[] = [];
@@ -54,6 +55,7 @@ export async function anHttpWorld({
     write: (level, event, message, fields = {}) => lines.push({ level, event, message, fields }),
   };
   const wallClock = { now: () => 1000 * common.physical_timestamp };
+  const segmentBytes = (hasLargeWrites ? 16 : 1) * 1024 * 1024;
   const cluster = await TestCluster.start({
     nodes,
     node: { segmentBytes },

@@ -13,6 +13,7 @@ import type { NodePast, PastEvent } from '../../../http/incidents/view.ts';
 import { sentence } from '../../../http/incidents/words.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld, jsonOf, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Archive = suite('http: the state of the archive');
 
@@ -116,7 +117,7 @@ Archive(
   }),
 );
 
-Archive(
+slow(Archive)(
   "is reported by a follower from the leader's view",
   inWorld(async ({ url, node }) => {
     const progress = async () => jsonOf(await fetch(`${url}/cluster/archive`));

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 import { pause } from '../../support/waiting.ts';
 
 const AdmissionControl = suite('admission control');
@@ -19,8 +20,10 @@ async function busy({ port, node }: HttpWorld, count: number): Promise<RawClient
 }
 const contents = ({ node }: HttpWorld): string[] => node.appends.map((each) => String(each.contents[0]));
 const answers = ({ received }: RawClient): number => received.split('HTTP/1.1 200').length - 1;
-/** Waits long enough for the server to read whatever has arrived. */
-const aWhile = (): Promise<void> => pause(150);
+/** Lets the server read whatever has arrived. It shares our event loop, so that takes a few turns, however slow they are. */
+async function aWhile(): Promise<void> {
+  for (let turn = 0; turn < 10; turn++) await pause(1);
+}
 /** Paused connections are resumed twenty times per `holdMs` regardless of load. With this value, that never happens in a test. */
 const patientMs = 20 * 60_000;
 
@@ -114,7 +117,7 @@ AdmissionControl(
   inWorld(
     async (world) => {
       const { port, node } = world;
-      const slow = Array.from({ length: 4 }, () =>
+      const lazy = Array.from({ length: 4 }, () =>
         new RawClient(port).say(`POST / HTTP/1.1\r\n${host}Content-Type: text/plain\r\nContent-Length: 6\r\n\r\nwho`),
       );
       const tails = Array.from({ length: 4 }, () =>
@@ -128,7 +131,7 @@ AdmissionControl(
         await client.say(write(name)).hears(/200 OK/);
       }
       assert.is(node.appends.length, 3);
-      for (const each of [...slow, ...tails, client]) each.hangUp();
+      for (const each of [...lazy, ...tails, client]) each.hangUp();
     },
     { limits: { maxWaiting: 5, holdMs: patientMs } },
   ),
@@ -165,7 +168,7 @@ AdmissionControl(
     { limits: { maxWaiting: 5, holdMs: 1 } },
   ),
 );
-AdmissionControl(
+slow(AdmissionControl)(
   'does not mistake a connection for a backlogged one because of its earlier traffic',
   inWorld(
     async (world) => {
@@ -185,23 +188,23 @@ AdmissionControl(
     { limits: { maxWaiting: 5, holdMs: 500 } },
   ),
 );
-AdmissionControl(
+slow(AdmissionControl)(
   'leaves a connection alone that Node itself has paused because the client reads no responses',
   inWorld(
     async (world) => {
       const clients = await busy(world, 5);
-      const slow = await new RawClient(world.port).opened();
-      slow.socket.pause();
+      const lazy = await new RawClient(world.port).opened();
+      lazy.socket.pause();
       const asked = 300; // More than the kernel buffers hold.
       for (let i = 0; i < asked; i++) {
-        slow.say(`GET /openapi.json HTTP/1.1\r\n${host}\r\n`);
+        lazy.say(`GET /openapi.json HTTP/1.1\r\n${host}\r\n`);
         if (i % 20 === 0) await pause(5);
       }
       await pause(500);
-      slow.socket.resume();
-      for (let i = 0; i < 600 && !slow.closed && answers(slow) < asked; i++) await pause(50);
-      assert.is(answers(slow), asked, slow.received.slice(-300));
-      for (const client of [...clients, slow]) client.hangUp();
+      lazy.socket.resume();
+      for (let i = 0; i < 600 && !lazy.closed && answers(lazy) < asked; i++) await pause(50);
+      assert.is(answers(lazy), asked, lazy.received.slice(-300));
+      for (const client of [...clients, lazy]) client.hangUp();
     },
     { limits: { maxWaiting: 5, holdMs: 1_000 } },
   ),

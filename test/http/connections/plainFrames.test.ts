@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { takePlainFrames } from '../../../http/connections/plainFrames.ts';
 import { createWebSockets } from '../../../http/connections/upgrades.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
+import { isFull } from '../../support/seeds.ts';
 
 const Frames = suite('plain frames');
 
@@ -57,8 +58,9 @@ function someFrames(random: SeededRandom): Buffer[] {
 Frames(
   'give the same result as ws when whole, fragmented, invalid or sent after close, however they are split',
   async () => {
+    const seeds = isFull ? 300 : 60;
     let count = 0;
-    for (let seed = 0; seed < 300; seed++) {
+    for (let seed = 0; seed < seeds; seed++) {
       const random = new SeededRandom(`frames ${seed}`);
       const frames = Array.from({ length: 12 }, () => someFrames(random)).flat();
       const all = Buffer.concat(frames);
@@ -68,7 +70,7 @@ Frames(
       assert.equal(heard, await heardOf(pieces, false), `seed ${seed}`);
       count += heard.length;
     }
-    assert.ok(count > 2000);
+    assert.ok(count > (2000 * seeds) / 300);
   },
 );
 

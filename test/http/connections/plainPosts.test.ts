@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { anHttpWorld, type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { isFull } from '../../support/seeds.ts';
 import { frameOf, handshake } from '../../support/streamClient.ts';
 
 const Plain = suite('plain posts');
@@ -129,6 +130,7 @@ Plain("give the same result as Node's server, however they are corrupted", async
       fc.asyncProperty(anySaying, async (said) => {
         assert.equal(await outcome(here, '', said), await outcome(there, health, said), JSON.stringify(`${said}`));
       }),
+      isFull ? 1 : 0.2,
     );
   } finally {
     await Promise.all([here.stop(), there.stop()]);
@@ -173,7 +175,7 @@ Plain(
       assert.match(await half.ends(), /^HTTP\/1\.1 200 /);
       assert.match(await new RawClient(world.port).ends(), /^HTTP\/1\.1 408 /);
     },
-    { limits: { keepAliveMs: 1000, headersTimeoutMs: 200 } },
+    { limits: { keepAliveMs: 100, headersTimeoutMs: 200 } },
   ),
 );
 

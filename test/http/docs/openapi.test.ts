@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type Router from '@koa/router';
-import { Validator } from '@seriousme/openapi-schema-validator';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RequestErrorCode } from '../../../actors/facade.ts';
@@ -27,20 +26,25 @@ const textOf = (path: string): string =>
 
 const Document = suite('openapi document');
 
-Document('is valid OpenAPI 3.1, with and without chaos', async () => {
+async function validate(document: unknown) {
+  const { Validator } = await import('@seriousme/openapi-schema-validator'); // It is slow to load.
+  return new Validator().validate(JSON.parse(JSON.stringify(document)));
+}
+
+slow(Document)('is valid OpenAPI 3.1, with and without chaos', async () => {
   for (const chaos of [true, false]) {
-    const { valid, errors: faults } = await new Validator().validate(JSON.parse(JSON.stringify(documentOf(chaos))));
+    const { valid, errors: faults } = await validate(documentOf(chaos));
     assert.ok(valid, JSON.stringify(faults, null, 1));
   }
 });
 
-Document('fails validation if an error is planted in it', async () => {
+slow(Document)('fails validation if an error is planted in it', async () => {
   const planted = JSON.parse(JSON.stringify(documentOf(true)));
   delete planted.paths['/leader'].get.responses['200'].description;
-  assert.not((await new Validator().validate(planted)).valid);
+  assert.not((await validate(planted)).valid);
 });
 
-Document('has only schemas that are valid JSON Schema 2020-12', () => {
+slow(Document)('has only schemas that are valid JSON Schema 2020-12', () => {
   const document = documentOf(true);
   const api = new OpenApiValidator(document);
   let count = 0;
@@ -332,7 +336,7 @@ const ofWrites: readonly RequestErrorCode[] = [
   'DISK_FULL',
 ];
 
-Answers('of a node that is failing, full, token-protected or buggy are all described', async () => {
+slow(Answers)('of a node that is failing, full, token-protected or buggy are all described', async () => {
   const faults: string[] = [];
   const tell = async (world: HttpWorld): Promise<void> => {
     for (const operation of operationsOf(false)) faults.push(...(await faultsOf(world, operation, {})));

@@ -1,33 +1,19 @@
-/** The HTML of the /docs page: its content, its languages, and whether its commands send the described requests. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { fileURLToPath } from 'node:url';
+/** The HTML of the /docs page: its content and its languages. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../../http/answer/errors.ts';
 import { html, prose } from '../../../http/docs/markup.ts';
-import { curlOf, streamCommandOf } from '../../../http/docs/openapi/commands.ts';
 import { templateOf } from '../../../http/docs/openapi/document.ts';
 import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import { schemas } from '../../../http/docs/openapi/schemas.ts';
-import { form, languages } from '../../../http/docs/openapi/vocabulary.ts';
+import { languages } from '../../../http/docs/openapi/vocabulary.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { languageOf } from '../../../http/request/language.ts';
+import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';
-import { needs } from '../../support/needs.ts';
-import { call } from '../../support/realCluster.ts';
+import { unescaped } from './pageText.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const base = 'http://127.0.0.1:8001';
-
-const unescaped = (text: string): string =>
-  text.replace(/&(?:lt|gt|quot|#39|amp);/g, (sign) => {
-    return { '&lt;': '<', '&gt;': '>', '&quot;': '"', '&#39;': "'", '&amp;': '&' }[sign] ?? sign;
-  });
-const commandsOn = (page: string): readonly string[] =>
-  [...page.matchAll(/<pre class="command"><code>([^<]*)<\/code><\/pre>/g)].map(([, text = '']) => unescaped(text));
 
 // -------------------------------------------------------------------------------------------------------- content
 
@@ -146,89 +132,3 @@ Page(
   ),
 );
 Page.run();
-
-// ------------------------------------------------------------------------------------------------------- commands
-
-const Commands = suite('docs commands');
-
-interface Recorded {
-  readonly method: string | undefined;
-  readonly url: string | undefined;
-  readonly type: string | undefined;
-  readonly headers: NodeJS.Dict<string | string[]>;
-  readonly body: string;
-}
-
-/** A server that records the requests it receives. */
-async function aRecorder(): Promise<{ url: string; requests: Recorded[]; stop(): void }> {
-  const requests: Recorded[] = [];
-  const server = createServer(async (req, res) => {
-    let body = '';
-    for await (const chunk of req.setEncoding('utf8')) body += String(chunk);
-    const { method, url, headers } = req;
-    requests.push({ method, url, type: headers['content-type'], headers, body });
-    res.end();
-  });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, stop: () => server.close() };
-}
-
-/** Runs a command and returns its standard output. */
-async function shell(command: string): Promise<string> {
-  const child = spawn('sh', ['-c', command], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
-  let [said, complaint] = ['', ''];
-  child.stdout.on('data', (chunk) => (said += String(chunk)));
-  child.stderr.on('data', (chunk) => (complaint += String(chunk)));
-  const [code] = await once(child, 'close');
-  assert.is(code, 0, `${command}: ${complaint}`);
-  return said;
-}
-
-Commands('appear on the page, one per example, in order', () => {
-  const expected = operationsOf(true).flatMap((operation) => [
-    ...(operation.webSocket ? [streamCommandOf(operation.webSocket, base)] : []),
-    ...operation.examples.map((example) => curlOf(operation, example, base)),
-  ]);
-  for (const language of languages) assert.equal(commandsOn(pageOf(language, { chaos: true, base })), expected);
-});
-
-const withCurl = needs('curl') ? Commands : Commands.skip;
-
-withCurl('that use curl send the described requests', async () => {
-  const recorder = await aRecorder();
-  try {
-    const page = pageOf('en', { chaos: true, base: recorder.url });
-    for (const command of commandsOn(page).filter((one) => one.startsWith('curl '))) await shell(command);
-    const described = operationsOf(true).flatMap(({ method, examples }) =>
-      examples.map(({ path, body, headers = {} }) => ({ method, path, body, headers })),
-    );
-    assert.is(recorder.requests.length, described.length);
-    for (const [place, { method, path, body, headers }] of described.entries()) {
-      const sent = recorder.requests[place] as Recorded;
-      // curl must send Content-Length even without a body, because some load balancers refuse a POST that lacks it.
-      const type = body?.type ?? (method === 'POST' ? form : undefined);
-      assert.equal([sent.method, sent.url, sent.type, sent.body], [method, path, type, body?.text ?? '']);
-      if (method === 'POST') assert.is(sent.headers['content-length'], `${Buffer.byteLength(sent.body)}`);
-      for (const [name, value] of Object.entries(headers)) assert.is(sent.headers[name.toLowerCase()], value, path);
-    }
-  } finally {
-    recorder.stop();
-  }
-});
-
-Commands(
-  'for streams append their messages to the log',
-  inWorld(async ({ url, node }) => {
-    const operation = operationsOf(false).find(({ webSocket }) => webSocket);
-    assert.ok(operation?.webSocket);
-    const page = pageOf('en', { chaos: false, base: url });
-    const command = commandsOn(page).find((one) => one.includes('append.mjs')) ?? '';
-    await shell(command);
-    assert.equal(
-      node.appends.map(({ contents, key }) => [String(contents), key?.key]),
-      operation.webSocket.example.frames.map((frame, i) => [frame, `${operation.webSocket?.example.session}:${i + 1}`]),
-    );
-  }),
-);
-Commands.run();

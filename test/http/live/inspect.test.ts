@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import { anHttpWorld, inWorld, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Inspect = suite('inspect stream');
 
@@ -85,7 +86,7 @@ Inspect(
   ),
 );
 
-Inspect(
+slow(Inspect)(
   'drops excess events without building them, and reports how many',
   inWorld(
     async ({ port }) => {

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import type { NodeView } from '../../../actors/observation.ts';
 import { until } from '../../support/httpWorld.ts';
 import { aMessage, aTrace, aView, idsOf, inShownWorld, LiveClient } from '../../support/liveClient.ts';
+import { slow } from '../../support/seeds.ts';
 
 const seen = (view: NodeView, ageMs = 0) => ({ ageMs, view });
 
@@ -56,11 +57,11 @@ Live(
     client.hangUp();
   }),
 );
-Live(
+slow(Live)(
   'ticks at most ten times a second, and less often on request',
   inShownWorld(async ({ port, node }) => {
-    // The slow client must have subscribed before the first view, or it would miss that view's messages.
-    const slow = (await new LiveClient(port).opened()).want({ everyMs: 1000 });
+    // The less frequent viewer must have subscribed before the first view, or it would miss that view's messages.
+    const rare = (await new LiveClient(port).opened()).want({ everyMs: 400 });
     await until(() => node.watchers.size === 1, 'a watch');
     const quick = (await new LiveClient(port).opened()).want();
     const begun = performance.now();
@@ -69,17 +70,17 @@ Live(
       seq++;
       node.show(seen(aView({ seq, messages: { count: 2, shown: [aMessage(seq)] } })));
     }, 5);
-    await slow.hears('three ticks', () => slow.ticks.filter(({ views }) => views.length > 0).length >= 3);
+    await rare.hears('three ticks', () => rare.ticks.filter(({ views }) => views.length > 0).length >= 3);
     clearInterval(showing);
     const tookMs = performance.now() - begun;
     assert.ok(quick.ticks.length <= tookMs / 100 + 2, `${quick.ticks.length} in ${tookMs}`);
-    assert.ok(slow.ticks.length <= tookMs / 1000 + 2, `${slow.ticks.length} in ${tookMs}`);
+    assert.ok(rare.ticks.length <= tookMs / 400 + 2, `${rare.ticks.length} in ${tookMs}`);
     const counted = (client: LiveClient): number =>
       client.ticks.reduce((sum, { views }) => sum + (views[0]?.view.messages.count ?? 0), 0);
-    const last = slow.ticks.at(-1)?.views[0]?.view.seq ?? 0;
-    assert.is(counted(slow), 2 * last, 'all messages are counted, shown or not');
+    const last = rare.ticks.at(-1)?.views[0]?.view.seq ?? 0;
+    assert.is(counted(rare), 2 * last, 'all messages are counted, shown or not');
     quick.hangUp();
-    slow.hangUp();
+    rare.hangUp();
   }),
 );
 Live(
@@ -270,7 +271,7 @@ Door(
     { limits: { maxViewers: 2 } },
   ),
 );
-Door(
+slow(Door)(
   'closes with 1001 when the node stops, and records chart points even without viewers',
   inShownWorld(async (world) => {
     world.node.metricsPatch = { messagesPerSecond: 10, averageLatencyMs: 1.5, p95LatencyMs: 2.5 };
@@ -285,7 +286,7 @@ Door(
     await stopped;
   }),
 );
-Door(
+slow(Door)(
   'records only measured latencies: the leader measures them, and shares them while a viewer is watching',
   inShownWorld(async (world) => {
     const { node } = world;

@@ -5,6 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 import { blockEventLoop, pause } from '../../support/waiting.ts';
 
@@ -38,7 +39,7 @@ async function readingStopped(socket: Socket): Promise<number> {
 const framesAsked = ({ node }: HttpWorld): number =>
   node.appends.reduce((sum, { contents }) => sum + contents.length, 0);
 
-Pressure(
+slow(Pressure)(
   'stop reading at their limit of bytes while the node does not answer, and lose nothing',
   inWorld(async (world) => {
     world.node.holding = true;
@@ -58,7 +59,7 @@ Pressure(
     assert.ok(all.every((n, i) => n === i));
   }),
 );
-Pressure(
+slow(Pressure)(
   'stop reading at their limit of frames',
   inWorld(
     async (world) => {
@@ -74,7 +75,7 @@ Pressure(
     { limits: { maxStreamFrames: 100 } },
   ),
 );
-Pressure(
+slow(Pressure)(
   'let one frame through, however large it is and however tight the limits are',
   inWorld(
     async (world) => {
@@ -85,10 +86,10 @@ Pressure(
       assert.is(lines.at(-1)?.n, 3);
       assert.is(framesAsked(world), 12);
     },
-    { limits: { maxStreamBytes: 1, maxStreamFrames: 1, maxStreamAnswerBytes: 0 } },
+    { hasLargeWrites: true, limits: { maxStreamBytes: 1, maxStreamFrames: 1, maxStreamAnswerBytes: 0 } },
   ),
 );
-Pressure(
+slow(Pressure)(
   'stop reading and wait while the node is overloaded',
   inWorld(async (world) => {
     world.node.refusing = requestError('OVERLOADED');
@@ -114,7 +115,7 @@ Pressure(
     assert.is(world.node.status().lastId, 0);
   }),
 );
-Pressure(
+slow(Pressure)(
   'stop reading from a client that does not read its acknowledgements, and eventually disconnect it',
   inWorld(
     async (world) => {
@@ -146,7 +147,7 @@ Pressure(
 
 // ---------------------------------------------------------------------------------------------------- slow clients
 
-Patience(
+slow(Patience)(
   'keep an idle client for as long as it answers pings, and disconnect a dead one',
   inWorld(
     async (world) => {
@@ -240,7 +241,7 @@ Patience(
     { limits: { stallMs: 100, heartbeatMs: 10_000 } },
   ),
 );
-Patience(
+slow(Patience)(
   'wait for a long frame that makes progress, but time out one that only trickles',
   inWorld(
     async ({ port, node }) => {

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';
 import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, jsonOf, RawClient, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Outage = suite('http: messages during an outage of the archive');
 
@@ -73,7 +74,7 @@ Outage(
   }),
 );
 
-Outage(
+slow(Outage)(
   'a bucket that hangs holds up no local list, and its readers get a 503 in the end',
   withArchive(1, async ({ url, node }) => {
     const hanging: ((failure: typeof down) => void)[] = [];
@@ -112,7 +113,7 @@ Outage(
   }),
 );
 
-Outage(
+slow(Outage)(
   'the client library retries without skipping, and at its deadline says what failed',
   withArchive(200, async ({ url, node }) => {
     const impatient = connect(url, { timeoutMs: 1500 });

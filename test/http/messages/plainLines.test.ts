@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { parseBatch, parseMessage } from '../../../http/messages/requests.ts';
+import { isFull } from '../../support/seeds.ts';
 
 const Lines = suite('fast path for unescaped messages');
 
@@ -17,7 +18,7 @@ Lines('gives the same results and errors as the parser for NDJSON', () => {
   const unit = fc.constantFrom(...'an !#[]{},é中😀\x7f\ufeff\u2028"\\\t\r\n\x1f');
   const lines = fc.array(fc.string({ unit, maxLength: 4 }), { minLength: 1, maxLength: 3 });
   const property = fc.property(lines, (texts) => assertSame(texts.map((text) => `"${text}"\n`).join('')));
-  fc.assert(property, { seed: 1, numRuns: 3000 });
+  fc.assert(property, { seed: 1, numRuns: isFull ? 3000 : 500 });
 });
 
 Lines('enforces the same limits', () => {
@@ -31,8 +32,9 @@ Lines('gives the same results as the parser for a single message object', () => 
     return said instanceof HttpError ? said.code : `"${said}`;
   };
   const unit = fc.constantFrom(...'an :{},é中😀\x7f\ufeff"\\\n\x1f', '","message":"', '"}');
-  const texts = fc.sample(fc.string({ unit, maxLength: 4 }), { seed: 1, numRuns: 1000 });
-  for (const text of [...texts, ...[2 ** 20, 2 ** 20 + 1, 6 * 2 ** 20].map((bytes) => 'a'.repeat(bytes))])
+  const texts = fc.sample(fc.string({ unit, maxLength: 4 }), { seed: 1, numRuns: isFull ? 1000 : 200 });
+  const sizes = isFull ? [2 ** 20, 2 ** 20 + 1, 6 * 2 ** 20] : [];
+  for (const text of [...texts, ...sizes.map((bytes) => 'a'.repeat(bytes))])
     for (const body of [`{"message":"${text}"}`, `{"message": "${text}"}`])
       for (const type of ['json', 'form'] as const)
         assert.ok(readOne(type, body) === readOne(type, ` ${body}`), body.slice(0, 80));

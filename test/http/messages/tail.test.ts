@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { requestError } from '../../support/faultyFacade.ts';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Tails = suite('http tails');
 
@@ -293,13 +294,13 @@ Tails(
     { limits: { maxTails: 1 } },
   ),
 );
-Tails(
+slow(Tails)(
   'with a stalled client block no others, stop reading the log, and later resume where they were',
   inWorld(async (world) => {
     const { node } = world;
-    const slow = tail(world);
-    await slow.hears(/retry: /);
-    slow.socket.pause();
+    const stalled = tail(world);
+    await stalled.hears(/retry: /);
+    stalled.socket.pause();
     const text = 'x'.repeat(10_000);
     const write = (): void => void node.fill(new Array(100).fill(text));
     // Write more than any socket can buffer, so that the tail has to stop reading.
@@ -318,18 +319,18 @@ Tails(
     assert.is(node.readCalls, calls, 'a commit alone makes it read nothing');
     const ids: number[] = [];
     let rest = '';
-    slow.socket.removeAllListeners('data').on('data', (piece: string) => {
+    stalled.socket.removeAllListeners('data').on('data', (piece: string) => {
       const lines = (rest + piece).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) if (line.startsWith('id: ')) ids.push(Number(line.slice(4)));
     });
-    slow.socket.resume();
+    stalled.socket.resume();
     await until(() => ids.at(-1) === node.status().lastId, 'the tail catches up');
     assert.ok(
       ids.every((id, i) => id === i + 1),
       'and nothing is missing',
     );
-    slow.hangUp();
+    stalled.hangUp();
   }),
 );
 Tails(

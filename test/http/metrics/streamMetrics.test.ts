@@ -1,17 +1,19 @@
-/** The metrics of named streams, at a real node. */
+/** The metrics of named streams. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { until, withRunningCluster } from '../../support/realCluster.ts';
+import { call } from '../../support/httpCall.ts';
+import { inWorld } from '../../support/httpWorld.ts';
+import { until } from '../../support/waiting.ts';
 
 const Metrics = suite('stream metrics');
 
-Metrics('count streams, writes by result, and the bytes that are kept and copied', () =>
-  withRunningCluster({ nodes: 1 }, async ({ nodes: [node] }) => {
-    assert.ok(node);
+Metrics(
+  'count streams, writes by result, and the bytes that are kept and copied',
+  inWorld(async ({ port }) => {
     const send = async (method: string, path: string, body: string, headers = {}): Promise<number> =>
-      (await node.call(path, { method, body, headers: { 'Content-Type': 'application/json', ...headers } })).status;
+      (await call(port, path, { method, body, headers: { 'Content-Type': 'application/json', ...headers } })).status;
     const read = async (): Promise<Record<string, number>> => {
-      const { body } = await node.call('/metrics', { headers: { Accept: 'text/plain' } });
+      const { body } = await call(port, '/metrics', { headers: { Accept: 'text/plain' } });
       const samples = String(body).matchAll(/^dlog_(streams|stream_writes\S+|kept_bytes|copied_bytes_total) (\d+)$/gm);
       return Object.fromEntries([...samples].map(([, name, value]) => [name, Number(value)]));
     };

@@ -4,13 +4,14 @@ import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 import { blockEventLoop } from '../../support/waiting.ts';
 
 const Bodies = suite('http bodies');
 const head = (length: number, method = 'POST', path = '/'): string =>
   `${method} ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${length}\r\n\r\n`;
 
-Bodies(
+slow(Bodies)(
   'may take any time while they make progress, but time out if they only trickle',
   inWorld(
     async ({ port, node }) => {

@@ -5,6 +5,7 @@ import { offsetText } from '../../../http/request/offsets.ts';
 import { ArchivedNode } from '../../command/archivedNode.ts';
 import { advanceUntil } from '../../command/localNode.ts';
 import { asJson } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 import { until } from '../../support/waiting.ts';
 
 const Outage = suite('http: streams during an outage of the archive');
@@ -90,32 +91,35 @@ Outage('reads that need old messages get a 503, and succeed once the bucket is b
   assert.is((await put('stream/cut', [], cut)).status, 201);
 });
 
-Outage('reads of recent messages do not wait for a bucket that hangs, and the others give up in time', async () => {
-  world.setBucket('hanging');
-  const reads = {
-    'old/recent': 'h',
-    'new/one?offset=first': 'i',
-    'new/*?offset=first': 'i',
-    [`old/mixed?offset=${archivedTail}`]: 'ef',
-    [`old/mixed?offset=${archivedTail}&live=long-poll`]: 'ef',
-    [`old/*?offset=${firstLocal}`]: 'fh',
-    'old/mixed?envelope=true&last=2': 'ef',
-    'old/mixed?offset=last': 'f',
-    'old/only?offset=now': '',
-    'fork?envelope=true&last=1': 'g',
-  };
-  for (const [path, values] of Object.entries(reads)) {
-    const { text, json } = await call(`stream/${path}`);
-    assert.ok(Array.isArray(json) && valuesOf(json).join('') === values, `${path}: ${text}`);
-  }
-  assert.is((await call('stream/old/only', { method: 'HEAD' })).status, 200);
-  assert.is((await put('stream/whole', [], { 'Stream-Forked-From': '/v1/stream/old/only' })).status, 201);
-  const late = ['old/only?', 'old/mixed?envelope=true&last=3&', 'old/*?offset=first&'].map((path) =>
-    call(`stream/${path}timeout=1000`),
-  );
-  for (const { json } of await Promise.all(late)) assert.is(json?.code, 'ARCHIVE_UNAVAILABLE');
-  world.setBucket('up');
-});
+slow(Outage)(
+  'reads of recent messages do not wait for a bucket that hangs, and the others give up in time',
+  async () => {
+    world.setBucket('hanging');
+    const reads = {
+      'old/recent': 'h',
+      'new/one?offset=first': 'i',
+      'new/*?offset=first': 'i',
+      [`old/mixed?offset=${archivedTail}`]: 'ef',
+      [`old/mixed?offset=${archivedTail}&live=long-poll`]: 'ef',
+      [`old/*?offset=${firstLocal}`]: 'fh',
+      'old/mixed?envelope=true&last=2': 'ef',
+      'old/mixed?offset=last': 'f',
+      'old/only?offset=now': '',
+      'fork?envelope=true&last=1': 'g',
+    };
+    for (const [path, values] of Object.entries(reads)) {
+      const { text, json } = await call(`stream/${path}`);
+      assert.ok(Array.isArray(json) && valuesOf(json).join('') === values, `${path}: ${text}`);
+    }
+    assert.is((await call('stream/old/only', { method: 'HEAD' })).status, 200);
+    assert.is((await put('stream/whole', [], { 'Stream-Forked-From': '/v1/stream/old/only' })).status, 201);
+    const late = ['old/only?', 'old/mixed?envelope=true&last=3&', 'old/*?offset=first&'].map((path) =>
+      call(`stream/${path}timeout=1000`),
+    );
+    for (const { json } of await Promise.all(late)) assert.is(json?.code, 'ARCHIVE_UNAVAILABLE');
+    world.setBucket('up');
+  },
+);
 
 Outage("a claim serves the group's other streams, counts no failure, and delivers the rest later", async () => {
   await put('groups/all', { streams: 'old/*', tries: 2, backoff_ms: 0 });
@@ -148,7 +152,7 @@ Outage("a claim serves the group's other streams, counts no failure, and deliver
   assert.equal([lag, dead], [0, 0]);
 });
 
-Outage('a lease does not run out while the bucket hangs, and the next claim hardly waits for it', async () => {
+slow(Outage)('a lease does not run out while the bucket hangs, and the next claim hardly waits for it', async () => {
   await put('groups/short', { streams: 'old/*', lease_ms: 3000 });
   world.setBucket('hanging');
   assert.equal(valuesOf((await claim('short', 10_000)).json.messages), ['h']);
