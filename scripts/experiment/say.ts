@@ -7,7 +7,7 @@ export interface Say {
   progress(text: string): void;
 }
 
-export function sayOn(output: NodeJS.WriteStream, isQuiet = false): Say {
+export function sayOn(output: NodeJS.WriteStream): Say {
   let told = 0;
   let isOpen = false;
   const clear = (): void => {
@@ -20,7 +20,6 @@ export function sayOn(output: NodeJS.WriteStream, isQuiet = false): Say {
       output.write(`${text}\n`);
     },
     progress(text) {
-      if (isQuiet) return;
       if (output.isTTY) {
         clear();
         output.write(`  ${text}`.slice(0, output.columns - 1));
