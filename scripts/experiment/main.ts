@@ -122,7 +122,7 @@ if (isMain(import.meta.url)) {
     process.exitCode = await main();
   } catch (error) {
     if (!(error instanceof Unusable)) throw error;
-    process.stderr.write(`npm run experiment: ${error.message}\n`);
-    process.exitCode = 2;
+    // The clients of an experiment that failed midway would keep this process alive.
+    process.stderr.write(`npm run experiment: ${error.message}\n`, () => process.exit(2));
   }
 }

@@ -134,6 +134,16 @@ Clusters('without chaos are refused for experiments with faults', () =>
   }),
 );
 
+Clusters('that refuse a fault end the experiment with exit code 2, although its clients are still writing', () => {
+  const chaos = { supervised: true, active: () => [], onChange: () => () => {}, order: async () => 'not today' };
+  return withTestCluster({ http: { kill: () => {}, chaos } }, async ({ urls }) => {
+    const out = mkdtempSync(join(tmpdir(), 'experiment-'));
+    const { code, output } = await experiment('partition', '--urls', urls.join(), '--out', out);
+    assert.is(code, 2);
+    assert.match(output, 'not today');
+  });
+});
+
 Clusters('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
   const log: Message[] = [];
   await withNodes(await three({ log, shows: ({ id }) => id !== 7 }), async (urls) => {
