@@ -336,7 +336,7 @@ test('stop() gives back a lease whose answer is on its way', async (world) => {
   assert.equal([lag, leased, sent('ack').length, sent('fail')], [1, 0, 1, []]);
 });
 
-test('stop() and close() reject done if they cannot finish', async (world) => {
+slow(test)('stop() and close() reject done if they cannot finish', async (world) => {
   const { log } = aWorker(world, {
     timeoutMs: 200,
     intercept: ({ action }, send) => (action === 'ack' ? Promise.reject(new Error('no network')) : send()),
@@ -378,7 +378,7 @@ test('a missing group and bad options end it, without an unhandled rejection', a
   assert.is((await failureOf(pool.stop())).code, 'GROUP_NOT_FOUND');
 });
 
-test(
+slow(test)(
   'a failover redelivers nothing, and an outage is waited out',
   async (world) => {
     const { cluster, drained, values } = world;

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError, type Message } from '../../client/node.ts';
 import { type HttpWorld, inWorld } from '../support/httpWorld.ts';
+import { someOf } from '../support/seeds.ts';
 import { type Rewrite, withProxy } from './proxy.ts';
 
 const Lists = suite('client: lists that are cut off');
@@ -34,7 +35,7 @@ for (const hasLastId of [true, false]) {
     };
   };
 
-  for (const [where, cut] of Object.entries(cuts)) {
+  for (const [where, cut] of someOf(Object.entries(cuts))) {
     Lists(
       `are continued after a cut ${where} (${nodes})`,
       inWorld(async (world) => {

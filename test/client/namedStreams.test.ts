@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Envelope } from '../../client/node.ts';
 import { tokensFor } from '../support/nodeCalls.ts';
+import { slow } from '../support/seeds.ts';
 import { largeWrites } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
@@ -35,7 +36,7 @@ test('appends and reads JSON and bytes, alone and by prefix', async ({ log, clus
   assert.is(head.headers.get('stream-keep'), 'true');
 });
 
-test('reads forwards and backwards over several pages', async ({ log }) => {
+slow(test)('reads forwards and backwards over several pages', async ({ log }) => {
   const stream = log.stream<[number, string]>('long');
   await stream.append(numbers(0, 2_500).map((n) => [n, 'x'.repeat(1_200)]));
   const messages = await all(stream.read());

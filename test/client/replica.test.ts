@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { callAt } from '../support/nodeCalls.ts';
+import { slow } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { failureOf } from './outcomes.ts';
 import { account, brief, failure, replicaTests, stale, valuesIn, type Watched } from './replicas.ts';
@@ -24,13 +25,16 @@ test('folds what exists, then follows, and tells subscribers of each event', asy
   assert.equal([seen, early, replica.state], [[7, -93], [7], -93]);
 });
 
-test('starts a missing stream at the initial state, creates it as kept, and finds it later', async (log, client, cluster) => {
-  const [writer, waiter] = [await log.state('missing', account), await client().log.state('missing', account)];
-  assert.equal([writer.state, await writer.send(5), writer.state], [0, 5, 5]);
-  await untilTrue('the other replica to find the stream', () => waiter.state === 5);
-  const head = await fetch(`${cluster.urls[0]}/v1/stream/missing`, { method: 'HEAD' });
-  assert.is(head.headers.get('stream-keep'), 'true');
-});
+slow(test)(
+  'starts a missing stream at the initial state, creates it as kept, and finds it later',
+  async (log, client, cluster) => {
+    const [writer, waiter] = [await log.state('missing', account), await client().log.state('missing', account)];
+    assert.equal([writer.state, await writer.send(5), writer.state], [0, 5, 5]);
+    await untilTrue('the other replica to find the stream', () => waiter.state === 5);
+    const head = await fetch(`${cluster.urls[0]}/v1/stream/missing`, { method: 'HEAD' });
+    assert.is(head.headers.get('stream-keep'), 'true');
+  },
+);
 
 test('sends to an empty stream and to a fork, and stops at a closed one', async (log, _, cluster) => {
   const node = cluster.node(1);
@@ -220,8 +224,9 @@ test('fails when its stream is deleted, or created again', async (log, client) =
 
 test('stops when it or its client is closed, and says what became of each send', async (log, client) => {
   const own = client();
-  const [replica, other] = [await own.log.state('closed', account), await own.log.state('closed', account)];
+  const replica = await own.log.state('closed', account);
   await replica.send(1);
+  const other = await own.log.state('closed', account);
   const told: unknown[] = [];
   replica.subscribe(
     (state) => told.push(state),

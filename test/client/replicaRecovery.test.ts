@@ -94,6 +94,7 @@ test('uses a snapshot only if its version, log and stream match', async (log, cl
 
 test('writes snapshots again after their stream was deleted', async (log, client) => {
   const own = client();
+  await log.stream('uncached').append([0]); // A replica looks for a missing stream only once a second.
   await own.log.state('uncached', { ...account, version: '1' });
   for (const round of [1, 2, 3]) {
     await log.stream('uncached').append(ones(1_000));

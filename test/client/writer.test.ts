@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type LogError } from '../../client/index.ts';
-import { someOf } from '../support/seeds.ts';
+import { slow, someOf } from '../support/seeds.ts';
 import { breaks, fakeNodes, never, refuses, says, takes } from './falseNodes.ts';
 
 const Writes = suite('client: writes');
@@ -64,7 +64,7 @@ Writes('report their outcome when no node accepts them in time', async () => {
   );
 });
 
-Writes('are not_done without a leader, because no node is asked to wait longer than the caller', async () => {
+slow(Writes)('are not_done without a leader, because no node is asked to wait longer than the caller', async () => {
   const { fetch, asked } = fakeNodes(async ({ query }) => {
     await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
     return says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
@@ -90,7 +90,7 @@ Writes('are sent alone if the caller supplies a key', async () => {
   assert.is(asked[1]?.headers.get('idempotency-key'), 'order-17');
 });
 
-Writes('are split into requests that a node accepts', async () => {
+slow(Writes)('are split into requests that a node accepts', async () => {
   const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch, bufferBytes: 2 ** 30 });
   const positions = await Promise.all(Array.from({ length: 10_001 }, (_, i) => log.append(`${i}`)));

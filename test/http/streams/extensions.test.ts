@@ -7,6 +7,7 @@ import type { TestNode } from '../../../testing/cluster.ts';
 import type { HttpAnswer, HttpCall } from '../../support/httpCall.ts';
 import { RawClient, until } from '../../support/httpWorld.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor, trimAll } from '../../support/nodeCalls.ts';
+import { slow } from '../../support/seeds.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 
 const Streams = suite('named streams over HTTP');
@@ -193,7 +194,7 @@ test('a prefix is read in log order, also live, and its streams are listed', asy
   assert.is(errorOf(await callAt(two, '/v1/streams?delimiter=-')), '400 PARAMETER_INVALID');
 });
 
-test('a long stream comes in one answer, but its envelopes come in pieces', async ([one, two]) => {
+slow(test)('a long stream comes in one answer, but its envelopes come in pieces', async ([one, two]) => {
   await put(one, 'long');
   for (let i = 0; i < 5; i++) await post(one, 'long', JSON.stringify(`${i}`.repeat(600_000)));
   assert.is((await get(two, 'long')).json.length, 5);
@@ -217,7 +218,7 @@ test('bodies may be gzipped, and limits count the unpacked bytes', async ([node]
   assert.is(String((await get(node, 'zipped')).body), '[1,2]');
 });
 
-test('each bound of a write can be reached, and one more is refused', async ([node]) => {
+slow(test)('each bound of a write can be reached, and one more is refused', async ([node]) => {
   const [longest, tooLong] = ['n'.repeat(255), 'n'.repeat(256)];
   assert.is((await put(node, longest)).status, 201);
   for (const name of [tooLong, 'a//b', 'a/%2E%2E', 'a%00', 'a%ff', 'a/*', '__ds/a'])
