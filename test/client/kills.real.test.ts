@@ -9,7 +9,7 @@ import { messagesIn } from '../history/messages.ts';
 import { logAt } from '../support/nodeCalls.ts';
 import type { RealCluster } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
-import { untilTrue } from '../support/waiting.ts';
+import { pause, untilTrue } from '../support/waiting.ts';
 
 const Cluster = suite('clients of real nodes');
 const shared = new SharedCluster(Cluster, {});
@@ -33,8 +33,11 @@ Cluster('the library writes and reads each message exactly once while the leader
     const callers = Array.from({ length: 16 }, async (_, caller) => {
       for (let n = 0; !isOver; n++) told.set(`${caller}:${n}`, (await log.append(`${caller}:${n}`)).id);
     });
-    function* values(): Generator<string> {
-      for (let n = 0; !isOver; n++) yield `stream ${n}`;
+    async function* values(): AsyncGenerator<string> {
+      for (let n = 0; !isOver; n++) {
+        yield `stream ${n}`;
+        if (n % 10 === 0) await pause(2);
+      }
     }
     const streamed = log.session().appendFrom(values(), { session: 'stream', timeoutMs: 60_000 });
     await untilTrue('writes', () => told.size > 200);
