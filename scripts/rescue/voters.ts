@@ -35,7 +35,7 @@ type Reply =
 const answerMs = 5_000;
 /** Together, the attempts outlast a voter's own dial, which may hang for two seconds. */
 const maxAttempts = 20;
-const retryMs = 200;
+const defaultRetryMs = 200;
 
 /** The handshake that the stopped node would send on a connection of this version (actors/peers/wire.ts). */
 const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity, version: number): Hello => ({
@@ -54,7 +54,12 @@ const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Ide
 });
 
 /** A voter hangs up while it is dialling the stopped node itself (actors/peers/link.ts), so it is asked again. */
-export async function askVoter(links: WebSocketLinks, voter: Voter, identity: Identity): Promise<Answer> {
+export async function askVoter(
+  links: WebSocketLinks,
+  voter: Voter,
+  identity: Identity,
+  retryMs = defaultRetryMs,
+): Promise<Answer> {
   let unclear: Answer | undefined;
   for (let attempt = 1; ; attempt++) {
     const reply = await askOnce(links, voter, identity);

@@ -31,7 +31,7 @@ const unset = { ARCHIVE_URL: '', NODE_ID: '', DATA_MARKER: '', SEGMENT_MB: '16' 
 /** These commands call no node, so the address is never used. */
 const archive = (words: readonly string[], env = {}): Promise<Ran> =>
   run(['http://127.0.0.1:1'], ['archive', ...words], { env: { ...unset, ...env } });
-function assertEnds({ code, out, err }: Ran, wanted: number, ...words: readonly (string | RegExp)[]): void {
+function assertExit({ code, out, err }: Ran, wanted: number, ...words: readonly (string | RegExp)[]): void {
   assert.is(code, wanted, err);
   for (const one of words) assert.match(wanted === 0 ? out : err, one);
 }
@@ -40,14 +40,14 @@ const Command = suite('archive verify and archive restore');
 Command.after(() => rmSync(root, { recursive: true }));
 
 Command('restore a folder from which a node starts, and say what is in it', async () => {
-  assertEnds(await archive(['verify'], { ARCHIVE_URL: url }), 0, `${timeline} is intact`, 'the last id is 1205');
+  assertExit(await archive(['verify'], { ARCHIVE_URL: url }), 0, `${timeline} is intact`, 'the last id is 1205');
   const folder = join(root, 'data');
   mkdirSync(join(folder, 'lost+found'), { recursive: true });
   writeFileSync(join(folder, 'mounted'), '');
   const env = { ARCHIVE_URL: url, NODE_ID: '1', DATA_MARKER: 'mounted' };
   const restored = await archive(['restore', folder, '--before', '305'], env);
-  assertEnds(restored, 0, 'the last id is 300,', 'The ids from 301 on are left out too', 'Start node 1');
-  assertEnds(await archive(['restore', folder], env), 1, 'not empty');
+  assertExit(restored, 0, 'the last id is 300,', 'The ids from 301 on are left out too', 'Start node 1');
+  assertExit(await archive(['restore', folder], env), 1, 'not empty');
   const { blocks, size } = statSync(join(folder, 'segment-0000000001'));
   assert.ok(512 * blocks >= size, 'the segment that the node writes to is allocated');
   await withLocalNode(async (node) => {
@@ -61,9 +61,9 @@ Command('name a bad object, and a --before that works', async () => {
   const name = site.cluster.bucket.names('/deltas/').at(-2)!;
   const damaged = aBucket('damaged', new Map(site.objects).set(name, Buffer.from('rubbish')));
   const restore = ['restore', damaged, join(root, 'part'), '--node-id', '1'];
-  assertEnds(await archive(['verify', damaged]), 1, `${name} is corrupt`);
-  assertEnds(await archive(restore), 1, `${name} is corrupt`, 'use --before 1204');
-  assertEnds(await archive([...restore, '--before', '1204']), 0, 'the last id is 1203', 'ends at damage');
+  assertExit(await archive(['verify', damaged]), 1, `${name} is corrupt`);
+  assertExit(await archive(restore), 1, `${name} is corrupt`, 'use --before 1204');
+  assertExit(await archive([...restore, '--before', '1204']), 0, 'the last id is 1203', 'ends at damage');
 });
 
 Command('list several timelines and stop, unless the URL names one', async () => {
@@ -72,30 +72,30 @@ Command('list several timelines and stop, unless the URL names one', async () =>
   const shared = aBucket('shared', new Map([...site.objects, ...copies]));
   const folder = join(root, 'chosen');
   const listed = await archive(['restore', shared, folder, '--node-id', '1']);
-  assertEnds(listed, 1, 'holds 2 timelines', other, new RegExp(`${timeline} +1 +1205 +2023-`));
+  assertExit(listed, 1, 'holds 2 timelines', other, new RegExp(`${timeline} +1 +1205 +2023-`));
   assert.not.ok(existsSync(folder));
   const chosen = ['restore', `${shared}/${timeline}/`, folder, '--node-id', '1', '--before', '2030-01-01T00:00Z'];
-  assertEnds(await archive(chosen), 0, 'the last id is 1205', 'all of it was restored');
+  assertExit(await archive(chosen), 0, 'the last id is 1205', 'all of it was restored');
 });
 
 Command('write nothing without an archive, the data disk, or the lock', async () => {
   const folder = join(root, 'refused');
   mkdirSync(folder);
   const restore = ['restore', url, folder, '--node-id', '1'];
-  assertEnds(await archive(['verify', pathToFileURL(folder).href]), 1, 'there is no archive at');
-  assertEnds(await archive(restore, { DATA_MARKER: '.data-disk' }), 1, 'mounted?');
+  assertExit(await archive(['verify', pathToFileURL(folder).href]), 1, 'there is no archive at');
+  assertExit(await archive(restore, { DATA_MARKER: '.data-disk' }), 1, 'mounted?');
   assert.equal(readdirSync(folder), []);
   const lock = await lockFolder(folder);
-  assertEnds(await archive(restore).finally(() => lock.release()), 1, 'in use by another process');
+  assertExit(await archive(restore).finally(() => lock.release()), 1, 'in use by another process');
 });
 
 Command('report all wrong arguments, and never show a refused URL', async () => {
   const wrong = await archive(['restore', 's3://key:secret@bucket', 'dir', '--before', '2026-03-01']);
-  assertEnds(wrong, 2, 'URL: (hidden)', '--before: 2026-03-01; accepted', '--node-id: (nothing given');
+  assertExit(wrong, 2, 'URL: (hidden)', '--before: 2026-03-01; accepted', '--node-id: (nothing given');
   assert.not.match(wrong.err, 'secret');
-  assertEnds(await archive(['restore', url, '--node-id', '0']), 2, 'DIR: (nothing given)', '--node-id: 0');
-  assertEnds(await archive(['verify']), 2, 'no ARCHIVE_URL');
-  assertEnds(await archive(['check']), 2, /ACTION: check; accepted: .*verify/);
+  assertExit(await archive(['restore', url, '--node-id', '0']), 2, 'DIR: (nothing given)', '--node-id: 0');
+  assertExit(await archive(['verify']), 2, 'no ARCHIVE_URL');
+  assertExit(await archive(['check']), 2, /ACTION: check; accepted: .*verify/);
 });
 
 Command('repeat a download that failed, but not one of a missing object', async () => {

@@ -1,4 +1,4 @@
-/** Backups of logs that are trimmed, rescued or replaced. backupProperty.test.ts mixes these cases at random. */
+/** Backups of logs that are trimmed, rescued or replaced. backupProperty.slow.test.ts mixes these cases at random. */
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

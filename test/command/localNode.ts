@@ -1,13 +1,17 @@
-/** A cluster of one node in this process, with shortcuts for what tests of commands write and check. */
+/** Node 1 of a cluster in this process, by default the only one, with shortcuts for what tests of commands write and check. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { openFolder } from '../../scripts/rescue/folder.ts';
-import { TestCluster, type TestNode, type TestNodeOptions } from '../../testing/cluster.ts';
+import type { TestCluster, TestClusterOptions, TestNode, TestNodeOptions } from '../../testing/cluster.ts';
+import { aTestCluster } from '../support/testCluster.ts';
 
 /** Small segments are quick to copy, and a trim soon deletes one. */
 const segmentBytes = 1024 * 1024;
+
+/** For tests whose writes do not fit into those. */
+export const largeSegments = { node: { segmentBytes: 16 * segmentBytes } };
 
 export type Files = TestNode['files'];
 
@@ -17,8 +21,8 @@ export class LocalNode {
   private constructor(cluster: TestCluster) {
     this.cluster = cluster;
   }
-  static async start(options: TestNodeOptions = {}): Promise<LocalNode> {
-    return new LocalNode(await TestCluster.start({ node: { segmentBytes }, ...options, nodes: 1 }));
+  static async start(options: TestClusterOptions = {}): Promise<LocalNode> {
+    return new LocalNode(await aTestCluster({ nodes: 1, node: { segmentBytes }, ...options }));
   }
 
   get url(): string {
@@ -87,7 +91,7 @@ export class LocalNode {
   }
 }
 
-export async function withLocalNode<T>(use: (node: LocalNode) => Promise<T>, options?: TestNodeOptions): Promise<T> {
+export async function withLocalNode<T>(use: (node: LocalNode) => Promise<T>, options?: TestClusterOptions): Promise<T> {
   const node = await LocalNode.start(options);
   return use(node).finally(() => node.stop());
 }

@@ -80,13 +80,15 @@ export function installedCommand(): string {
     const root = fileURLToPath(new URL('../../../', import.meta.url));
     const folder = mkdtempSync(join(tmpdir(), 'dlog-command-'));
     process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-    for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs'])
+    for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs', 'docs/restore.mjs'])
       cpSync(join(root, name), join(folder, name));
     symlinkSync(join(root, 'dist'), join(folder, 'dist'), 'junction');
     installed = join(folder, 'scripts/command.mjs');
   }
   return installed;
 }
+
+export const installedRestoreExample = (): string => join(installedCommand(), '../../docs/restore.mjs');
 
 /** A command that runs as a process, for tests of signals, pipes and Node's own variables, such as NODE_EXTRA_CA_CERTS. */
 export class Running extends Printing {

@@ -1,14 +1,17 @@
-/** Backs up one real cluster and restores into another, using the exact commands in docs/backup.md. */
+/** Backs up one cluster and restores into another, using the exact commands in docs/backup.md. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { TestCluster } from '../../testing/cluster.ts';
+import { largeSegments } from '../command/localNode.ts';
+import { installedCommand, installedRestoreExample } from '../command/running.ts';
+import { asUser } from '../command/user.ts';
 import { messagesIn } from '../history/messages.ts';
-import { longTimeouts, type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { untilTrue } from '../support/waiting.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const page = readFileSync(join(root, 'docs/backup.md'), 'utf8');
@@ -22,10 +25,10 @@ function commands(heading: string): string {
 }
 
 /** Adapts documented commands to this cluster. In the docs, 8001 … is the first cluster and 8101 … the second. */
-const typed = (text: string, cluster: RealCluster): string =>
+const typed = (text: string, cluster: TestCluster): string =>
   text
     .replace(/127\.0\.0\.1:8[01]0(\d)/g, (_, n) => `127.0.0.1:${cluster.node(Number(n)).port}`)
-    .replace(/^distributed-log/gm, `node ${join(root, 'scripts/command.mjs')}`);
+    .replace(/^distributed-log/gm, `node ${installedCommand()}`);
 
 interface Ran {
   readonly code: number | null;
@@ -46,73 +49,56 @@ const numbers = (count: number): string[] => Array.from({ length: count }, (_, i
 /** Messages that could trip up JSON, line splitting or a shell. */
 const odd = ['', ' ', '\r\n\r', 'a\u2028b\u2029c', '"\\/', '{"id":1}', '😀 é', '\u0001'.repeat(1024 * 1024)];
 
-async function fill(cluster: RealCluster, messages: readonly string[]): Promise<void> {
-  for (let at = 0; at < messages.length; at += 5000) {
-    const body = JSON.stringify(messages.slice(at, at + 5000));
-    assert.is((await cluster.node(1).call('/messages', { body })).status, 200);
-  }
-}
-
-/** One of these messages is 1 MiB, or 6 MiB as JSON, which is too large for a batch request. */
-async function fillOdd(cluster: RealCluster): Promise<void> {
-  for (const content of odd) {
-    const call =
-      content.length > 1000 ? { path: '/', body: content } : { path: '/messages', body: JSON.stringify([content]) };
-    const type = call.path === '/' ? 'text/plain' : 'application/json';
-    const answer = await cluster.node(2).call(call.path, { body: call.body, headers: { 'Content-Type': type } });
-    assert.is(answer.status, 200, answer.body.toString());
-  }
-}
+const three = { ...largeSegments, nodes: 3 };
 
 const Restore = suite('backup and restore');
 
-Restore('copy every message to a new cluster once, in order and under its old id, despite crashes', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
-  const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
-  try {
-    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
-      await fill(cluster, numbers(4_000));
-      await fillOdd(cluster);
-      const backup = async (heading: string, said: RegExp): Promise<void> => {
-        const ran = await run(typed(commands(heading), cluster), folder);
-        assert.is(ran.code, 0, ran.said);
-        assert.match(ran.said, said);
-      };
-      await backup('Backup and restore', /^4008 messages, .*: 4008 new\n$/);
-      assert.ok(file().equals(await cluster.node(3).messages()));
-      await fill(cluster, ['later', 'and later']);
-      await backup('Backup and restore', /^4010 messages, .*: 2 new\n$/);
-      assert.ok(file().equals(await cluster.node(3).messages()), 'what came since is added');
-      await backup('Without a majority', /after id 4010 may be missing/);
-    });
+Restore(
+  'copy every message to a new cluster once, in order and under its old id, despite crashes',
+  asUser(async ({ node: old, folder }) => {
+    const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
+    await old.append(numbers(4_000));
+    await old.append(odd.slice(0, -1));
+    await old.call('POST', '/', odd.at(-1), { 'Content-Type': 'text/plain' }); // As JSON, it is too large for a request.
+    const backup = async (heading: string, said: RegExp): Promise<void> => {
+      const ran = await run(typed(commands(heading), old.cluster), folder);
+      assert.is(ran.code, 0, ran.said);
+      assert.match(ran.said, said);
+    };
+    await backup('Backup and restore', /^4008 messages, .*: 4008 new\n$/);
+    assert.ok(file().equals(await old.list()));
+    await old.append(['later', 'and later']);
+    await backup('Backup and restore', /^4010 messages, .*: 2 new\n$/);
+    assert.ok(file().equals(await old.list()), 'what came since is added');
+    await backup('Without a majority', /after id 4010 may be missing/);
     const contents = contentsOf(file());
     assert.is(contents.length, odd.length + 4_002);
 
-    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+    await asUser(async ({ node, urls }) => {
+      const { cluster } = node;
       const restore = typed(commands('Restore'), cluster);
       // The first attempt is killed halfway through.
-      const wrapper = [join(root, 'docs/restore.mjs'), ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`)];
+      const wrapper = [installedRestoreExample(), ...urls];
       const child = spawn(process.execPath, wrapper, { stdio: ['pipe', 'ignore', 'ignore'] });
       child.stdin.on('error', () => {}); // It is killed before it has read everything.
       const half = file();
       child.stdin.write(half.subarray(0, half.length / 2));
-      // The restore may write to any node, and a node counts the messages that it took itself as sent.
-      await untilTrue('some of it', async () => {
-        const { messages_sent: sent, messages_received: received } = await cluster.node(2).metrics();
-        return Number(sent) + Number(received) > 8;
-      }).finally(() => child.kill('SIGKILL'));
+      await untilTrue('some of it', () => cluster.leader.parts.facade.status().lastId > 8).finally(() =>
+        child.kill('SIGKILL'),
+      );
       if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
-      await cluster.kill(3);
-      assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
+      await cluster.node(3).kill();
+      assert.is(contentsOf(await node.list()).length < contents.length, true, 'in the middle');
       // The second attempt resumes, even though the first node in its list is down.
-      cluster.start(3);
-      await cluster.kill(1);
+      await cluster.node(3).start();
+      await cluster.node(1).kill();
+      await cluster.settle();
       const { code, said } = await run(restore, folder);
       assert.is(code, 0, said);
       assert.match(said, /^The cluster already has messages up to id \d+\n4010 messages restored\n$/);
-      cluster.start(1);
-      await cluster.ready();
-      const there = await cluster.node(1).messages();
+      await cluster.node(1).start();
+      await cluster.settle();
+      const there = await node.list();
       assert.ok(contentsOf(there).every((content, i) => content === contents[i]));
       assert.equal(
         messagesIn(there).map(({ id }) => id),
@@ -123,17 +109,15 @@ Restore('copy every message to a new cluster once, in order and under its old id
         (await run(restore, folder)).said,
         /^The cluster already has messages up to id 4010\n4010 messages restored\n$/,
       );
-      assert.ok((await cluster.node(2).messages()).equals(there));
+      assert.ok((await node.list()).equals(there));
       // A cluster that holds other messages is refused.
-      assert.is((await cluster.node(1).post('of somebody else')).status, 200);
+      await node.append(['of somebody else']);
       assert.match((await run(restore, folder)).said, /the cluster has message 4011, but the backup ends at 4010\n$/);
       const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
       const why = 'standard input, line 2: expected message 2; a backup must list every message in order';
       assert.equal(gap, { code: 1, said: `The cluster already has messages up to id 4011\n${why}\n` });
-    });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-});
+    }, three)();
+  }, three),
+);
 
 Restore.run();

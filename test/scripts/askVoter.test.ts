@@ -37,7 +37,7 @@ async function answerOf(...reactions: readonly Reaction[]): Promise<Answer> {
     return { frame: (bytes) => connection.send(bytes), closed: () => {} };
   });
   try {
-    return await askVoter(links, asked, stopped);
+    return await askVoter(links, asked, stopped, 1);
   } finally {
     await Promise.all([links.stop(), voter.stop()]);
   }

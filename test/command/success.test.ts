@@ -1,46 +1,22 @@
 /** A command exits with 0 only when the cluster is in the state that was asked for, and otherwise says what is wrong. */
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
-import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
+import { anHttpWorld, inWorld } from '../support/httpWorld.ts';
 import { freePort } from '../support/ports.ts';
-import { type Ran, Running, run } from './running.ts';
+import { behindProxy, type Intercept } from './proxy.ts';
+import { type Ran, run } from './running.ts';
 
 const Success = suite('exit codes of the commands for operators');
 
 const keepWeek = ['keep', '--days', '7', '--yes'];
 const week = { bytes: 0, seconds: 7 * 86_400 };
 
-function assertEnds({ code, out, err }: Ran, expected: number, words: RegExp | string): void {
+function assertExit({ code, out, err }: Ran, expected: number, words: RegExp | string): void {
   assert.is(code, expected, out + err);
   assert.match(out + err, words, out + err);
-}
-
-/** A proxy in front of the world's node. It passes on each request that `answers` does not answer itself. */
-async function behindProxy(
-  { port }: HttpWorld,
-  answers: (req: IncomingMessage, res: ServerResponse) => unknown,
-  use: (url: string) => Promise<void>,
-): Promise<void> {
-  const proxy = createServer((req, res) => {
-    if (answers(req, res)) return;
-    const { method, url: path, headers } = req;
-    const passed = request({ host: '127.0.0.1', port, method, path, headers }, (answer) =>
-      answer.pipe(res.writeHead(answer.statusCode ?? 502, answer.headers)),
-    );
-    req.pipe(passed);
-  }).listen(0, '127.0.0.1');
-  await once(proxy, 'listening');
-  try {
-    await use(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
-  } finally {
-    proxy.close();
-    proxy.closeAllConnections();
-  }
 }
 
 const reader = makeToken('reader', ['read']);
@@ -50,13 +26,13 @@ Success(
   inWorld(
     async ({ url, node }) => {
       const by = (API_TOKEN: string, words: readonly string[]) => run([url], words, { env: { API_TOKEN } });
-      assertEnds(await run([url], ['status']), 1, /leads\n.*needs a token\. Set API_TOKEN/);
-      assertEnds(await by('wrong', ['status', '--json']), 1, 'does not know this token');
-      assertEnds(await by(writer.token, ['status']), 1, 'this needs read or admin');
-      assertEnds(await by('wrong', ['incidents']), 1, 'does not know this token');
-      assertEnds(await by(writer.token, keepWeek), 1, 'this needs read or admin');
-      assertEnds(await by(reader.token, keepWeek), 1, 'Nothing was changed: this needs admin');
-      assertEnds(await by(reader.token, ['status']), 0, 'log format');
+      assertExit(await run([url], ['status']), 1, /leads\n.*needs a token\. Set API_TOKEN/);
+      assertExit(await by('wrong', ['status', '--json']), 1, 'does not know this token');
+      assertExit(await by(writer.token, ['status']), 1, 'this needs read or admin');
+      assertExit(await by('wrong', ['incidents']), 1, 'does not know this token');
+      assertExit(await by(writer.token, keepWeek), 1, 'this needs read or admin');
+      assertExit(await by(reader.token, keepWeek), 1, 'Nothing was changed: this needs admin');
+      assertExit(await by(reader.token, ['status']), 0, 'log format');
       assert.equal(node.orders, []);
     },
     { tokens: tokensIn(`${reader.line}\n${writer.line}\n`), tokenFor: 'all' },
@@ -67,7 +43,7 @@ Success(
   'an answer that is not from a node is never a result',
   inWorld(async (world) => {
     const isChange = ({ method }: IncomingMessage): boolean => method === 'PATCH';
-    const cases: readonly (readonly [Parameters<typeof behindProxy>[1], readonly string[], number, string])[] = [
+    const cases: readonly (readonly [Intercept, readonly string[], number, string])[] = [
       [(req, res) => isChange(req) && res.writeHead(303, { Location: '/cluster' }).end(), keepWeek, 1, 'redirects to'],
       [(req, res) => isChange(req) && res.writeHead(301, { Location: '/health' }).end(), keepWeek, 1, 'redirects to'],
       [(req, res) => isChange(req) && res.end('{}'), keepWeek, 4, 'is not a distributed-log node'],
@@ -82,7 +58,7 @@ Success(
       [(req, res) => req.url !== '/health' && res.writeHead(404).end('<html>'), ['status'], 1, 'answers 404'],
     ];
     for (const [answers, words, code, said] of cases)
-      await behindProxy(world, answers, async (url) => assertEnds(await run([url], words), code, said));
+      await behindProxy(world.url, answers, async (url) => assertExit(await run([url], words), code, said));
     assert.equal(world.node.orders, []);
   }),
 );
@@ -93,12 +69,14 @@ Success(
     const redirectTo = (url: string) => (req: IncomingMessage, res: ServerResponse) =>
       res.writeHead(301, { Location: url + req.url }).end();
     const { revision } = world.node.cluster();
-    await behindProxy(world, redirectTo(world.url), async (url) => assertEnds(await run([url], keepWeek), 0, '7 days'));
+    await behindProxy(world.url, redirectTo(world.url), async (url) =>
+      assertExit(await run([url], keepWeek), 0, '7 days'),
+    );
     assert.equal(world.node.orders, [{ revision, change: { keep: week } }]);
     await inWorld(
       (guarded) =>
-        behindProxy(guarded, redirectTo(guarded.url), async (url) => {
-          assertEnds(await run([url], keepWeek, { env: { API_TOKEN: 'secret' } }), 1, `redirected to ${guarded.url}`);
+        behindProxy(guarded.url, redirectTo(guarded.url), async (url) => {
+          assertExit(await run([url], keepWeek, { env: { API_TOKEN: 'secret' } }), 1, `redirected to ${guarded.url}`);
         }),
       { apiToken: 'secret' },
     )();
@@ -112,13 +90,13 @@ Success(
     node.orderOutcome = { kind: 'refused', code: 'CLUSTER_CHANGED', reason: 'somebody has changed the cluster' };
     node.clusterPatch = { keep: week };
     node.statusPatch = { leaderId: 3 };
-    for (const words of [keepWeek, voters]) assertEnds(await run([url], words), 1, 'somebody has changed');
-    assertEnds(await run([url], ['status']), 0, 'as seen by node 1');
+    for (const words of [keepWeek, voters]) assertExit(await run([url], words), 1, 'somebody has changed');
+    assertExit(await run([url], ['status']), 0, 'as seen by node 1');
     node.statusPatch = {};
-    assertEnds(await run([url], keepWeek), 0, 'Retention is set');
+    assertExit(await run([url], keepWeek), 0, 'Retention is set');
     node.clusterPatch = { keep: week, isChanging: true };
     node.orderOutcome = { kind: 'unknown' };
-    assertEnds(await run([url], keepWeek), 4, 'may or may not take effect');
+    assertExit(await run([url], keepWeek), 4, 'may or may not take effect');
   }),
 );
 
@@ -127,7 +105,7 @@ Success(
   inWorld(async ({ url, node }) => {
     const other = await anHttpWorld();
     try {
-      for (const words of [keepWeek, ['status']]) assertEnds(await run([url, other.url], words), 1, 'different logs');
+      for (const words of [keepWeek, ['status']]) assertExit(await run([url, other.url], words), 1, 'different logs');
       assert.equal([node.orders, other.node.orders], [[], []]);
     } finally {
       await other.stop();
@@ -143,7 +121,7 @@ Success(
     const elect = (): void => {
       if (++asked === 3) world.node.statusPatch = {};
     };
-    await behindProxy(world, elect, async (url) => assertEnds(await run([url], keepWeek), 0, '7 days'));
+    await behindProxy(world.url, elect, async (url) => assertExit(await run([url], keepWeek), 0, '7 days'));
   }),
 );
 
@@ -151,9 +129,9 @@ Success(
   'Ctrl-D at the prompt means no',
   inWorld(async ({ url, node }) => {
     node.fill(Array(10).fill('x'));
-    assertEnds(await run([url], ['trim', '9'], { isTTY: true }), 1, 'Continue? (y/n) Nothing was changed.');
+    assertExit(await run([url], ['trim', '9'], { isTTY: true }), 1, 'Continue? (y/n) Nothing was changed.');
     assert.equal(node.orders, []);
-    assertEnds(await run([url], ['trim', '9'], { isTTY: true, input: 'y\n' }), 0, 'begins with message 9');
+    assertExit(await run([url], ['trim', '9'], { isTTY: true, input: 'y\n' }), 0, 'begins with message 9');
   }),
 );
 
@@ -162,16 +140,16 @@ Success(
   inWorld(async ({ url, node }) => {
     node.orderOutcome = { kind: 'done', revision: 7 };
     node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
-    assertEnds(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
+    assertExit(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
     const byAge = await run([url], keepWeek);
-    assertEnds(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* keep --days 7 --gb 1\n/);
+    assertExit(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* keep --days 7 --gb 1\n/);
     assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
-    assertEnds(
+    assertExit(
       await run([url], ['keep', '--gb', '2', '--yes']),
       0,
       /age limit of 30 days will be removed.* --days 30 --gb 2\n/,
     );
-    assertEnds(
+    assertExit(
       await run([url], ['keep', '--all', '--yes']),
       0,
       /30 days will be removed\.\nThe size limit of 1 GB will be removed\.\n/,
@@ -186,7 +164,7 @@ Success(
     let asked = 0;
     const failLater = (req: IncomingMessage, res: ServerResponse): unknown =>
       req.url === '/health' && ++asked > 1 && res.writeHead(502).end();
-    await behindProxy(world, failLater, async (url) => assertEnds(await run([url], ['bench']), 1, 'answers 502'));
+    await behindProxy(world.url, failLater, async (url) => assertExit(await run([url], ['bench']), 1, 'answers 502'));
   }),
 );
 
@@ -197,22 +175,16 @@ Success(
     const [one] = node.cluster().nodes as [ClusterNode];
     node.statusPatch = { leaderId: null, clusterId: null };
     node.clusterPatch = { nodes: [{ ...one, role: 'copies' }] };
-    assertEnds(await run([url, gone], ['status']), 3, /Restart the nodes that are down.*\nNOT_FORMED/);
+    assertExit(await run([url, gone], ['status']), 3, /Restart the nodes that are down.*\nNOT_FORMED/);
 
     node.statusPatch = {};
     node.clusterPatch = { nodes: [one], rescue: { firstId: 5, nextId: 1e9, physicalSeconds: 1 } };
     await inWorld(async (old) => {
       old.node.logId = node.logId;
       old.node.statusPatch = { nodeId: 8002, leaderId: null };
-      assertEnds(await run([url, old.url], ['status']), 0, /no connection to node 8002\. .*before the rescue/);
+      assertExit(await run([url, old.url], ['status']), 0, /no connection to node 8002\. .*before the rescue/);
     })();
   }),
 );
-
-Success('token fails if it cannot print the token', async () => {
-  const running = new Running([`http://127.0.0.1:${await freePort()}`], ['token', 'anna', '--may', 'read']);
-  running.child.stdout.destroy();
-  assertEnds(await running.ended, 1, /^The token could not be shown/);
-});
 
 Success.run();

@@ -1,10 +1,11 @@
-/** Runs the admin commands as processes, against a node whose cluster view the test controls. */
+/** Runs the admin commands against a node whose cluster view the test controls. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
 import type { FaultyFacade } from '../support/faultyFacade.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import { Running, run } from './running.ts';
+import { untilTrue } from '../support/waiting.ts';
+import { Call, run } from './running.ts';
 
 const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
   id,
@@ -27,9 +28,9 @@ function become(node: FaultyFacade, nodes: readonly ClusterNode[], agreed = 2): 
   node.orderOutcome ??= { kind: 'done', revision: 7 };
 }
 
-const Verbs = suite('commands that change the cluster');
+const Commands = suite('commands that change the cluster');
 
-Verbs(
+Commands(
   'status shows the members and suggests the next command',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
@@ -46,16 +47,16 @@ Verbs(
   }),
 );
 
-Verbs(
+Commands(
   'voters waits for the new node to catch up, then requests exactly the change that it showed',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
-    const running = new Running([url], ['voters', '8001,8002,8004', '--yes']);
+    const running = new Call([url], ['voters', '8001,8002,8004', '--yes']);
     await running.says(/8004 will become a voter after it has caught up \(50000 entries behind\)/);
     assert.equal(node.orders, []);
     become(node, [member(8001), member(8002), lost, { ...copying, missing: 3 }]);
     node.orderOutcome = { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'node 8004 still copies the log' };
-    while (node.orders.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    await untilTrue('the request', () => node.orders.length > 0);
     node.orderOutcome = { kind: 'done', revision: 9 };
     const { code, out, err } = await running.ended;
     assert.equal([code, out], [0, 'The voters are now 8001, 8002 and 8004.\n'], err);
@@ -64,13 +65,13 @@ Verbs(
   }),
 );
 
-Verbs(
+Commands(
   'voters changes nothing after Ctrl-C during catch-up, without confirmation, or when refused',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
-    const running = new Running([url], ['voters', '8001,8002,8004', '--yes']);
+    const running = new Call([url], ['voters', '8001,8002,8004', '--yes']);
     await running.says(/Voters after the change/);
-    running.child.kill('SIGINT');
+    running.ctrlC.abort();
     const [interrupted, asked, even] = await Promise.all([
       running.ended,
       run([url], ['voters', '8001,8002,8004']),
@@ -88,7 +89,7 @@ Verbs(
   }),
 );
 
-Verbs(
+Commands(
   'upgrade explains the consequences, and upgrades only once',
   inWorld(async ({ node, url }) => {
     const nodes = [member(8001, { format: 2 }), member(8002, { format: 2 }), lost];
@@ -106,7 +107,7 @@ Verbs(
   }),
 );
 
-Verbs(
+Commands(
   'trim and keep say what will be deleted, ask for confirmation, and make the change',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), member(8003)]);
@@ -134,4 +135,4 @@ Verbs(
     );
   }),
 );
-Verbs.run();
+Commands.run();

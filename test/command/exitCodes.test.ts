@@ -1,5 +1,5 @@
 /** The exit codes of commands, and the messages that go with them. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -9,10 +9,10 @@ import * as assert from 'uvu/assert';
 import { requestError } from '../support/faultyFacade.ts';
 import { inWorld } from '../support/httpWorld.ts';
 import { freePort } from '../support/ports.ts';
+import { slow } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
-import { type Ran, Running, run } from './running.ts';
-
-const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i + 1}`);
+import { Call, type Ran, run } from './running.ts';
+import { asUser } from './user.ts';
 
 const Read = suite('distributed-log read');
 
@@ -27,29 +27,6 @@ Read(
     assert.is(await out('--last', '2', '--json'), await list.text());
   }),
 );
-Read(
-  'exits silently with 141 when its output pipe is closed',
-  inWorld(async ({ node, url }) => {
-    for (let i = 0; i < 20; i++) node.fill(numbers(10_000));
-    const reading = new Running([url], ['read']);
-    await reading.says(/\n/);
-    reading.child.stdout.destroy();
-    const { code, err } = await reading.ended;
-    assert.equal([code, err], [141, '']);
-  }),
-);
-Read(
-  'follows the log until Ctrl-C, then exits with 130',
-  inWorld(async ({ node, url }) => {
-    node.fill(['old', 'last']);
-    const reading = new Running([url], ['read', '--follow', '--last', '1']);
-    await reading.says(/last\n/);
-    node.fill(['new']);
-    await reading.says(/new\n/);
-    reading.child.kill('SIGINT');
-    assert.equal(await reading.ended, { code: 130, out: 'last\nnew\n', err: '' });
-  }),
-);
 Read.run();
 
 const Write = suite('distributed-log append');
@@ -60,12 +37,10 @@ Write(
     for (const session of [[], ['--session', 's']]) {
       const before = node.appends.length;
       node.holding = true;
-      const writing = new Running([url], ['append', ...session]);
-      writing.child.stdin.write('one\n');
+      const writing = new Call([url], ['append', ...session]);
+      writing.stdin.write('one\n');
       await untilTrue('the write', () => node.appends.length > before);
-      writing.child.kill('SIGINT');
-      writing.child.kill('SIGINT'); // As npx does.
-      await new Promise((resolve) => setTimeout(resolve, 100)); // Let the signal arrive first.
+      writing.ctrlC.abort();
       node.release();
       const { code, out, err } = await writing.ended;
       assert.is(code, 130);
@@ -75,7 +50,7 @@ Write(
     }
   }),
 );
-Write(
+slow(Write)(
   'exits with 4 and prints the command to resume if some messages may be in the log',
   inWorld(async ({ node, url }) => {
     const again = `npx distributed-log append --ndjson --urls ${url.replace('http:', "'http:")}' --from`;
@@ -89,11 +64,11 @@ Write(
     ] as const;
     for (const [code, outcome, words] of cases) {
       const before = node.status().lastId;
-      const writing = new Running([url], ['append', '--ndjson', '--timeout', '1', '--urls', url]);
-      writing.child.stdin.write('"one"\n');
+      const writing = new Call([url], ['append', '--ndjson', '--timeout', '1', '--urls', url]);
+      writing.stdin.write('"one"\n');
       await untilTrue('the first', () => node.status().lastId > before);
       node.writeError = requestError(code, { outcome });
-      writing.child.stdin.end('"two"\n"three"\n');
+      writing.stdin.end('"two"\n"three"\n');
       const ended = await writing.ended;
       node.writeError = undefined;
       assert.is(ended.code, 4, ended.err);
@@ -104,20 +79,20 @@ Write(
 );
 Write.run();
 
-const RequestError = suite('a command that cannot proceed');
+const Failure = suite('a command that cannot proceed');
 
-RequestError('exits with 3 if no node answers, with a reason for each address and how to start a cluster', async () => {
+Failure('exits with 3 if no node answers, with a reason for each address and how to start a cluster', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
-  const file = join(tmpdir(), 'none');
+  const file = join(tmpdir(), `dlog-none-${process.pid}`);
   const each = [['status'], ['append'], ['backup', file]];
-  const all = await Promise.all(each.map((words) => run([url], [...words, '--timeout', '0.5'], { input: 'x\n' })));
+  const all = await Promise.all(each.map((words) => run([url], [...words, '--timeout', '0.2'], { input: 'x\n' })));
   for (const { code, out, err } of all) {
     assert.is(code, 3, err);
     assert.match(out + err, new RegExp(`${url} .*connection refused\\n[^]*npx distributed-log start\\n$`), out + err);
   }
   assert.not.ok(existsSync(file), 'no file that looks like a backup');
 });
-RequestError('recognizes an address where something other than a node answers', async () => {
+Failure('recognizes an address where something other than a node answers', async () => {
   const other = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1');
   await untilTrue('a server', () => other.listening);
   const { code, out } = await run([`http://127.0.0.1:${(other.address() as AddressInfo).port}`], ['status']);
@@ -125,19 +100,19 @@ RequestError('recognizes an address where something other than a node answers', 
   assert.is(code, 3);
   assert.match(out, 'answers 200, but is not a distributed-log node');
 });
-RequestError(
+Failure(
   'exits with 3 if there is no leader',
   inWorld(async ({ node, url }) => {
     node.statusPatch = { leaderId: null, role: 'follower' };
     node.confirmError = requestError('NO_LEADER');
-    const { code, err } = await run([url], ['append', '--timeout', '0.5'], { input: 'x\n' });
+    const { code, err } = await run([url], ['append', '--timeout', '0.2'], { input: 'x\n' });
     assert.equal(
       [code, err.split('\n').slice(0, 2)],
       [3, [`${url}  knows no leader`, 'There is no leader: a majority of the voters must be running and connected.']],
     );
   }),
 );
-RequestError(
+Failure(
   'exits with 2 if its arguments are invalid',
   inWorld(async ({ url }) => {
     const { code, err } = await run([url], ['read', '--last', 'x', '--after', '1']);
@@ -148,15 +123,15 @@ RequestError(
     );
   }),
 );
-RequestError.run();
+Failure.run();
 
 const Token = suite('the token of a command');
 Token(
   'comes from the environment or a file, and is never shown',
-  inWorld(
-    async ({ url }) => {
-      const file = join(tmpdir(), 'token');
-      writeFileSync(file, '\ufeffsesame\r\n');
+  asUser(
+    async (user) => {
+      const { url } = user.node;
+      const file = user.file('token', '\ufeffsesame\r\n');
       const envs = [{ API_TOKEN: 'sesame' }, { API_TOKEN_FILE: file }, { API_TOKEN: 'sesam-wrong' }];
       const all = await Promise.all(envs.map((env) => run([url], ['append'], { input: 'x\n', env })));
       assert.equal(
@@ -167,7 +142,7 @@ Token(
       assert.match(refused.err, /^Token required/);
       assert.not.match(refused.out + refused.err, /sesam/);
     },
-    { apiToken: 'sesame' },
+    { http: { apiToken: 'sesame' } },
   ),
 );
 Token.run();

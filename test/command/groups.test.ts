@@ -1,0 +1,181 @@
+/** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Lease } from '../../client/groupCalls.ts';
+import type { GroupStatus } from '../../client/node.ts';
+import { slow } from '../support/seeds.ts';
+import { pause, untilTrue } from '../support/waiting.ts';
+import { advanceUntil } from './localNode.ts';
+import { behindProxy } from './proxy.ts';
+import { Call, run } from './running.ts';
+import { asUser, type User } from './user.ts';
+
+const Groups = suite('commands for consumer groups');
+const test = (name: string, body: (user: User) => Promise<void>): void => Groups(name, asUser(body));
+const slowTest: typeof test = (name, body) => slow(Groups)(name, asUser(body));
+
+const look = ({ node }: User): Promise<GroupStatus> => node.json('GET', '/v1/groups/jobs');
+
+async function aGroup({ node }: User, values: readonly string[], settings = {}): Promise<void> {
+  await node.call('PUT', '/v1/stream/jobs', values);
+  await node.call('PUT', '/v1/groups/jobs', { streams: 'jobs', backoff_ms: 0, ...settings });
+}
+
+test('backup and restore name the groups that are not saved, even if there is no stream', async (user) => {
+  await user.node.call('PUT', '/v1/groups/early', { streams: 'early/*' });
+  for (const word of ['backup', 'restore'])
+    assert.match(
+      (await user.exits(0, [word, join(user.folder, 'backup')])).err,
+      /not hold consumer groups.* again: early\n/,
+    );
+  await user.node.call('DELETE', '/v1/groups/early');
+  assert.is((await user.exits(0, ['backup', join(user.folder, 'backup')])).err, '');
+});
+
+test('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
+  assert.match(
+    (await user.exits(1, 'group billing --tries 2')).err,
+    /There is no group billing. To create it, add --streams/,
+  );
+  await user.node.call('PUT', '/v1/stream/orders/old', [1]);
+  await user.exits(0, 'group billing --streams orders/* --from now --lease-ms 600000 --tries 2');
+  const changed = await user.exits(0, 'group billing --backoff-ms 0 --from start --json');
+  assert.equal(JSON.parse(changed.out), {
+    group: 'billing',
+    streams: 'orders/*',
+    lease_ms: 600_000,
+    backoff_ms: 0,
+    tries: 2,
+  });
+  assert.match(changed.err, /--from does not move it/);
+  assert.match((await user.exits(1, 'group billing --streams other')).err, /reads other streams/);
+
+  await user.node.call('PUT', '/v1/stream/orders/1', [1, 2, 3]);
+  const claim = () => user.node.json<Lease>('POST', '/v1/groups/billing/claim', { worker: 'w1' });
+  for (let i = 0; i < 3; i++)
+    await user.node.call('POST', '/v1/groups/billing/fail', {
+      receipt: (await claim()).messages[0]?.receipt,
+      error: 'no\x1bgood',
+    });
+  await claim();
+  const table =
+    'group    streams   lag  leased  backing off  dead\nbilling  orders/*    2       1            0     1\n';
+  assert.is((await user.exits(0, 'groups')).out, table);
+  assert.is(
+    (await user.exits(0, 'groups billing')).out,
+    `${table}
+A lease lasts 600000 ms, and the first back-off 0 ms. After 2 failures, a message goes to dead/billing.
+
+stream    lag  failures  worker  last error
+orders/1    2         1  w1      no\\x1bgood
+`,
+  );
+  assert.equal(String(await user.call('GET', '/metrics', { Accept: 'text/plain' })).match(/^dlog_group_.*/gm), [
+    'dlog_group_lag{group="billing"} 2',
+    'dlog_group_leases{group="billing"} 1',
+    'dlog_group_dead_letters{group="billing"} 1',
+  ]);
+  const idle = await user.exits(0, 'read --group billing');
+  assert.is(idle.out, '');
+  assert.match(idle.err, /More messages wait for a lease or a back-off to end/);
+  assert.match((await user.exits(2, 'keep --days 7')).err, /have not handled them: billing \(lag 2\)\n/);
+
+  assert.is((await user.exits(0, 'group billing --delete')).out, 'The group billing is deleted.\n');
+  assert.is((await user.exits(0, 'group billing --delete')).out, 'There is no group billing.\n');
+  assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
+});
+
+test('invalid arguments are reported together', async (user) => {
+  const faultsOf = async (line: string) => (await user.exits(2, line)).err.match(/(?<=^ {2})[^\s:]+/gm);
+  assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 1'), [
+    'NAME',
+    'c',
+    '--streams',
+    '--from',
+    '--lease-ms',
+    '--tries',
+  ]);
+  assert.equal(await faultsOf('read --group .. --stream s --last 1'), ['--group', '--group', '--group']);
+});
+
+test('read --group prints values as stored, and acknowledges no more than --limit', async (user) => {
+  await user.node.call('PUT', '/v1/stream/exact/json', '[12345678901234567890123,{\n  "a": 1.0},"text"]');
+  await user.call('PUT', 'exact/bytes', { 'Content-Type': 'text/plain' }, 'a line\n');
+  await user.node.call('PUT', '/v1/groups/exact', { streams: 'exact/*' });
+  const { out } = await user.exits(0, 'read --group exact --limit 1 --json');
+  assert.match(out, /^{"stream":"exact\/json","offset":"\w+","value":12345678901234567890123}\n$/);
+  assert.equal(await user.exits(0, 'read --group exact'), { code: 0, out: 'a line\n{"a": 1.0}\ntext\n', err: '' });
+});
+
+test('read --group exits with 4 if its lease ran out while it was printing', async (user) => {
+  await aGroup(user, ['a', 'b', 'c']);
+  const reader = new Call(user.urls, ['read', '--group', 'jobs']);
+  reader.takeOutput = () =>
+    advanceUntil(user.node.cluster, 'the lease to run out', async () => (await look(user)).leased === 0);
+  const { code, err } = await reader.ended;
+  assert.match(err, /^The lease has ended.\n\d printed messages? may be delivered again.\n$/);
+  assert.equal([code, (await look(user)).lag], [4, 3]);
+});
+
+test('read --group --follow waits while a proxy refuses its calls', async (user) => {
+  await aGroup(user, ['a']);
+  let claims = 0;
+  const ran = await behindProxy(
+    user.node.url,
+    ({ url }, res) => url?.includes('/claim') && ++claims === 1 && res.writeHead(404).end(),
+    (url) => run([url], ['read', '--group', 'jobs', '--follow', '--limit', '1']),
+  );
+  assert.equal([ran, claims], [{ code: 0, out: 'a\n', err: '' }, 2]);
+});
+
+test('a refused token is named by the variable that holds it', async (user) => {
+  await user.node.cluster.node(1).kill();
+  await user.node.cluster.node(1).start({ http: { apiToken: 'secret', tokenFor: 'all' } });
+  await user.node.cluster.settle();
+  for (const line of ['read --group jobs', 'group jobs --delete', 'streams --delete jobs'])
+    await user.fails(line, /^the node needs a token. Set API_TOKEN/);
+});
+
+slowTest('read --group keeps its lease for a reader that is slower than the lease', async (user) => {
+  await aGroup(user, ['a', 'b', 'c'], { lease_ms: 1_000 });
+  let renewals = 0;
+  const ran = await behindProxy(
+    user.node.url,
+    ({ url }) => url?.includes('/renew') && renewals++,
+    (url) => {
+      const reader = new Call([url], ['read', '--group', 'jobs']);
+      reader.takeOutput = async (text) => {
+        if (text !== 'b\n') return;
+        await untilTrue('more time to pass than a lease lasts', () => renewals > 3);
+        const { lag, leased, behind } = await look(user);
+        assert.equal([lag, leased, behind[0]?.failures], [3, 1, 0]);
+      };
+      return reader.ended;
+    },
+  );
+  assert.equal([ran, (await look(user)).lag], [{ code: 0, out: 'a\nb\nc\n', err: '' }, 0]);
+});
+
+slowTest('read --group --follow outlasts an outage that is longer than --timeout', async (user) => {
+  await aGroup(user, []);
+  const follower = new Call(user.urls, ['read', '--group', 'jobs', '--follow', '--timeout', '1']);
+  const arrives = async (value: string): Promise<void> => {
+    await user.node.call('POST', '/v1/stream/jobs', [value]);
+    await untilTrue(`${value} to be acknowledged`, async () => (await look(user)).lag === 0);
+  };
+  try {
+    await arrives('before');
+    const { cluster } = user.node;
+    await cluster.node(1).kill();
+    await pause(1_500);
+    await cluster.node(1).start();
+    await cluster.settle();
+    await arrives('after');
+  } finally {
+    follower.ctrlC.abort();
+  }
+  assert.equal(await follower.ended, { code: 130, out: 'before\nafter\n', err: '' });
+});
+
+Groups.run();

@@ -1,0 +1,159 @@
+/** Backups of many or large streams. */
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { pathOf } from '../../client/streamCalls.ts';
+import { offsetText } from '../../http/request/offsets.ts';
+import { largeSegments } from './localNode.ts';
+import { behindProxy } from './proxy.ts';
+import { run } from './running.ts';
+import { asUser, json, runWith, type User } from './user.ts';
+
+const Streams = suite('backup and restore of named streams');
+
+/** The settings and bytes of all streams. */
+async function contentsOf(user: User): Promise<unknown[]> {
+  const lines = `${await user.call('GET', '/v1/streams')}`.trim().split('\n');
+  const rows = lines.map((line) => JSON.parse(line));
+  return Promise.all(
+    rows.map(async ({ stream, content_type, keep, closed, ttl_seconds, expires_at }) => {
+      const bytes = await user.call('GET', `${pathOf(stream)}?offset=first`);
+      return [stream, content_type, keep, closed, ttl_seconds, expires_at, bytes.toString('latin1')];
+    }),
+  );
+}
+
+Streams(
+  'restore brings back every setting and byte, resumes, and refuses what is damaged or foreign',
+  asUser(async (user) => {
+    await user.succeeds(['append'], 'tea\ncake\n');
+    await user.call(
+      'PUT',
+      'a/exact',
+      { ...json, 'Stream-Keep': 'true' },
+      '[12345678901234567890123,{\r\n "a": 1.0},"\u2028é",null]',
+    );
+    await user.call('PUT', 'a/fork', { 'Stream-Forked-From': pathOf('a/exact') });
+    await user.call('POST', 'a/fork', json, '"own"');
+    await user.call('PUT', 'a/nested', { ...json, 'Stream-Closed': 'true' }, '[[1,2]]');
+    await user.call('PUT', 'a/empty ?#%é', { 'Content-Type': 'text/plain; charset=utf-8', 'Stream-TTL': '3600' });
+    await user.call(
+      'PUT',
+      'a/bytes',
+      { 'Content-Type': 'image/png', 'Stream-Expires-At': '2999-01-01T00:00:00Z' },
+      Buffer.from([0, 255]),
+    );
+    for (const size of [3, 4 * 1024 * 1024, 1])
+      await user.call('POST', 'a/bytes', { 'Content-Type': 'image/png' }, Buffer.alloc(size, 200));
+    await user.call('PUT', 'a/long', json);
+    const numbers = Array.from({ length: 9_000 }, (_, i) => i);
+    for (let i = 0; i < 2; i++) await user.call('POST', 'a/long', json, JSON.stringify(numbers));
+    const file = join(user.folder, 'backup');
+    assert.match((await user.succeeds(['backup', file])).out, /6 streams with 18014 messages/);
+    const saved = readFileSync(`${file}.streams`, 'utf8');
+    const lines = saved.split(/(?<=\n)/);
+    await asUser(async (other) => {
+      const copy = join(other.folder, 'copy');
+      copyFileSync(file, copy);
+      // The refusals need no large file. This one has all streams, but only their small messages, and 200 of the long one.
+      const few = lines.slice(0, -1).filter((line) => line.length < 1_000 && !/"value":([1-9]\d{2,3})}/.test(line));
+      const small = [...few, `{"streams":6,"messages":${few.length - 7}}\n`];
+      const damages = [
+        [small.slice(0, -1), /is cut off/],
+        [small.toSpliced(100, 1), /totals do not match/],
+        [small.with(100, '{"offset":\n'), /line 101: this is neither/],
+        [small.slice(1), /not a backup of streams/],
+      ] as const;
+      for (const [damaged, pattern] of damages) {
+        writeFileSync(`${copy}.streams`, damaged.join(''));
+        await other.fails(['restore', copy], pattern);
+      }
+      assert.is(`${await other.call('GET', '/messages')}${await other.call('GET', '/v1/streams')}`.trim(), '[]');
+
+      await other.call('PUT', 'foreign');
+      writeFileSync(`${copy}.streams`, small.join(''));
+      await other.fails(['restore', copy], /stream foreign .* the cluster is not new/);
+      await other.call('DELETE', 'foreign');
+      assert.match(
+        (await other.succeeds(['restore', '-'], readFileSync(file, 'utf8'))).err,
+        /No named streams were restored/,
+      );
+      await other.call('PUT', 'a/long', json, '[0,1,2]'); // This is what an interrupted run leaves.
+      for (let i = 0; i < 2; i++) {
+        const { out, err } = await other.succeeds(['restore', file]);
+        assert.is(out, '2 messages restored\n6 streams with 18014 messages restored\n');
+        assert.match(err, /new offsets.*\nNot restored: producers/);
+      }
+      assert.equal(await contentsOf(other), await contentsOf(user));
+      await other.call('POST', 'a/fork', json, '"later"');
+      await other.fails(['restore', file], /stream a\/fork .* the cluster is not new/);
+      await other.fails(['backup', file], /backup\.streams cannot be replaced: it is from another log/);
+      assert.ok(readFileSync(`${file}.streams`, 'utf8') === saved);
+
+      // Expired streams are not a failure.
+      const expired =
+        '{"stream":"old","content_type":"application/json","keep":false,"closed":true,"expires_at":"2001-01-01T00:00:00Z"}\n';
+      await other.call('DELETE', 'a/fork');
+      writeFileSync(`${copy}.streams`, [...lines.slice(0, -1), expired, '{"streams":7,"messages":18014}\n'].join(''));
+      assert.match((await other.succeeds(['restore', copy])).err, /Not restored: 1 expired stream\./);
+    }, largeSegments)();
+  }, largeSegments),
+);
+
+Streams(
+  'backup has each append to several streams whole or not at all, in a listing of over 1,000 streams',
+  asUser(async (user) => {
+    const append = (names: readonly string[]) =>
+      user.call(
+        'POST',
+        '/v1/append',
+        json,
+        JSON.stringify({ appends: names.map((stream) => ({ stream, values: [stream] })) }),
+      );
+    for (let i = 0; i < 10; i++) await append(Array.from({ length: 100 }, (_, k) => `many/${i}/${k}`));
+    await append(['0-first', 'z-last']);
+    const write = async (path: string) => path.includes('/many/') || append(['0-first', 'z-last']);
+    const file = join(user.folder, 'backup');
+    assert.is((await runWith(user, write, ['backup', file])).code, 0);
+    const saved = readFileSync(`${file}.streams`, 'utf8');
+    const countOf = (value: string): number => saved.split(`"value":"${value}`).length - 1;
+    assert.is(countOf('many/'), 1_000);
+    assert.ok(countOf('0-first') > 1);
+    assert.is(countOf('0-first'), countOf('z-last'));
+    const listed = async (query: string) => `${await user.call('GET', `/v1/streams${query}`)}`.split('\n').length - 1;
+    assert.equal([await listed(''), await listed('?limit=1001')], [1_000, 1_001]);
+  }),
+);
+
+Streams(
+  'restore survives the loss of the leader, and backup --stale saves streams without a majority',
+  asUser(
+    async (user) => {
+      const { cluster } = user.node;
+      const file = join(user.folder, 'backup');
+      const streams = Array.from({ length: 200 }, (_, i) => [
+        { stream: `s/${i}`, content_type: 'application/json', keep: false, closed: i % 2 === 0 },
+        { offset: offsetText(i + 1), value: i },
+      ]);
+      const lines = [{ log_id: 'other', up_to: offsetText(200) }, ...streams.flat(), { streams: 200, messages: 200 }];
+      writeFileSync(file, '');
+      writeFileSync(`${file}.streams`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+      let appends = 0;
+      const { out, err } = await behindProxy(
+        user.node.url,
+        ({ method }) => method === 'POST' && ++appends === 50 && cluster.leader.kill(),
+        (url) => run([url], ['restore', file, '--json', '--timeout', '60']),
+      );
+      assert.is(out, '{"count":0,"streams":{"streams":200,"messages":200}}\n', err);
+      assert.not.ok(cluster.node(3).isRunning);
+      await cluster.node(2).kill();
+      const stale = await user.run(['backup', '--stale', join(user.folder, 'stale'), '--timeout', '3']);
+      assert.match(stale.out, /200 streams with 200 messages/, stale.err);
+      assert.match(stale.err, /Writes to streams after the offset \S+ may be missing/);
+    },
+    { nodes: 3 },
+  ),
+);
+
+Streams.run();
