@@ -97,29 +97,11 @@ function consume<V>(source: StreamSource, group: string, options: WorkerOptions,
     });
   }
 
-  async function workOn(lease: Lease, leaseMs: number): Promise<void> {
-    const cancel = new AbortController();
-    const settled = new AbortController();
-    const keepRenewing = async (): Promise<void> => {
-      for (;;) {
-        await sleep(leaseMs / 3, settled.signal);
-        if (settled.signal.aborted) return;
-        await calls.renew(lease.receipt, settled.signal);
-      }
-    };
-    keepRenewing().catch((error) => cancel.abort(error));
-    const unsubscribe = onAbort(abandoned.signal, () => cancel.abort(abandoned.signal.reason));
-    await work(lease, cancel).finally(() => {
-      settled.abort(null);
-      unsubscribe();
-    });
-  }
-
   async function loop(leaseMs: number): Promise<void> {
     while (!stopping.signal.aborted) {
       try {
         const lease = await calls.claim(worker, max);
-        if (lease) await workOn(lease, leaseMs);
+        if (lease) await calls.holding(lease, leaseMs, (cancel) => work(lease, cancel));
       } catch (error) {
         if (!passingCodes.test((error as LogError).code)) throw error;
         report(error as LogError);

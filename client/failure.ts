@@ -42,7 +42,7 @@ export async function failureOfAnswer(response: Response): Promise<Failure> {
   return {
     error,
     retry: willPass ? 'anywhere' : retryAfterRefusal(error),
-    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after') ?? 0) * 1000 || 0,
+    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after')) * 1000 || 0,
   };
 }
 

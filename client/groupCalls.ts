@@ -1,9 +1,9 @@
-/** The requests of a consumer group. Each is retried through any outage, and leaves a node that is paused or cut off. */
+/** The requests of a consumer group. By default each is retried through any outage. It leaves a node that is paused or cut off. */
 import { InvalidAnswer, LogError } from './errors.ts';
 import { appendsJson, ask, type EncodedAppend, type StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { WorkerOptions } from './types.ts';
-import { within } from './waiting.ts';
+import { onAbort, sleep, within } from './waiting.ts';
 import { Watchdog } from './watchdog.ts';
 import { keyHeaders } from './write.ts';
 import { randomName } from './writer.ts';
@@ -33,16 +33,21 @@ export class GroupCalls {
   readonly #path: string;
   readonly #stopping: AbortSignal;
   readonly #abandoned: AbortSignal;
+  readonly #waits: boolean;
   /** Keys are numbered, because nodes need less memory for those than for random ones. */
   readonly #name = randomName();
   #keys = 0;
 
-  /** Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. */
-  constructor(source: StreamSource, group: string, stopping: AbortSignal, abandoned: AbortSignal) {
+  /**
+   * Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. Without `waits`, a claim does
+   * not wait for messages, and only renewals outlast the client's timeout.
+   */
+  constructor(source: StreamSource, group: string, stopping: AbortSignal, abandoned: AbortSignal, waits = true) {
     this.#source = source;
     this.#path = groupPathOf(group);
     this.#stopping = stopping;
     this.#abandoned = abandoned;
+    this.#waits = waits;
   }
 
   /** Creates or updates the group, and resolves with its settings, or with undefined if the consumer stops first. */
@@ -56,8 +61,23 @@ export class GroupCalls {
     return this.#call('/claim', JSON.stringify({ worker, max }), 'messages');
   }
 
-  renew(receipt: string, until: AbortSignal): Promise<unknown> {
-    return this.#call('/renew', JSON.stringify({ receipt }), 'offsets', until);
+  /** Renews the lease while `work` runs. `cancel` aborts if a renewal is refused, or the calls are abandoned. */
+  async holding<R>({ receipt }: Lease, leaseMs: number, work: (cancel: AbortController) => Promise<R>): Promise<R> {
+    const cancel = new AbortController();
+    const ended = new AbortController();
+    const keepRenewing = async (): Promise<void> => {
+      for (;;) {
+        await sleep(leaseMs / 3, ended.signal);
+        if (ended.signal.aborted) return;
+        await this.#call('/renew', JSON.stringify({ receipt }), 'offsets', ended.signal);
+      }
+    };
+    keepRenewing().catch((error) => cancel.abort(error));
+    const unsubscribe = onAbort(this.#abandoned, () => cancel.abort(this.#abandoned.reason));
+    return work(cancel).finally(() => {
+      ended.abort(null);
+      unsubscribe();
+    });
   }
 
   /** Sends `ack`, or with an error, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
@@ -85,15 +105,15 @@ export class GroupCalls {
     const tries = new Attempts('write');
     let activeAt = 0;
     const answer = ask(source, {
-      until: Infinity,
+      until: this.#waits || action === '/renew' ? Infinity : Date.now() + source.timeoutMs,
       signal: cancel.signal,
       tries,
-      ...(isClaim && { firstTryMs: claimTryMs }),
+      ...(isClaim && { firstTryMs: claimTryMs, bareStatus: 204 }),
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = Date.now();
-        const path = this.#path + action + (isClaim ? '' : `?timeout=${tryMs}`);
-        return { path, method: action ? 'POST' : 'PUT', headers, body };
+        const query = isClaim && this.#waits ? '' : `?timeout=${isClaim ? 0 : tryMs}`;
+        return { path: this.#path + action + query, method: action ? 'POST' : 'PUT', headers, body };
       },
       read: async ({ response }) => {
         activeAt = Date.now();

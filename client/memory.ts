@@ -40,7 +40,7 @@ export class SessionPosition {
         hint: 'Read it from the start in a new session.',
       });
     this.#logId ??= logId ?? undefined;
-    this.noteTime(Number(headers.get('lamport-time') ?? 0));
+    this.noteTime(Number(headers.get('lamport-time')));
   }
   noteTime(lamport: number): void {
     if (lamport > this.#lamport) this.#lamport = lamport;

@@ -18,11 +18,11 @@ export function checkedMessage(value: unknown): WireMessage {
 }
 
 export class Received<T> implements Message<T> {
-  readonly id: number;
-  readonly lamport: number;
-  readonly nodeId: number;
-  readonly seen: number;
-  readonly text: string;
+  declare readonly id: number;
+  declare readonly lamport: number;
+  declare readonly nodeId: number;
+  declare readonly seen: number;
+  declare readonly text: string;
   readonly #seconds: number;
   readonly #codec: Codec<T>;
   #value: { readonly is: T } | undefined;

@@ -26,7 +26,7 @@ export interface Call {
   readonly path: string;
   readonly method?: 'POST' | 'PUT' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
 }
 
 export interface RetriedCall<R> {
@@ -42,6 +42,8 @@ export interface RetriedCall<R> {
   readonly signal?: AbortSignal | undefined;
   readonly tries: Attempts;
   readonly firstTryMs?: number;
+  /** A status that nodes send without the Lamport-Time by which their answers are told from a proxy's. */
+  readonly bareStatus?: number;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
 }
@@ -216,7 +218,7 @@ export class Nodes {
       await question.watch?.(url, coming.then(ready, ready));
       const response = await coming;
       if (!response.ok) return await failureOfAnswer(response);
-      if (!/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
+      if (response.status !== question.bareStatus && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);

@@ -14,7 +14,7 @@ export interface Outgoing {
   readonly headers: Readonly<Record<string, string>>;
   /** A request with a body is a write, and its method is POST unless another is given. */
   readonly method?: string | undefined;
-  readonly body?: string | undefined;
+  readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   readonly signal: AbortSignal;
 }
 

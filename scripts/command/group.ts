@@ -1,12 +1,13 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { objectIn } from '../../client/failure.ts';
+import { groupPathOf } from '../../client/groupCalls.ts';
 import { LogError } from '../../client/node.ts';
 import { streamsError } from '../../http/groups/bodies.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
-import { checkGroupName, GroupCalls } from './groupCalls.ts';
-import { wordsOfSettings } from './groups.ts';
+import { checkGroupName, type GroupSettings, wordsOfSettings } from './groups.ts';
 import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
 
 const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'tries'];
@@ -47,9 +48,8 @@ export const group = clientCommand({
       tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
     };
     return async (context) => {
-      const calls = new GroupCalls(new StreamCalls(context), name);
       try {
-        await withUpgradeHint(given.has('delete') ? remove(calls, name, context) : put(calls, wanted, context));
+        await withUpgradeHint(given.has('delete') ? remove(name, context) : put(name, wanted, context));
       } catch (error) {
         const unsure = `The change may or may not have been made. To check: ${called} groups ${name}`;
         if (context.signal.aborted) throw new ExitError('interrupted', unsure);
@@ -68,17 +68,31 @@ interface Wanted {
   readonly from: string | undefined;
 }
 
-async function put(calls: GroupCalls, wanted: Wanted, { isJson, out, warn }: CommandContext): Promise<void> {
-  const { settings, isNew } = await calls.put({ ...wanted, streams: wanted.streams ?? (await calls.get()).streams });
+async function put(name: string, wanted: Wanted, context: CommandContext): Promise<void> {
+  const { isJson, out, warn } = context;
+  const calls = new StreamCalls(context);
+  const body = JSON.stringify({ ...wanted, streams: wanted.streams ?? (await calls.describeGroup(name)).streams });
+  const headers = { 'Content-Type': 'application/json' };
+  const { settings, isNew } = await calls.write(
+    { method: 'PUT', path: groupPathOf(name), headers, body },
+    ({ status }, text) => {
+      const settings: GroupSettings = objectIn(text);
+      return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
+    },
+  );
   if (wanted.from !== undefined && !isNew) warn('The group exists already, so --from does not move it.\n');
   const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
   await out.say(`${isJson ? JSON.stringify(settings) : words}\n`);
 }
 
-async function remove(calls: GroupCalls, name: string, { isJson, out }: CommandContext): Promise<void> {
+async function remove(name: string, context: CommandContext): Promise<void> {
+  const { isJson, out } = context;
   let deleted = true;
   try {
-    await calls.delete();
+    await new StreamCalls(context).write(
+      { method: 'DELETE', path: groupPathOf(name) },
+      ({ status }) => status === 204 || undefined,
+    );
   } catch (error) {
     if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
     deleted = error.outcome === 'unknown'; // An earlier attempt got no answer.

@@ -1,11 +1,18 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import type { GroupSummary } from '../../client/node.ts';
+import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
+import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { checkGroupName, type GroupSettings } from './groupCalls.ts';
 import { withUpgradeHint } from './streamCalls.ts';
 import { aligned } from './table.ts';
 import { visible } from './visible.ts';
+
+export type GroupSettings = Omit<GroupSummary, 'lag' | 'leased' | 'backing_off' | 'dead'>;
+
+export function checkGroupName(name: string, place: string, given: Arguments): void {
+  if (!namePattern.test(name)) given.faults.push(`${place}: ${name || '(nothing given)'}; accepted: ${nameAccepted}`);
+}
 
 export const groups = clientCommand({
   word: 'groups',

@@ -1,21 +1,17 @@
 /**
- * One HTTP call to one node, for the commands that do not go through the client library.
+ * One HTTP call to one node, for the routes that the client library does not have, such as /health and /cluster.
  *
  * Anything may answer at an address: a proxy, a login page, another service. So a reply counts as a result only if it has the
  * expected shape, and as a refusal only if it is a node's error object.
  */
+import { objectIn } from '../../client/failure.ts';
 import type { Target } from './target.ts';
 
-export interface NodeRequest {
+export interface NodeCall<T> {
   readonly path: string;
-  readonly method?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | Buffer;
   readonly auth?: Target['auth'];
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
-}
-export interface NodeCall<T> extends Omit<NodeRequest, 'method' | 'headers' | 'body'> {
   /** Makes the call a PATCH. */
   readonly patch?: { readonly body: unknown; readonly ifMatch: string };
   isResult(body: Partial<T>, status: number): boolean;
@@ -44,26 +40,10 @@ interface ErrorBody {
 
 const redirectsMax = 5;
 
-/** A call whose result is a JSON object or array. */
-export function callNode<T>(url: string, { patch, isResult, ...call }: NodeCall<T>): Promise<Reply<T>> {
-  const change = patch && {
-    method: 'PATCH',
-    headers: { 'Content-Type': 'application/json', 'If-Match': patch.ifMatch },
-    body: JSON.stringify(patch.body),
-  };
-  return requestNode(url, { ...call, ...change }, ({ status }, bytes) => {
-    const body = objectIn(bytes.toString());
-    return body !== undefined && isResult(body, status) ? (body as T) : undefined;
-  });
-}
-
-/** `resultOf` returns undefined for an answer that does not have the expected shape. */
-export async function requestNode<T>(
-  url: string,
-  call: NodeRequest,
-  resultOf: (answer: Response, bytes: Buffer) => T | undefined,
-): Promise<Reply<T>> {
-  const { path, method = 'GET', body = null, timeoutMs } = call;
+/** The result is a JSON object or array. */
+export async function callNode<T>(url: string, call: NodeCall<T>): Promise<Reply<T>> {
+  const { path, patch, timeoutMs } = call;
+  const change = patch && { method: 'PATCH', body: JSON.stringify(patch.body) };
   const deadline = new AbortController();
   const timer = setTimeout(() => deadline.abort(), timeoutMs);
   const signal = AbortSignal.any([deadline.signal, ...(call.signal ? [call.signal] : [])]);
@@ -75,15 +55,14 @@ export async function requestNode<T>(
       const headers = {
         Accept: 'application/json',
         ...(token !== undefined && { Authorization: `Bearer ${token}` }),
-        ...call.headers,
+        ...(patch && { 'Content-Type': 'application/json', 'If-Match': patch.ifMatch }),
       };
-      const answer = await fetch(at, { method, headers, body, redirect: 'manual', signal });
-      const bytes = Buffer.from(await answer.arrayBuffer());
+      const answer = await fetch(at, { ...change, headers, redirect: 'manual', signal });
+      const body = objectIn(await answer.text());
       const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get('Location') : null;
       if (location === null) {
-        const result = resultOf(answer, bytes);
-        if (result !== undefined) return { kind: 'result', body: result, logId: answer.headers.get('Log-Id') };
-        return failureOf(call, answer.status, bytes.toString(), at.origin === first.origin ? undefined : at.origin);
+        if (call.isResult(body, answer.status)) return { kind: 'result', body, logId: answer.headers.get('Log-Id') };
+        return failureOf(call, answer.status, body, at.origin === first.origin ? undefined : at.origin);
       }
       at = new URL(location, at);
       // Only the same request at another address is followed. A 303 asks for a GET instead.
@@ -100,8 +79,8 @@ export async function requestNode<T>(
   }
 }
 
-function failureOf(call: NodeRequest, status: number, text: string, movedTo: string | undefined): Failure {
-  const { code, error, outcome, detail, hint }: ErrorBody = objectIn(text) ?? {};
+function failureOf(call: Pick<NodeCall<unknown>, 'auth'>, status: number, body: ErrorBody, movedTo?: string): Failure {
+  const { code, error, outcome, detail, hint } = body;
   if (status < 400 || typeof code !== 'string' || typeof error !== 'string') {
     const mayBeDone = status < 300 || status >= 500;
     return { kind: 'foreign', status, mayBeDone, words: `answers ${status}, but is not a distributed-log node` };
@@ -112,19 +91,10 @@ function failureOf(call: NodeRequest, status: number, text: string, movedTo: str
   return { ...refusal, words: isExplained || hint === undefined ? (detail ?? error) : `${detail ?? error}\n${hint}` };
 }
 
-function tokenAdvice({ auth }: NodeRequest, movedTo: string | undefined): string {
+export function tokenAdvice({ auth }: Pick<NodeCall<unknown>, 'auth'>, movedTo?: string): string {
   if (auth === undefined) return 'the node needs a token. Set API_TOKEN or API_TOKEN_FILE.';
   if (movedTo === undefined) return 'the node does not know this token. Check API_TOKEN or API_TOKEN_FILE.';
   return `the call was redirected to ${movedTo}, and a token does not follow a redirect. Give that address in --urls.`;
-}
-
-export function objectIn(text: string): object | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Whether the node's release is too old to have the route. */

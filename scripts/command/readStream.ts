@@ -1,13 +1,13 @@
 /** `distributed-log read --stream NAME`. */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { connect, type Envelope, type NamedStream } from '../../client/node.ts';
-import { elementsOf, membersOf } from '../../http/request/json.ts';
+import type { StreamSource } from '../../client/streamCalls.ts';
+import { readStream } from '../../client/streamReader.ts';
 import { parseOffset } from '../../http/request/offsets.ts';
 import type { Arguments } from '../arguments.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
-import { type Stored, storedLine } from './storedLines.ts';
-import { hasCode, withUpgradeHint } from './streamCalls.ts';
+import { type Stored, type StoredMessage, storedLine } from './storedLines.ts';
+import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
 
 interface Range {
   readonly after: string | undefined;
@@ -24,35 +24,16 @@ export function planStreamRead(name: string, given: Arguments): (context: Comman
   given.exclude('after', 'last');
   if (last !== undefined && name.endsWith('*')) given.faults.push('--last: needs a single stream');
   const range = { after, last, follows: given.has('follow') };
-  return (context) => {
-    const { urls, timeoutMs, auth } = context.target;
-    const notice = (text: string): void => context.progress.tell(() => text);
-    const log = connect(urls, { timeoutMs, notice, fetch: fetchUnparsed, ...(auth && { auth }) });
-    return withUpgradeHint(print(log.stream(name), range, limit, context)).finally(() => log.close());
-  };
+  return (context) => withUpgradeHint(print(name, range, limit, context));
 }
 
-/** The library would parse the values, and round large numbers. So it gets each value as a string that holds its JSON text. */
-const fetchUnparsed: typeof fetch = async (url, init) => {
-  const response = await fetch(url, init);
-  if (response.status !== 200 || !response.headers.has('Stream-Next-Offset')) return response;
-  const page = Buffer.from(await response.arrayBuffer());
-  const envelopes: object[] = JSON.parse(page.toString());
-  const values = elementsOf(page)?.map((envelope) => membersOf(envelope)?.get('value')?.toString());
-  return new Response(JSON.stringify(envelopes.map((envelope, i) => ({ ...envelope, value: values?.[i] }))), response);
-};
-
-async function print(
-  stream: NamedStream<Stored>,
-  wanted: Range,
-  limit: number,
-  context: CommandContext,
-): Promise<void> {
+async function print(name: string, wanted: Range, limit: number, context: CommandContext): Promise<void> {
+  const { source } = new StreamCalls(context);
   const { out, progress, signal } = context;
   let [count, isIncomplete] = [0, false];
   for (let range = wanted; count < limit; range = { ...wanted, after: 'first', last: undefined }) {
     try {
-      for await (const message of messagesIn(stream, range, signal)) {
+      for await (const message of messagesIn(source, name, range, signal)) {
         progress.clear();
         await out.say(storedLine(message, context));
         if (++count === limit) break;
@@ -69,16 +50,17 @@ async function print(
 }
 
 async function* messagesIn(
-  stream: NamedStream<Stored>,
+  source: StreamSource,
+  name: string,
   range: Range,
   signal: AbortSignal,
-): AsyncGenerator<Envelope<Stored>> {
+): AsyncGenerator<StoredMessage> {
   const { last, follows } = range;
   let after = last === 0 ? 'now' : range.after;
   if (last || !follows)
-    for await (const message of stream.read({ ...(last ? { last } : { after }), signal })) {
+    for await (const message of readStream<Stored>(source, name, { ...(last ? { last } : { after }), signal }, false)) {
       yield message;
       after = message.offset;
     }
-  if (follows) yield* stream.follow({ after, signal });
+  if (follows) yield* readStream<Stored>(source, name, { after, signal }, true);
 }

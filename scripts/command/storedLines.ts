@@ -1,5 +1,6 @@
-/** Formats the messages of named streams for `read`. Values are printed as they were stored, so large numbers stay exact. */
+/** The messages of named streams as they were stored. Their JSON is not parsed, so large numbers stay exact. */
 import type { Envelope } from '../../client/node.ts';
+import { elementsOf, membersOf } from '../../http/request/json.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { visible } from './visible.ts';
 
@@ -7,6 +8,23 @@ import { visible } from './visible.ts';
 export type Stored = string | Uint8Array;
 export type StoredMessage = Envelope<Stored>;
 
+/** Takes the value out of an envelope, which must be valid JSON. */
+export function storedIn(envelope: Buffer): Stored | undefined {
+  const members = membersOf(envelope);
+  const base64: unknown = JSON.parse(`${members?.get('base64') ?? null}`);
+  return typeof base64 === 'string' ? Buffer.from(base64, 'base64') : members?.get('value')?.toString();
+}
+
+/** Parses a page or a lease for the client's raw mode. */
+export function parseWithStoredValues(text: string): unknown {
+  const [json, bytes] = [JSON.parse(text), Buffer.from(text.trim())];
+  const [messages, list] = Array.isArray(json) ? [json, bytes] : [json?.messages, membersOf(bytes)?.get('messages')];
+  for (const [i, envelope] of elementsOf(list)?.entries() ?? [])
+    Object.assign(messages[i], { value: storedIn(envelope), base64: undefined });
+  return json;
+}
+
+/** Formats a message for `read`. */
 export function storedLine(message: StoredMessage, { isJson, out }: CommandContext): string {
   const line = isJson ? jsonOf(message) : textOf(message.value);
   return `${out.isTerminal ? visible(line, isJson) : line}\n`;

@@ -1,20 +1,23 @@
 /**
- * The stream calls that the client library does not offer: listings tied to a commit, settings, and messages as the bytes that were written.
+ * Streams and groups through the client's raw mode: listings tied to a commit, settings, and messages as the bytes that were written.
  *
- * A call is retried at the next node until `--timeout`, so it must be safe to repeat. It fails with a `LogError`, as the calls
- * of the library do. All calls go to one log: the first answer names it, and nodes of any other log refuse.
+ * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
-import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import { type ListedStream, LogError } from '../../client/node.ts';
-import { elementsOf, membersOf } from '../../http/request/json.ts';
+import { InvalidAnswer } from '../../client/errors.ts';
+import { listings } from '../../client/listings.ts';
+import { type GroupStatus, type GroupSummary, type ListedStream, LogError } from '../../client/node.ts';
+import type { Call } from '../../client/nodes.ts';
+import { rawSource } from '../../client/raw.ts';
+import { ask, deleteStream, type StreamSource } from '../../client/streamCalls.ts';
+import { readPages } from '../../client/streamReader.ts';
+import { Attempts } from '../../client/tries.ts';
 import { offsetText } from '../../http/request/offsets.ts';
-import { maxTimeoutMs } from '../../http/request/query.ts';
 import { called } from './called.ts';
-import type { CommandContext } from './clientCommand.ts';
+import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
-import { type NodeRequest, objectIn, requestNode } from './nodeCall.ts';
+import { tokenAdvice } from './nodeCall.ts';
+import { type Stored, parseWithStoredValues } from './storedLines.ts';
 
 export interface StreamSettings {
   readonly stream: string;
@@ -24,9 +27,8 @@ export interface StreamSettings {
   readonly ttl_seconds?: number | undefined;
   readonly expires_at?: string | undefined;
 }
-export type { ListedStream };
-export interface Listing<Row = ListedStream> {
-  readonly rows: readonly Row[];
+export interface Listing {
+  readonly rows: readonly ListedStream[];
   /** The commit at which the rows were listed. */
   readonly offset: string;
 }
@@ -40,61 +42,61 @@ export interface Page {
   readonly isLast: boolean;
 }
 
-type Request = Pick<NodeRequest, 'path' | 'method' | 'headers' | 'body'> & { readonly query?: Record<string, string> };
+type Caller = Pick<CommandContext, 'target' | 'signal' | 'progress'>;
 
-const retryMs = 100;
 /** How many streams a backup or a restore works on at once. */
 export const parallelStreams = 32;
 
-export const pathOf = (name: string): string => `/v1/stream/${name.split('/').map(encodeURIComponent).join('/')}`;
 export const hasCode = (error: unknown, ...codes: readonly string[]): error is LogError =>
   error instanceof LogError && codes.includes(error.code);
-export const isMissing = (error: unknown): boolean => hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE');
+export const isMissing = (error: unknown): boolean =>
+  hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE', 'STREAM_REPLACED');
 
 export class StreamCalls {
-  readonly #caller: Pick<CommandContext, 'target' | 'signal'>;
-  readonly #isStale: boolean;
-  readonly #touches: boolean;
-  #turn = 0;
-  logId: string | null;
+  readonly source: StreamSource;
+  readonly #caller: Caller;
 
-  /** With `isStale`, a node answers reads from what it has, without asking the leader. `touches` restarts TTLs. */
-  constructor(
-    caller: Pick<CommandContext, 'target' | 'signal'>,
-    { isStale = false, touches = true, logId = null as string | null } = {},
-  ) {
+  constructor(caller: Caller, { isStale = false, touches = true, logId = null as string | null } = {}) {
+    const { urls, timeoutMs, auth } = caller.target;
+    const notice = (text: string): void => caller.progress.tell(() => text);
+    const mode = { isStale, touches, parse: parseWithStoredValues };
+    this.source = rawSource(urls, { ...mode, timeoutMs, notice, bookmark: `${logId ?? ''}@0`, ...(auth && { auth }) });
     this.#caller = caller;
-    this.#isStale = isStale;
-    this.#touches = touches;
-    this.logId = logId;
   }
 
-  /** Returns calls to the same log that another signal aborts. They start at the node that answered last. */
-  until(signal: AbortSignal): StreamCalls {
-    const options = { isStale: this.#isStale, touches: this.#touches, logId: this.logId };
-    const calls = new StreamCalls({ target: this.#caller.target, signal }, options);
-    calls.#turn = this.#turn;
-    return calls;
+  get logId(): string | null {
+    return this.source.memory.headers['Log-Id'] ?? null;
   }
 
   /** Asks for all streams at once, so that they are from one commit. The next page only shows that none was cut off. */
-  async list(prefix = ''): Promise<Listing> {
+  async list(): Promise<Listing> {
     let rows: readonly ListedStream[] = [];
     for (let offset: string | undefined; ; ) {
-      const query = { prefix, after: rows.at(-1)?.stream ?? '', limit: `${streamLimits.streams}` };
-      const page = await this.call({ path: '/v1/streams', query }, listingOf<ListedStream>);
-      offset ??= page.offset;
-      rows = rows.concat(page.rows);
-      if (page.rows.length === 0) return { rows, offset };
+      const options = { after: rows.at(-1)?.stream ?? '', limit: streamLimits.streams, signal: this.#caller.signal };
+      const page = (await this.#explained(listings.listStreams(this.source, options))) as ListedStream[];
+      offset ??= offsetText(this.source.memory.lamport); // The answer has moved the session to its commit.
+      rows = rows.concat(page);
+      if (page.length === 0) return { rows, offset };
     }
   }
+  listGroups(): Promise<GroupSummary[]> {
+    return this.#explained(listings.listGroups(this.source, { signal: this.#caller.signal }));
+  }
+  describeGroup(name: string, timeoutMs = this.source.timeoutMs): Promise<GroupStatus> {
+    return this.#explained(listings.describeGroup(this.source, name, { signal: this.#caller.signal, timeoutMs }));
+  }
 
-  /** Reads about 1 MiB after an offset. Throws STREAM_NOT_FOUND also if another stream has taken the name. */
-  async read({ stream, id }: ListedStream, offset: string): Promise<Page> {
-    const query = { envelope: 'true', offset, touch: `${this.#touches}` };
-    const page = await this.call({ path: pathOf(stream), query }, pageOf);
-    if (page.id !== id) throw new LogError('STREAM_NOT_FOUND', `the stream ${JSON.stringify(stream)} was deleted`);
-    return page;
+  /** Reads about 1 MiB after an offset. */
+  async read({ stream, id }: ListedStream, after: string): Promise<Page> {
+    const firstPage = async (): Promise<Page> => {
+      for await (const page of readPages<Stored>(this.source, stream, { after, signal: this.#caller.signal }, false)) {
+        if (Number(page.headers.get('Stream-Id')) !== id) break;
+        const messages = page.messages.map(({ offset, value }) => ({ offset, value: Buffer.from(value) }));
+        return { messages, next: page.next, isLast: page.headers.has('Stream-Up-To-Date') };
+      }
+      throw new LogError('STREAM_REPLACED', `the stream ${JSON.stringify(stream)} was deleted`);
+    };
+    return this.#explained(firstPage());
   }
 
   /** Yields a stream's messages from its beginning, or from a page that has been read already. */
@@ -105,51 +107,39 @@ export class StreamCalls {
     }
   }
 
-  /** Resolves with the stream's new tail. */
-  write(request: Request): Promise<string> {
-    return this.call(request, ({ ok, headers }, bytes) => {
-      const { offsets }: { readonly offsets?: readonly string[] } = objectIn(bytes.toString()) ?? {};
-      return ok ? (headers.get('Stream-Next-Offset') ?? offsets?.[0]) : undefined;
-    });
+  delete(name: string): Promise<void> {
+    return this.#explained(deleteStream(this.source, name, { signal: this.#caller.signal }));
   }
 
-  async delete(name: string): Promise<void> {
-    const isDeleted = ({ status, headers }: Response) => (status === 204 && headers.has('Lamport-Time')) || undefined;
-    await this.call({ path: pathOf(name), method: 'DELETE', headers: { 'Idempotency-Key': randomUUID() } }, isDeleted);
+  /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  write<T>(call: Call, resultOf: (response: Response, text: string) => T | undefined): Promise<T> {
+    const { timeoutMs } = this.source;
+    return this.#explained(
+      ask(this.source, {
+        until: Date.now() + timeoutMs,
+        firstTryMs: timeoutMs / 2,
+        signal: this.#caller.signal,
+        tries: new Attempts('write'),
+        // The client takes a request without a body for a GET.
+        call: (tryMs) => ({ body: new Uint8Array(), ...call, path: `${call.path}?timeout=${tryMs}` }),
+        read: async ({ response }) => {
+          const result = resultOf(response, await response.text());
+          if (result === undefined) throw new InvalidAnswer('a confirmation of this write');
+          return result;
+        },
+      }),
+    );
   }
 
-  /** `resultOf` returns undefined for an answer that does not have the expected shape. */
-  async call<T>(request: Request, resultOf: (answer: Response, bytes: Buffer) => T | undefined): Promise<T> {
-    const { target, signal } = this.#caller;
-    const { urls, auth, timeoutMs } = target;
-    const query = new URLSearchParams({
-      ...(this.#isStale && { consistency: 'session' }),
-      // The node gives up first, so that it can say why.
-      timeout: `${Math.min(maxTimeoutMs, Math.ceil(timeoutMs / 2))}`,
-      ...request.query,
-    });
-    const headers = { ...request.headers, ...(this.logId !== null && { 'Log-Id': this.logId }) };
-    const call = { ...request, path: `${request.path}?${query}`, headers, auth, timeoutMs, signal };
-    const giveUpAt = performance.now() + timeoutMs;
-    let mayBeDone = false;
-    for (let tries = 1, turn = this.#turn; ; tries++, turn++) {
-      const url = urls[turn % urls.length] ?? '';
-      const reply = await requestNode(url, call, resultOf);
-      if (reply.kind === 'result') {
-        this.#turn = turn;
-        this.logId ??= reply.logId;
-        return reply.body;
-      }
+  /** Puts the advice for the user into the message of an error. After Ctrl-C, it throws the signal's reason instead. */
+  #explained<T>(call: Promise<T>): Promise<T> {
+    const { signal, target } = this.#caller;
+    return call.catch((error: unknown) => {
       signal.throwIfAborted();
-      const { kind, code = 'UNREACHABLE', status = 0, words } = reply;
-      mayBeDone ||= reply.mayBeDone && request.method !== undefined;
-      const isFinal = kind === 'refused' && status < 500 && status !== 429;
-      if (isFinal || (tries >= urls.length && performance.now() > giveUpAt))
-        throw new LogError(code, kind === 'refused' ? words : `${url}: ${words}`, {
-          outcome: mayBeDone ? 'unknown' : 'not_done',
-        });
-      if (tries >= urls.length) await pause(retryMs, undefined, { signal });
-    }
+      if (!(error instanceof LogError)) throw error;
+      const isAboutToken = error.code === 'TOKEN_REQUIRED' && !error.message.includes(':'); // A detail would say more.
+      throw new LogError(error.code, isAboutToken ? tokenAdvice(target) : wordsOf(error), { outcome: error.outcome });
+    });
   }
 }
 
@@ -164,25 +154,3 @@ export const withUpgradeHint = <T>(work: Promise<T>): Promise<T> =>
       `This cluster does not support named streams yet. Restart all nodes with the new release, then run: ${called} upgrade`,
     );
   });
-
-export function listingOf<Row>({ status, headers }: Response, bytes: Buffer): Listing<Row> | undefined {
-  const commit = headers.get('Lamport-Time');
-  const lines = bytes.toString().split('\n');
-  if (status !== 200 || commit === null || lines.pop() !== '') return undefined;
-  return { rows: lines.map((line) => JSON.parse(line)), offset: offsetText(Number(commit)) };
-}
-
-function pageOf({ status, headers }: Response, bytes: Buffer): (Page & { readonly id: number }) | undefined {
-  const next = headers.get('Stream-Next-Offset');
-  const messages = elementsOf(bytes)?.map(messageIn);
-  if (status !== 200 || next === null || !messages?.every((message) => message !== undefined)) return undefined;
-  return { id: Number(headers.get('Stream-Id')), messages, next, isLast: headers.has('Stream-Up-To-Date') };
-}
-
-/** Takes the message out of an envelope, which must be valid JSON. The value is not parsed, so large numbers stay exact. */
-export function messageIn(envelope: Buffer): RawMessage | undefined {
-  const members = membersOf(envelope);
-  const [offset, base64] = ['offset', 'base64'].map((name) => JSON.parse(`${members?.get(name) ?? null}`));
-  const value = typeof base64 === 'string' ? Buffer.from(base64, 'base64') : members?.get('value');
-  return typeof offset === 'string' && value?.length ? { offset, value } : undefined;
-}

@@ -1,14 +1,13 @@
 /** `distributed-log streams`: lists named streams, or deletes one. */
 import { covers } from '../../actors/protocol/groups/rows.ts';
 import { formatOfStreams, nameError, streamLimits } from '../../actors/protocol/streams/limits.ts';
-import { LogError } from '../../client/node.ts';
+import { type ListedStream, LogError } from '../../client/node.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import type { Seen } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
-import { listGroups } from './groupCalls.ts';
 import type { NodeAnswer } from './nodes.ts';
-import { isMissing, type ListedStream, StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { isMissing, StreamCalls, withUpgradeHint } from './streamCalls.ts';
 import { aligned } from './table.ts';
 
 export const streams = clientCommand({
@@ -77,15 +76,16 @@ async function remove(name: string, context: CommandContext): Promise<void> {
   await context.out.say(`${context.isJson ? JSON.stringify({ stream: name, deleted }) : words}\n`);
 }
 
+const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
+  new StreamCalls({ ...context, target: { ...context.target, urls: [url] } }, { isStale: true });
+
 /** Tells the user of `keep` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */
-export async function warnOfUnkeptStreams(
-  { url, view }: Seen,
-  { target, warn, signal }: CommandContext,
-): Promise<void> {
+export async function warnOfUnkeptStreams({ url, view }: Seen, context: CommandContext): Promise<void> {
+  const { warn } = context;
   if (view.format.agreed < formatOfStreams) return;
   try {
-    const calls = new StreamCalls({ target: { ...target, urls: [url] }, signal }, { isStale: true });
-    const [{ rows }, groups] = await Promise.all([calls.list(), listGroups(calls)]);
+    const calls = staleCallsTo(url, context);
+    const [{ rows }, groups] = await Promise.all([calls.list(), calls.listGroups()]);
     const unkept = rows.filter(({ keep }) => !keep);
     const count = unkept.length;
     const fate = count === 1 ? 'is not kept, and loses its' : 'are not kept, and lose their';
@@ -100,15 +100,12 @@ export async function warnOfUnkeptStreams(
 }
 
 /** /health gives only the id of a stream that blocks a trim. Its name comes from the listing, which checks the token's rights. */
-export async function nameBlockingStream(
-  nodes: readonly NodeAnswer[],
-  { target, signal }: CommandContext,
-): Promise<string[]> {
+export async function nameBlockingStream(nodes: readonly NodeAnswer[], context: CommandContext): Promise<string[]> {
   for (const { url, health } of nodes) {
     const id = health?.troubles?.find(({ code }) => code === 'TRIM_BLOCKED')?.stream_id;
     if (id === undefined) continue;
     try {
-      const { rows } = await new StreamCalls({ target: { ...target, urls: [url] }, signal }, { isStale: true }).list();
+      const { rows } = await staleCallsTo(url, context).list();
       const row = rows.find((each) => each.id === id);
       return [
         row

@@ -12,11 +12,11 @@ import { createReadStream, existsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import type { ListedStream } from '../../client/node.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
-import { listGroups } from './groupCalls.ts';
 import { fileError } from './inputs.ts';
 import type { BackupJob } from './jobs.ts';
 import { firstIn } from './missing.ts';
@@ -24,7 +24,6 @@ import { askNodes } from './nodes.ts';
 import {
   hasCode,
   isMissing,
-  type ListedStream,
   type Listing,
   lacksStreams,
   type Page,
@@ -119,7 +118,7 @@ async function replaceFile(path: string, first: Source, job: BackupJob): Promise
 
 /** Lists the streams. Returns undefined if the cluster is too old to have any. */
 async function findStreams(job: BackupJob): Promise<Source | undefined> {
-  const { target, signal, isStale } = job;
+  const { target, isStale } = job;
   const nodes = await askNodes(target.urls);
   // Below this format a listing waits for the leader, or for an empty log to be upgraded.
   const seen = await clusterSeenBy(nodes, target);
@@ -127,11 +126,11 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const view = seen && 'view' in seen ? seen.view : undefined;
   const listAt = async (urls: readonly string[]): Promise<Source> => {
     const calls = new StreamCalls(
-      { target: { ...target, urls }, signal },
+      { ...job, target: { ...target, urls } },
       { isStale, touches: false, logId: logIdOf(job) },
     );
     const listing = await calls.list();
-    const groups = (await listGroups(calls)).map(({ group }) => group);
+    const groups = (await calls.listGroups()).map(({ group }) => group);
     return { calls, rescue: view?.rescue?.next_id, groups, ...listing };
   };
   const running = nodes.flatMap(({ url, health }) => (health ? [url] : []));

@@ -9,11 +9,12 @@
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break.
  */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../client/failure.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { linesOf, type Reading } from './inputs.ts';
 import { InputFault, type Line } from './lines.ts';
-import { objectIn } from './nodeCall.ts';
-import { messageIn, type RawMessage, type StreamSettings } from './streamCalls.ts';
+import { storedIn } from './storedLines.ts';
+import type { RawMessage, StreamSettings } from './streamCalls.ts';
 
 export const streamsPathOf = (path: string): string => `${path}.streams`;
 
@@ -67,7 +68,7 @@ export function messageLines({ content_type }: StreamSettings, messages: readonl
 export async function headerOf(path: string, reading: Reading): Promise<Header | undefined> {
   for await (const [line] of linesOf(path, reading)) {
     if (line === undefined) continue;
-    const header: Partial<Header> = objectIn(line.text) ?? {};
+    const header: Partial<Header> = objectIn(line.text);
     return typeof header.up_to === 'string' ? (header as Header) : undefined;
   }
   return undefined;
@@ -128,7 +129,7 @@ class StreamsParser {
     this.#lineNumber = number;
     if (number === 1 || text.trim() === '') return undefined;
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
-    const fields: Partial<StreamSettings & Totals> = objectIn(text) ?? {};
+    const fields: Partial<StreamSettings & Totals & { offset: unknown }> = objectIn(text);
     if (isSettings(fields)) {
       if (this.#names.has(fields.stream)) throw this.#fault('this stream is in the file twice');
       this.#names.add(fields.stream);
@@ -142,12 +143,14 @@ class StreamsParser {
       this.#isComplete = true;
       return undefined;
     }
-    const message = this.#names.size > 0 && 'offset' in fields ? messageIn(Buffer.from(text.trim())) : undefined;
-    if (message === undefined) throw this.#fault('this is neither a stream nor a message of one');
-    if (message.offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');
+    const { offset } = fields;
+    const value = this.#names.size > 0 && typeof offset === 'string' ? storedIn(Buffer.from(text.trim())) : undefined;
+    if (typeof offset !== 'string' || !value?.length)
+      throw this.#fault('this is neither a stream nor a message of one');
+    if (offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');
     this.#messages++;
-    this.#lastOffset = message.offset;
-    return message;
+    this.#lastOffset = offset;
+    return { offset, value: Buffer.from(value) };
   }
 
   end(): void {

@@ -6,21 +6,16 @@
  */
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { LogError } from '../../client/node.ts';
+import { objectIn } from '../../client/failure.ts';
+import { type ListedStream, LogError } from '../../client/node.ts';
+import type { Call } from '../../client/nodes.ts';
+import { pathOf } from '../../client/streamCalls.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { isPipe } from './inputs.ts';
 import type { RestoreJob } from './jobs.ts';
-import {
-  isMissing,
-  type ListedStream,
-  parallelStreams,
-  pathOf,
-  StreamCalls,
-  type StreamSettings,
-  withUpgradeHint,
-} from './streamCalls.ts';
+import { isMissing, parallelStreams, StreamCalls, type StreamSettings, withUpgradeHint } from './streamCalls.ts';
 import {
   counted,
   headerOf,
@@ -154,8 +149,7 @@ class StreamWriter {
       if (missing.length > 0) this.#tail = await this.#append(missing, this.#tail);
       if (!isLast) return;
       if ((await this.#written?.next())?.value) throw notNew(stream);
-      if (closed)
-        await this.#plan.calls.write({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
+      if (closed) await this.#send({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
     } catch (error) {
       if (!isMissing(error) || !mayHaveExpired(this.#settings, this.#plan)) throw error;
     }
@@ -170,6 +164,14 @@ class StreamWriter {
     return [];
   }
 
+  /** Resolves with the stream's new tail. */
+  #send(call: Call): Promise<string> {
+    return this.#plan.calls.write(
+      call,
+      ({ headers }, text) => headers.get('Stream-Next-Offset') ?? objectIn(text).offsets?.[0],
+    );
+  }
+
   #create(): Promise<string> {
     const { stream, content_type, keep, ttl_seconds, expires_at } = this.#settings;
     const headers = {
@@ -178,19 +180,23 @@ class StreamWriter {
       ...(ttl_seconds !== undefined && { 'Stream-TTL': `${ttl_seconds}` }),
       ...(expires_at !== undefined && { 'Stream-Expires-At': expires_at }),
     };
-    return this.#plan.calls.write({ path: pathOf(stream), method: 'PUT', headers });
+    return this.#send({ path: pathOf(stream), method: 'PUT', headers });
   }
 
   /** A single message is sent as the body itself, because the largest ones do not fit into a write with anything around them. */
   #append(values: readonly Buffer[], expected: string): Promise<string> {
     const { stream, content_type } = this.#settings;
-    const post = (path: string, body: string | Buffer, headers: Record<string, string>): Promise<string> =>
-      this.#plan.calls.write({ path, method: 'POST', body, headers: { ...headers, 'Idempotency-Key': randomUUID() } });
+    const post = (
+      path: string,
+      body: string | Uint8Array<ArrayBuffer>,
+      headers: Record<string, string>,
+    ): Promise<string> =>
+      this.#send({ path, method: 'POST', body, headers: { ...headers, 'Idempotency-Key': randomUUID() } });
     const direct = { 'Content-Type': content_type, 'Stream-Expected-Offset': expected };
     const [first = ''] = values;
     // A JSON stream takes an array for a list of messages.
     const isList = values.length > 1 || (isJson(content_type) && first.toString().startsWith('['));
-    if (!isList) return post(pathOf(stream), first, direct);
+    if (!isList) return post(pathOf(stream), Buffer.from(first), direct);
     if (isJson(content_type)) return post(pathOf(stream), `[${values.join()}]`, direct);
     const appends = [{ stream, expected, base64: values.map((value) => value.toString('base64')) }];
     return post('/v1/append', JSON.stringify({ appends }), { 'Content-Type': 'application/json' });

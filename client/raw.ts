@@ -1,0 +1,38 @@
+/** The client's raw mode, in which the command reads values as they were stored. It is not part of the public API. */
+import { SessionPosition } from './memory.ts';
+import { Nodes } from './nodes.ts';
+import { serverTransport, type Transport } from './request.ts';
+import type { StreamSource } from './streamCalls.ts';
+import type { Options } from './types.ts';
+
+export interface RawOptions extends Options {
+  readonly timeoutMs: number;
+  /** A node answers reads from what it has, without asking the leader. */
+  readonly isStale: boolean;
+  /** Whether a read restarts its stream's time to live. */
+  readonly touches: boolean;
+  /** Parses an answer in place of `JSON.parse`, which would round large numbers. */
+  parse(text: string): unknown;
+}
+
+/** The mode is a layer around the transport, so it adds nothing to the bundle for browsers. */
+const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
+  ...serverTransport,
+  request: async (send, url, outgoing) => {
+    const target = new URL(url);
+    const query = target.searchParams;
+    if (isStale && query.has('timeout') && outgoing.body === undefined) query.set('consistency', 'session');
+    if (!touches && query.has('envelope')) query.set('touch', 'false');
+    const response = await serverTransport.request(send, target.href, outgoing);
+    return Object.assign(response, { json: async () => parse(await response.text()) });
+  },
+});
+
+/** A session for the calls to streams and groups. It is never closed, so each call needs a signal. */
+export const rawSource = (urls: readonly string[], options: RawOptions): StreamSource => ({
+  nodes: new Nodes(urls, options, rawTransport(options)),
+  memory: new SessionPosition(options.bookmark),
+  timeoutMs: options.timeoutMs,
+  closing: new AbortController().signal,
+  busy: new Set(),
+});
