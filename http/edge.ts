@@ -2,6 +2,8 @@
 
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
+import type { LimitedReads } from './answer/limitedReads.ts';
+import type { LiveCalls } from './answer/liveCalls.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
 import type { Validity } from './connections/certificate.ts';
@@ -11,7 +13,6 @@ import type { ClaimQueue } from './groups/claimQueue.ts';
 import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
-import type { LongReads } from './messages/longReads.ts';
 import type { TailBlocks } from './messages/tailBlocks.ts';
 import type { EventLoop } from './metrics/eventLoop.ts';
 import type { HttpMetrics } from './metrics/httpMetrics.ts';
@@ -122,9 +123,8 @@ export interface Edge {
   readonly turns: Turns;
   /** A separate queue for long responses, so that short ones don't wait behind them. */
   readonly longTurns: Turns;
-  readonly longReads: LongReads;
-  /** Functions that end the open live tails and live readers, called on shutdown. */
-  readonly tails: Set<() => void>;
+  readonly longReads: LimitedReads;
+  readonly liveCalls: LiveCalls;
   readonly webSockets: WebSockets;
   /** The open append streams, which are ended on shutdown. */
   readonly streams: Set<{ end(): void; endWithin(ms: number): void }>;

@@ -17,6 +17,8 @@ import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
+import { LimitedReads } from './answer/limitedReads.ts';
+import { LiveCalls } from './answer/liveCalls.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
@@ -34,7 +36,6 @@ import { IncidentHistory } from './incidents/incidentHistory.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
 import { maxWantBytes } from './live/want.ts';
-import { LongReads } from './messages/longReads.ts';
 import { TailBlocks } from './messages/tailBlocks.ts';
 import { EventLoop } from './metrics/eventLoop.ts';
 import { HttpMetrics } from './metrics/httpMetrics.ts';
@@ -46,6 +47,8 @@ import { Touches } from './streams/touches.ts';
 
 /** How often shutdown checks for connections that have closed or become idle. */
 const sweepMs = 10;
+/** Node has four threads for file I/O. Long reads of the log leave one of them free for log writes and for peers. */
+const maxLongReads = 3;
 
 /** If a token is configured, either writes or all calls need one. */
 export interface HttpOptions extends AccessOptions {
@@ -99,7 +102,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
   const access = new Access(options);
   const longTurns = new Turns();
-  const longReads = new LongReads(longTurns);
+  const longReads = new LimitedReads(maxLongReads, (begin) => longTurns.run(begin));
   const edge: Edge = {
     node: options.node,
     log: incidentHistory.listening(options.log),
@@ -119,7 +122,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     turns: new Turns(),
     longTurns,
     longReads,
-    tails: new Set(),
+    liveCalls: new LiveCalls(),
     webSockets: createWebSockets({ maxFrameBytes: maxBatchBodyBytes, stallMs: limits.stallMs }),
     streams: new Set(),
     feed: new Feed({
@@ -172,8 +175,8 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   });
   const admission = new AdmissionControl({
     limits,
-    withClients: () => edge.bodyRoom.coming + edge.tails.size,
-    tails: () => edge.tails.size,
+    withClients: () => edge.bodyRoom.coming + edge.liveCalls.size,
+    tails: () => edge.liveCalls.size,
     turnAway: (socket, isBrowser) => {
       edge.metrics.observe('surplus', 503, 0, false);
       if (isBrowser) socket.destroy();
@@ -243,7 +246,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     return connections.closeWhere((req) => req.needs !== undefined && access.refusalOf(req, req.needs) !== undefined);
   };
   const endLongLivedRequests = (): void => {
-    for (const end of edge.tails) end();
+    edge.liveCalls.endAll();
     for (const stream of edge.streams) stream.end();
     edge.feed.stop();
     edge.inspector?.stop();

@@ -12,11 +12,11 @@ interface Pieces {
 
 export class ResponseStream {
   closed: boolean;
-  readonly #ctx: Context;
+  readonly ctx: Context;
   #wake: (() => void) | undefined;
 
   constructor(edge: Pick<Edge, 'limits'>, ctx: Context) {
-    this.#ctx = ctx;
+    this.ctx = ctx;
     const { res, req } = ctx;
     this.closed = req.socket.destroyed; // The client may have left while the first read was waiting.
     res.on('drain', () => this.wake());
@@ -41,11 +41,11 @@ export class ResponseStream {
     return this.closed ? Promise.resolve() : new Promise((resolve) => (this.#wake = resolve));
   }
   get full(): boolean {
-    return !this.closed && this.#ctx.res.writableNeedDrain;
+    return !this.closed && this.ctx.res.writableNeedDrain;
   }
   async write(data: string | Buffer): Promise<void> {
     if (this.closed) return;
-    this.#ctx.res.write(data);
+    this.ctx.res.write(data);
     while (this.full) await this.sleep();
   }
   /** Writes the rest of a block. Each piece is encoded and written within one turn. */
@@ -53,23 +53,23 @@ export class ResponseStream {
     while (block.at < block.lastId && !this.closed) {
       await turns.run(() => {
         const piece = this.closed ? undefined : block.next();
-        if (piece) this.#ctx.res.write(piece.bytes);
+        if (piece) this.ctx.res.write(piece.bytes);
       });
       while (this.full) await this.sleep();
     }
   }
   /** Sends a heartbeat, unless data is already waiting to be sent. */
   beat(text: string): void {
-    if (!this.closed && !this.full) this.#ctx.res.write(text);
+    if (!this.closed && !this.full) this.ctx.res.write(text);
   }
   end(text: string): void {
     if (this.closed) return;
     this.closed = true;
-    this.#ctx.res.end(text);
+    this.ctx.res.end(text);
     this.wake();
   }
   /** Destroys the connection, so that the client does not mistake this for the end of the list. */
   fail(): void {
-    this.#ctx.res.destroy();
+    this.ctx.res.destroy();
   }
 }

@@ -15,7 +15,7 @@ import { claimIn } from './bodies.ts';
 import { groupFor } from './calls.ts';
 import { Claim, type ClaimPorts } from './claim.ts';
 
-type Needs = WriteNeeds & Pick<Edge, 'claims' | 'tails' | 'liveReaders'>;
+type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 
 /** The options of each read and write on a claim's way. */
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
@@ -31,8 +31,8 @@ export async function postClaim(edge: Needs, ctx: Context, name: string): Promis
   if (!call) return;
   const wanted = claimIn(call.body);
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
-  const { node, tails, liveReaders, limits } = edge;
-  if (liveReaders.count >= limits.maxLiveReaders)
+  const { node, liveCalls, limits } = edge;
+  if (liveCalls.counts.readers >= limits.maxLiveReaders)
     return refuse(
       ctx,
       new HttpError('TOO_MANY_TAILS', `a node serves at most ${limits.maxLiveReaders} live readers and claims`),
@@ -56,14 +56,9 @@ export async function postClaim(edge: Needs, ctx: Context, name: string): Promis
     isWorkerGone: () => socket.destroyed || socket.readableEnded,
   };
   const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs });
-  liveReaders.count++;
-  ctx.state.tail = true;
   ctx.res.once('close', claim.stopWaiting);
-  tails.add(claim.stopWaiting);
-  const answer = await run(claim.run()).finally(() => {
-    tails.delete(claim.stopWaiting);
-    liveReaders.count--;
-  });
+  const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
+  const answer = await run(claim.run()).finally(leave);
   setHeaders(ctx, { 'Lamport-Time': token });
   if (answer === null) sendNothing(ctx);
   else if (answer instanceof HttpError)

@@ -3,14 +3,14 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { archiveRead } from '../answer/archiveWait.ts';
 import { type HttpError, refusalOf } from '../answer/errors.ts';
+import type { LimitedReads } from '../answer/limitedReads.ts';
 import type { Turns } from '../connections/turns.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { encodePieces, type Form, type Piece, type Range } from './encode.ts';
-import type { LongReads } from './longReads.ts';
 
 export interface Source {
   readonly node: NodeFacade;
-  readonly longReads: LongReads;
+  readonly longReads: LimitedReads;
 }
 
 /** A block up to this size is as cheap to send as any other response. */

@@ -74,7 +74,7 @@ export async function getMessages(edge: TailNeeds, ctx: Context): Promise<void> 
     const startsInArchive = !isOther && node.isArchived(place.afterId + 1) && !gapAfter(node, place.afterId);
     const first = startsInArchive && (await find(node, place.afterId + 1, waitMs));
     if (first instanceof HttpError) return refuse(ctx, first);
-    const tails = edge.tails.size - edge.liveReaders.count;
+    const { tails } = edge.liveCalls.counts;
     if (tails >= edge.limits.maxTails) return refuse(ctx, new HttpError('TOO_MANY_TAILS', `${tails} are open`));
     return sendTail(edge, ctx, { place, point, token: tokenOf(point.lastLamport) });
   }

@@ -23,7 +23,7 @@ import { gapAfter, idAhead } from './ids.ts';
 import { positionMarkerOf, type TailPlace } from './place.ts';
 import { type ListNeeds, reportBroken } from './stream.ts';
 
-export type TailNeeds = Pick<Edge, 'tails' | 'tailBlocks' | 'liveReaders'> & ListNeeds;
+export type TailNeeds = Pick<Edge, 'liveCalls' | 'tailBlocks'> & ListNeeds;
 
 export async function sendTail(
   edge: TailNeeds,
@@ -35,8 +35,7 @@ export async function sendTail(
     ctx.res.end();
     return;
   }
-  ctx.state.tail = true;
-  const { node, limits, tails, tailBlocks } = edge;
+  const { node, limits, liveCalls, tailBlocks } = edge;
   const outlet = new ResponseStream(edge, ctx);
   let known = point.lastId;
   const unsubscribe = node.onCommit(({ lastId }) => {
@@ -48,7 +47,7 @@ export async function sendTail(
   const mark = (): string => (keepsMarks ? positionMarkerOf(at, node.logId()) : '');
   const heartbeat = setInterval(() => outlet.beat(`: still here\n${mark()}\n`), limits.heartbeatMs);
   const end = (): void => outlet.end(keepsMarks && !outlet.full ? `${mark()}\n` : '');
-  tails.add(end);
+  const leave = liveCalls.enter('tails', ctx, end);
   try {
     await outlet.write(eventStream.open);
     // Commits between the read point and the subscription are not announced again, so take a fresh read point.
@@ -88,7 +87,7 @@ export async function sendTail(
   } finally {
     unsubscribe();
     clearInterval(heartbeat);
-    tails.delete(end);
+    leave();
   }
 }
 

@@ -1,9 +1,9 @@
 /** Lets live tails at the same position share one read and one encoding. Most tails are at the end of the log. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { LimitedReads } from '../answer/limitedReads.ts';
 import { Block, readBlock, type Source } from './blocks.ts';
 import { eventStream, type Piece, type Range } from './encode.ts';
-import type { LongReads } from './longReads.ts';
 
 /** Smaller than the block of a list, because a thousand stalled clients may each hold one. */
 const blockBytes = 64 * 1024;
@@ -20,7 +20,7 @@ export class TailBlocks {
   #range: Range = { afterId: -1, upToId: -1 };
   #shared: Promise<Shared | HttpError> | undefined;
 
-  constructor(node: NodeFacade, longReads: LongReads) {
+  constructor(node: NodeFacade, longReads: LimitedReads) {
     this.#source = { node, longReads };
   }
 

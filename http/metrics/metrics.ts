@@ -16,7 +16,7 @@ import { streamFamilies } from './streamMetrics.ts';
 
 type Needs = Pick<
   Edge,
-  'node' | 'metrics' | 'eventLoop' | 'tails' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'
+  'node' | 'metrics' | 'eventLoop' | 'liveCalls' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'
 >;
 
 const types = ['application/json', 'text/plain', 'application/openmetrics-text'] as const;
@@ -226,9 +226,9 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
   }),
 ];
 
-const edgeFamilies = ({ metrics, tails, streams, feed, openConnections }: Needs): Family[] => [
+const edgeFamilies = ({ metrics, liveCalls, streams, feed, openConnections }: Needs): Family[] => [
   gauge('http_open_connections', 'Open client connections.', openConnections()),
-  gauge('http_open_tails', 'Open live tails (server-sent events).', tails.size),
+  gauge('http_open_tails', 'Open live tails (server-sent events).', liveCalls.size),
   gauge('http_open_streams', 'Open append streams (WebSockets).', streams.size),
   gauge('http_open_viewers', 'Open dashboards (WebSockets).', feed.size),
   counter('http_ticks_skipped', 'Ticks that dashboards missed because they read too slowly.', feed.skipped),

@@ -164,7 +164,7 @@ const lingerMsMax = 5_000;
 export function discardRest(req: IncomingMessage): void {
   if (req.complete || req.destroyed || req.listenerCount('data') > 0) return;
   let left = lingerBytesMax;
-  const giveUp = setTimeout(() => req.destroy(), lingerMsMax);
+  const giveUp = setTimeout(() => req.destroy(), lingerMsMax).unref(); // The socket may close without an event on `req`.
   req.on('data', (chunk: Buffer) => {
     left -= chunk.length;
     if (left < 0) req.destroy();

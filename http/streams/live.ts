@@ -13,7 +13,7 @@ import type { Reader } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
 import { bodyOf, type Form, isJson } from './values.ts';
 
-export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'tails' | 'touches' | 'liveReaders'>;
+export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'liveCalls' | 'touches' | 'liveReaders'>;
 
 /** The protocol ends an event stream after about a minute, so that caches can join the clients that reconnect. */
 const eventsMs = 60_000;
@@ -43,8 +43,7 @@ async function follow(
     () => response.wake(),
     () => response.full,
   );
-  edge.tails.add(end);
-  edge.liveReaders.count++;
+  const leave = edge.liveCalls.enter('readers', response.ctx, end);
   try {
     await use(async () => {
       while (!isOver && !response.closed) {
@@ -63,8 +62,7 @@ async function follow(
   } finally {
     clearTimeout(timer);
     unwatch();
-    edge.tails.delete(end);
-    edge.liveReaders.count--;
+    leave();
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Counts the live readers of streams, and bounds the memory that they use together.
+ * Bounds the memory that the live readers of streams use together.
  *
  * An idle reader needs only a few kilobytes, but one that is sending holds a whole piece until its client has taken it.
  *
@@ -9,6 +9,7 @@
  *   until half of the room is free. They lose nothing, because they continue from their offset.
  * - Reads from the archive may reserve only a quarter of the room, so a bucket that hangs does not hold up the other readers.
  */
+import { LimitedReads } from '../answer/limitedReads.ts';
 import { pieceBytes } from './reader.ts';
 
 interface Limits {
@@ -25,13 +26,11 @@ interface Unsent {
 const checksPerHold = 10;
 
 export class LiveReaders {
-  count = 0;
   readonly #limits: Limits;
   readonly #waiting = new Set<() => void>();
   /** Oldest first. */
   readonly #unsent = new Set<Unsent>();
-  readonly #waitingForArchive: (() => void)[] = [];
-  #readingArchive = 0;
+  readonly #archiveReads: LimitedReads;
   #unsentBytes = 0;
   #reading = 0;
   #turn: NodeJS.Immediate | undefined;
@@ -39,6 +38,7 @@ export class LiveReaders {
 
   constructor(limits: Limits) {
     this.#limits = limits;
+    this.#archiveReads = new LimitedReads(limits.maxLiveBytes / 4 / pieceBytes, setImmediate);
   }
 
   /** Runs `read` once there is room for a piece. Pass what it has read to `hold` within the same turn. */
@@ -58,16 +58,8 @@ export class LiveReaders {
   }
 
   /** Like `read`, for a piece that may come from the archive. */
-  async readArchive<T>(read: () => Promise<T>): Promise<T> {
-    if (this.#readingArchive * pieceBytes < this.#limits.maxLiveBytes / 4) this.#readingArchive++;
-    else await new Promise<void>((begin) => this.#waitingForArchive.push(begin));
-    try {
-      return await this.read(read);
-    } finally {
-      const next = this.#waitingForArchive.shift();
-      if (next) setImmediate(next);
-      else this.#readingArchive--;
-    }
+  readArchive<T>(read: () => Promise<T>): Promise<T> {
+    return this.#archiveReads.run(() => this.read(read));
   }
 
   /** Counts `bytes` until `sent` resolves. */

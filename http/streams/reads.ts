@@ -81,9 +81,8 @@ function describe(ctx: Context, row: StreamRow): void {
 async function read(edge: LiveNeeds, ctx: Context, reader: Reader, form: Form, wanted: ReadQuery): Promise<void> {
   const { maxLiveReaders } = edge.limits;
   if (wanted.live && ctx.method === 'GET') {
-    if (edge.liveReaders.count >= maxLiveReaders)
+    if (edge.liveCalls.counts.readers >= maxLiveReaders)
       return refuse(ctx, new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`));
-    ctx.state.tail = true;
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
   }
   if (reader.row && !form.hasEnvelopes) return sendAll(edge, ctx, reader, reader.row, form, wanted.offset === 'now');

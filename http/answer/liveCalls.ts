@@ -1,0 +1,27 @@
+/** The calls that stay open until there is news. They do not count as load, and shutdown ends them at once. */
+import type { Context } from 'koa';
+
+export class LiveCalls {
+  /** Live tails of the log, and the live readers of streams together with waiting claims. Each kind has its own limit. */
+  readonly counts = { tails: 0, readers: 0 };
+  readonly #ends = new Set<() => void>();
+
+  get size(): number {
+    return this.#ends.size;
+  }
+
+  /** Returns the function to call once the call is over. */
+  enter(kind: keyof LiveCalls['counts'], ctx: Context, end: () => void): () => void {
+    ctx.state.tail = true;
+    this.counts[kind]++;
+    this.#ends.add(end);
+    return () => {
+      this.counts[kind]--;
+      this.#ends.delete(end);
+    };
+  }
+
+  endAll(): void {
+    for (const end of this.#ends) end();
+  }
+}
