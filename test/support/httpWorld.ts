@@ -38,7 +38,7 @@ export interface HttpWorld {
 export interface WorldOptions extends Omit<Partial<HttpOptions>, 'node'> {
   /** The size of the cluster. Default: 1. */
   readonly nodes?: number;
-  /** Whether a write may have 1 MiB or more. Otherwise the segments are small, which halves the cost of a node. */
+  /** Whether 1 MiB or more may be written at once. Otherwise the segments are small, which makes a node much cheaper. */
   readonly hasLargeWrites?: boolean;
 }
 

@@ -201,9 +201,15 @@ slow(AdmissionControl)(
         if (i % 20 === 0) await pause(5);
       }
       await pause(500);
+      // The responses are counted as they come, because together they have many megabytes.
+      let [count, rest] = [0, ''];
+      lazy.socket.removeAllListeners('data').on('data', (text: string) => {
+        count += (rest.slice(-11) + text).split('HTTP/1.1 200').length - 1;
+        rest = (rest + text).slice(-300);
+      });
       lazy.socket.resume();
-      for (let i = 0; i < 600 && !lazy.closed && answers(lazy) < asked; i++) await pause(50);
-      assert.is(answers(lazy), asked, lazy.received.slice(-300));
+      await until(() => lazy.closed || count >= asked, 'all answers');
+      assert.is(count, asked, rest);
       for (const client of [...clients, lazy]) client.hangUp();
     },
     { limits: { maxWaiting: 5, holdMs: 1_000 } },

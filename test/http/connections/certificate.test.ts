@@ -85,7 +85,7 @@ slow(Certificates)('that is valid stays in use until its replacement is valid to
     assert.match(warnings[0] ?? '', /the new certificate expired at/);
     assert.equal(files.certificate, valid);
 
-    const early = save(aCertificate('early', 30, 4 / daySeconds));
+    const early = save(aCertificate('early', 30, 6 / daySeconds));
     await until(() => files.certificate?.cert === early.cert, 'the new certificate to be used');
     assert.ok(Date.now() >= validityOf(early).from, 'it was used before it was valid');
     assert.ok(warnings.length <= 2, 'each refusal is logged once');

@@ -313,7 +313,7 @@ slow(Answers)(
       }
       assert.equal(faults, []);
     },
-    { kill: endsHere },
+    { hasLargeWrites: true, kill: endsHere },
   ),
 );
 

@@ -18,7 +18,11 @@ const seconds = fc.oneof(
   fc.nat(4_000_000_000_000_000).map((us) => us / 1_000_000),
   fc.double({ noNaN: true, noDefaultInfinity: true }),
 );
-const content = fc.oneof(fc.string({ unit: 'binary' }), fc.constant('x'.repeat(200)));
+/** Any code point but a surrogate. The unit 'binary' means the same, but takes a second to set up. */
+const unit = fc
+  .oneof(fc.nat(0xd7ff), fc.integer({ min: 0xe000, max: 0x10ffff }))
+  .map((code) => String.fromCodePoint(code));
+const content = fc.oneof(fc.string({ unit }), fc.constant('x'.repeat(200)));
 const aMessage = fc
   .tuple(
     record({

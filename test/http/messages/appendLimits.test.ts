@@ -41,23 +41,26 @@ const framesAsked = ({ node }: HttpWorld): number =>
 
 slow(Pressure)(
   'stop reading at their limit of bytes while the node does not answer, and lose nothing',
-  inWorld(async (world) => {
-    world.node.holding = true;
-    const { client, socket } = await open(world);
-    const message = 'x'.repeat(10_000);
-    for (let i = 0; i < 3000; i++) client.send(`${i} ${message}`);
-    const read = await readingStopped(socket);
-    assert.ok(read > 3 * mebibyte && read < 7 * mebibyte, `read ${read} of 30 MB`);
-    assert.ok(client.socket.bufferedAmount > 10 * mebibyte, 'the client feels it');
-    world.node.release();
-    const { lines } = await client.finish();
-    assert.is(lines.at(-1)?.n, 3000);
-    const all = world.node.appends.flatMap(({ contents }) =>
-      contents.map((content) => Number.parseInt(`${content}`, 10)),
-    );
-    assert.is(all.length, 3000);
-    assert.ok(all.every((n, i) => n === i));
-  }),
+  inWorld(
+    async (world) => {
+      world.node.holding = true;
+      const { client, socket } = await open(world);
+      const message = 'x'.repeat(10_000);
+      for (let i = 0; i < 3000; i++) client.send(`${i} ${message}`);
+      const read = await readingStopped(socket);
+      assert.ok(read > 3 * mebibyte && read < 7 * mebibyte, `read ${read} of 30 MB`);
+      assert.ok(client.socket.bufferedAmount > 10 * mebibyte, 'the client feels it');
+      world.node.release();
+      const { lines } = await client.finish();
+      assert.is(lines.at(-1)?.n, 3000);
+      const all = world.node.appends.flatMap(({ contents }) =>
+        contents.map((content) => Number.parseInt(`${content}`, 10)),
+      );
+      assert.is(all.length, 3000);
+      assert.ok(all.every((n, i) => n === i));
+    },
+    { hasLargeWrites: true },
+  ),
 );
 slow(Pressure)(
   'stop reading at their limit of frames',
@@ -72,7 +75,7 @@ slow(Pressure)(
       world.node.release();
       assert.is((await client.finish()).lines.at(-1)?.n, 30_000);
     },
-    { limits: { maxStreamFrames: 100 } },
+    { hasLargeWrites: true, limits: { maxStreamFrames: 100 } },
   ),
 );
 slow(Pressure)(
@@ -91,16 +94,19 @@ slow(Pressure)(
 );
 slow(Pressure)(
   'stop reading and wait while the node is overloaded',
-  inWorld(async (world) => {
-    world.node.refusing = requestError('OVERLOADED');
-    const { client, socket } = await open(world);
-    for (let i = 0; i < 2000; i++) client.send('x'.repeat(10_000));
-    const read = await readingStopped(socket);
-    assert.ok(read < 3 * mebibyte, `read ${read} of 20 MB`);
-    assert.is(world.node.appends.length, 0, 'it is not asked in vain');
-    world.node.refusing = null;
-    assert.is((await client.finish()).lines.at(-1)?.n, 2000);
-  }),
+  inWorld(
+    async (world) => {
+      world.node.refusing = requestError('OVERLOADED');
+      const { client, socket } = await open(world);
+      for (let i = 0; i < 2000; i++) client.send('x'.repeat(10_000));
+      const read = await readingStopped(socket);
+      assert.ok(read < 3 * mebibyte, `read ${read} of 20 MB`);
+      assert.is(world.node.appends.length, 0, 'it is not asked in vain');
+      world.node.refusing = null;
+      assert.is((await client.finish()).lines.at(-1)?.n, 2000);
+    },
+    { hasLargeWrites: true },
+  ),
 );
 Pressure(
   'give up if an overload outlasts the write timeout',
@@ -174,7 +180,7 @@ Patience(
       world.node.release();
       assert.is((await client.finish()).lines.at(-1)?.n, 50);
     },
-    { limits: { heartbeatMs: 50, stallMs: 200, maxStreamFrames: 2 } },
+    { hasLargeWrites: true, limits: { heartbeatMs: 50, stallMs: 200, maxStreamFrames: 2 } },
   ),
 );
 Patience(
