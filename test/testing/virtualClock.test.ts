@@ -130,10 +130,10 @@ Time('drives the delayed transitions of an XState actor', () => {
   actor.stop();
 });
 
-slow(Time)('sets, clears and fires a million timers without getting slow', () => {
+// If each operation were linear in the number of timers, this would run into the timeout of its file.
+slow(Time)('sets, clears and fires a million timers', () => {
   const clock = new VirtualClock();
   const random = new SeededRandom(1);
-  const started = process.hrtime.bigint();
   let fired = 0;
   for (let n = 0; n < 1_000_000; n++) {
     const timer = clock.setTimeout(() => fired++, random.next() * 1_000);
@@ -141,8 +141,6 @@ slow(Time)('sets, clears and fires a million timers without getting slow', () =>
   }
   clock.advance(1_000);
   assert.is(fired, 500_000);
-  // This takes a second or two. It would take hours if each operation were linear in the number of timers.
-  assert.ok(Number(process.hrtime.bigint() - started) < 60e9);
 });
 
 Time.run();

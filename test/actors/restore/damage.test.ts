@@ -1,6 +1,7 @@
 /** Verifies and restores archives with corrupt, truncated, missing and foreign objects. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { slow } from '../../support/seeds.ts';
 import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
 import {
   type Boundary,
@@ -52,7 +53,7 @@ Damage('is told from an intact one', () => {
   assert.ok(chunks.length > 6 && deltas.length > 3);
 });
 
-Damage('fails with the name of the bad object, and with a point that can be restored', () => {
+slow(Damage)('fails with the name of the bad object, and with a point that can be restored', () => {
   const all = [...chunks, ...deltas];
   for (const name of [chunks.at(-3)!, chunks.at(-1)!, deltas[0]!, deltas.at(-2)!, deltas.at(-1)!])
     for (const [how, harm] of Object.entries(harms)) {

@@ -1,6 +1,7 @@
 /** Restores from an intact archive (R69). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { slow } from '../../support/seeds.ts';
 import { lastIdAt } from '../../../actors/restore/points.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
 import { adviceOf, anArchive, failed, Site, succeeded } from './world.ts';
@@ -127,7 +128,7 @@ Restore('does not touch a folder that has a log, even one without its identity',
   assert.equal(disk.names, names);
 });
 
-Restore('and a verification work while the cluster goes on replacing deltas', () => {
+slow(Restore)('and a verification work while the cluster goes on replacing deltas', () => {
   const live = new Site().begin();
   live.writeAlways(5);
   live.run(500);

@@ -1,6 +1,7 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { slow } from '../../support/seeds.ts';
 import type { Disk, LogLines } from '../../../actors/ports.ts';
 import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
@@ -125,7 +126,7 @@ function same(story: Story, one: Started, other: Started): void {
     assert.is(one.keys.find(key), other.keys.find(key), key);
 }
 
-Summaries('startup recovers the same state with summaries as without, but reads only the end of the log', () => {
+slow(Summaries)('startup recovers the same state with summaries as without, but reads only the end of the log', () => {
   const batches = { all: 0, read: 0 };
   for (let seed = 0; seed < 6; seed++) {
     const story = aStory(seed);

@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { slow } from '../../support/seeds.ts';
 import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
 import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import {
@@ -160,7 +161,7 @@ Told('a trim on full disks keeps all keys that fit, however many earlier trims h
   for (const table of [log.keys, log.learnt]) for (const key of keys) assert.ok(table.find(key) > 0, key);
 });
 
-Told('a trim on full disks drops the oldest keys if they do not all fit, even if it reads them last', () => {
+slow(Told)('a trim on full disks drops the oldest keys if they do not all fit, even if it reads them last', () => {
   const log = new TrimmedLog({ ...memory, marks: 100_000 });
   const keyOf = (batch: number, i: number): string => `${batch} ${i}`.padEnd(120, '.');
   for (let batch = 0; batch < 36; batch++) log.append(Array.from({ length: 1000 }, (_, i) => keyOf(batch, i)));

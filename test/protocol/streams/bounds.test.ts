@@ -1,6 +1,7 @@
 /** The large bounds of streams at their real values. decide.test.ts checks the details with small ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { slow } from '../../support/seeds.ts';
 import { decide } from '../../../actors/protocol/streams/decide.ts';
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
@@ -53,7 +54,7 @@ Bounds('a kept stream has 1 GiB, and a write that would exceed that changes no s
   assert.equal([table.size, table.named('kept')?.bytes], [1, 2 ** 30]);
 });
 
-Bounds('a log has 100,000 producers, and one more makes the leader forget the longest silent', () => {
+slow(Bounds)('a log has 100,000 producers, and one more makes the leader forget the longest silent', () => {
   const { table, write } = aTable();
   const produce = (i: number) => {
     const name = `${i % 200}`;

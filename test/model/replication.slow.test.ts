@@ -3,7 +3,6 @@ import * as assert from 'uvu/assert';
 import { Ballot } from '../../actors/protocol/election/ballot.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { ReadRounds } from '../../actors/replication/leader/readRounds.ts';
-import { someOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';
 import { brokenReplications } from './replication/cases.ts';
 import { type ReplicationRule, type ReplicationWorld, replicationRules } from './replication/rules.ts';
@@ -25,7 +24,7 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<ReplicationW
   ['a wiped disk', { elections: 2, wipes: 1 }],
   ['a rotten promise slot', { rounds: 1, elections: 2, slowPromise: true, rots: 1 }],
 ];
-for (const [name, world] of someOf(wholeWorlds))
+for (const [name, world] of wholeWorlds)
   Whole(`violates nothing in all states of a small world: ${name}`, () => {
     const outcome = check(new ReplicationModel(world), { states: statesMax });
     assert.is(outcome.kind, 'exhausted', describe(outcome));
@@ -34,7 +33,7 @@ for (const [name, world] of someOf(wholeWorlds))
 
 const Broken = suite('replication without a rule');
 
-for (const { broken, world, violates, steps } of someOf(brokenReplications))
+for (const { broken, world, violates, steps } of brokenReplications)
   Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
     const model = new ReplicationModel({ crashes: 0, ...world }, without(broken));
     const outcome = check(model, { states: statesMax });

@@ -1,6 +1,5 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { someOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';
 import { brokenForwardings } from './forwarding/cases.ts';
 import { type ForwardingRule, type ForwardingWorld, forwardingRules } from './forwarding/rules.ts';
@@ -20,7 +19,7 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<ForwardingWo
   ['a connection closes while the leader changes', { epochs: 2, closes: 1, sends: 1 }],
   ['a write is retried, early or late', { epochs: 1, writes: 2, repeats: true, others: 1, otherKeys: 1, waits: 1 }],
 ];
-for (const [name, world] of someOf(wholeWorlds))
+for (const [name, world] of wholeWorlds)
   Whole(`reports correct outcomes in all states of a small world: ${name}`, () => {
     const outcome = check(new ForwardingModel(world), { states: statesMax });
     assert.is(outcome.kind, 'exhausted', describe(outcome));
@@ -29,7 +28,7 @@ for (const [name, world] of someOf(wholeWorlds))
 
 const Broken = suite('forwarding without a rule');
 
-for (const { broken, world, violates, steps } of someOf(brokenForwardings))
+for (const { broken, world, violates, steps } of brokenForwardings)
   Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
     const outcome = check(new ForwardingModel(world, without(broken)), { states: statesMax });
     if (outcome.kind !== 'violated') throw new Error(`${broken.join(', ')} is not missed: ${describe(outcome)}`);

@@ -1,6 +1,5 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { someOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';
 import { brokenLifecycles } from './lifecycle/cases.ts';
 import { type LifecycleRule, type LifecycleWorld, lifecycleRules } from './lifecycle/rules.ts';
@@ -24,7 +23,7 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<LifecycleWor
   ['the log is trimmed twice', { change: 0, candidates: 23, writes: 2, entries: 6, trims: 2 }],
   ['two releases run side by side', { change: 123, upgrades: true, returns: 1 }],
 ];
-for (const [name, world] of someOf(wholeWorlds))
+for (const [name, world] of wholeWorlds)
   Whole(`violates nothing in all states of a small world: ${name}`, () => {
     const outcome = check(new LifecycleModel(world), { states: statesMax });
     assert.is(outcome.kind, 'exhausted', describe(outcome));
@@ -33,7 +32,7 @@ for (const [name, world] of someOf(wholeWorlds))
 
 const Broken = suite('lifecycle without a rule');
 
-for (const { broken, world, violates, steps } of someOf(brokenLifecycles))
+for (const { broken, world, violates, steps } of brokenLifecycles)
   Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
     const outcome = check(new LifecycleModel(world, without(broken)), { states: statesMax });
     if (outcome.kind !== 'violated') throw new Error(`${broken.join(', ')} is not missed: ${describe(outcome)}`);
