@@ -11,9 +11,9 @@ import { validHistory } from './reference.ts';
 const Right = suite('valid histories');
 const Wrong = suite('mutated histories');
 
-const validHistories = byDepth({ quick: 20, ci: 120, full: 120 });
-/** Each mutation is tried on 20 histories. A quick run stops at the second one to which it applies. */
-const mutantsMax = byDepth({ quick: 2, ci: 20, full: 20 });
+const validHistories = byDepth({ quick: 10, ci: 120, full: 120 });
+/** Each mutation is tried on 20 histories. A quick run stops at the first one to which it applies. */
+const mutantsMax = byDepth({ quick: 1, ci: 20, full: 20 });
 
 const worldOf = (random: SeededRandom): World => {
   const { history, logs } = validHistory(random, { steps: 20 + random.int(250), clients: 2 + random.int(8) });

@@ -15,7 +15,6 @@
 import { type Arguments, optionsOrExit, parse } from '../../scripts/arguments.ts';
 import type { Fault } from './fault.ts';
 import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets } from './faults.ts';
-import { reported } from './report.ts';
 import { usualUsers } from './run.ts';
 
 const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
@@ -97,6 +96,7 @@ async function main(): Promise<void> {
     return;
   }
   const { minutes, nodes, clients, library, streams, workers, tellers } = given;
+  const { reported } = await import('./report.ts'); // Its chart library takes a second to load, which `--help` need not wait for.
   const result = await reported({
     seed: given.seed,
     nodes,
