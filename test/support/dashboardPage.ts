@@ -33,7 +33,7 @@ export async function onPage(
 export async function goTo(page: Page, hash: string): Promise<void> {
   await page.evaluate(`location.hash = '${hash}'`);
   await page.locator(`nav a[href^="#${hash.split('/')[0]}"][aria-current=page]`).waitFor({ state: 'attached' });
-  await page.waitForFunction(`document.querySelector('main .panel') && !document.querySelector('main .loading')`);
+  await page.locator('main:has(.panel):not(:has(.loading))').waitFor();
 }
 
 export const all = (parts: Parameters<typeof aView>[1] = {}) => voters.map((node) => seen(aView(node, parts)));

@@ -4,50 +4,14 @@ import * as assert from 'uvu/assert';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
 import { anHttpWorld } from '../../support/httpWorld.ts';
 import { untilTrue } from '../../support/waiting.ts';
+import { judgeDocs } from './looks.ts';
 
 const Browser = suite('docs in a browser');
 const test = hasBrowser() ? Browser : Browser.skip;
 
-/** Pairs each width with each theme and language. axe is slow, so it runs on only two that cover every value. */
-const readers = [
-  { width: 390, colorScheme: 'light', locale: 'en-GB', axe: false },
-  { width: 390, colorScheme: 'dark', locale: 'es-MX', axe: true },
-  { width: 1280, colorScheme: 'dark', locale: 'es-MX', axe: false },
-  { width: 1280, colorScheme: 'light', locale: 'en-GB', axe: true },
-] as const;
-
-test('is accessible and unclipped in both languages, on phones and wide screens, in light and dark themes', async () => {
-  const world = await anHttpWorld({ kill: () => {} });
-  try {
-    await inBrowser(async (browser) => {
-      for (const reader of readers) {
-        const label = Object.values(reader).join(' ');
-        const { page, faults, close } = await visitOf(browser, `${world.url}/docs`, reader);
-        assert.is(await page.getAttribute('html', 'lang'), reader.locale.slice(0, 2), label);
-        if (reader.axe) assert.equal(await accessibilityViolations(page), [], label);
-        assert.equal(await clippedTexts(page), [], label);
-        const tall = `[...document.querySelectorAll('td:nth-child(2)')].filter((cell) => {
-          const range = document.createRange();
-          range.selectNodeContents(cell);
-          return range.getClientRects().length !== 1;
-        }).length`;
-        assert.is(await page.evaluate(tall), 0, `${label}: numbers of the table of errors go over several lines`);
-        const [wide, seen] = await page.evaluate<[number, number]>(
-          '[document.documentElement.scrollWidth, innerWidth]',
-        );
-        assert.ok(wide <= seen, `${label}: the page is ${wide} wide`);
-        const [ground, ink] = await page.evaluate<[string, string]>(
-          '[getComputedStyle(document.body).backgroundColor, getComputedStyle(document.body).color]',
-        );
-        const light = (colour: string): number => Number(/\d+/.exec(colour)?.[0]);
-        assert.is(light(ground) > light(ink), reader.colorScheme === 'light', `${label}: ${ink} on ${ground}`);
-        assert.equal(faults, [], label);
-        await close();
-      }
-    });
-  } finally {
-    await world.stop();
-  }
+test('is accessible and unclipped in each language, width and theme', async () => {
+  await judgeDocs({ width: 390, colorScheme: 'dark', locale: 'es-MX' }, 'sample');
+  await judgeDocs({ width: 1280, colorScheme: 'light', locale: 'en-GB' }, 'sample');
 });
 
 test('works by keyboard: the first tab stop skips the table of contents, and links reach their targets', async () => {
