@@ -1,4 +1,4 @@
-/** What `archive verify` and `archive restore` share: the store, the choice of a timeline, and how they end. */
+/** What `archive verify` and `archive restore` share: the store, the choice of a timeline, and exit codes. */
 import { Bucket } from '../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../actors/archive/tasks.ts';
 import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';

@@ -17,10 +17,15 @@ export function storedIn(envelope: Buffer): Stored | undefined {
 
 /** Parses a page or a lease for the client's raw mode. */
 export function parseWithStoredValues(text: string): unknown {
-  const [json, bytes] = [JSON.parse(text), Buffer.from(text.trim())];
-  const [messages, list] = Array.isArray(json) ? [json, bytes] : [json?.messages, membersOf(bytes)?.get('messages')];
-  for (const [i, envelope] of elementsOf(list)?.entries() ?? [])
-    Object.assign(messages[i], { value: storedIn(envelope), base64: undefined });
+  const json = JSON.parse(text);
+  const messages = Array.isArray(json) ? json : (json?.messages ?? []);
+  const split = (bytes: Buffer) => elementsOf(messages === json ? bytes : membersOf(bytes)?.get('messages')) ?? [];
+  let envelopes: Buffer[] | undefined; // Only JSON values need this second pass over the text.
+  for (const [i, { base64, ...message }] of messages.entries()) {
+    if (base64 === undefined) envelopes ??= split(Buffer.from(text.trim()));
+    const value = base64 === undefined ? storedIn(envelopes?.[i] as Buffer) : Buffer.from(base64, 'base64');
+    messages[i] = { ...message, value };
+  }
   return json;
 }
 

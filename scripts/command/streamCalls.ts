@@ -17,7 +17,7 @@ import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { tokenAdvice } from './nodeCall.ts';
-import { type Stored, parseWithStoredValues } from './storedLines.ts';
+import { parseWithStoredValues, type Stored } from './storedLines.ts';
 
 export interface StreamSettings {
   readonly stream: string;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
+import { slow } from '../support/seeds.ts';
 import { largeSegments } from './localNode.ts';
 import { run } from './running.ts';
 import { asUser } from './user.ts';
@@ -74,7 +75,7 @@ Append.run();
 
 const Backup = suite('distributed-log backup and restore');
 
-Backup(
+slow(Backup)(
   'save a log to a file, extend the file, and load it again',
   asUser(async (user) => {
     const odd = ['', ' ', '\r\n\r', 'a\u2028b', '"\\/', '\ufeff', '\0', '😀', '\u0001'.repeat(1024 * 1024)];

@@ -76,6 +76,7 @@ orders/1    2         1  w1      no\\x1bgood
     'dlog_group_leases{group="billing"} 1',
     'dlog_group_dead_letters{group="billing"} 1',
   ]);
+  // A node's answer to a claim that finds nothing has no Lamport-Time, which the client must accept.
   const idle = await user.exits(0, 'read --group billing');
   assert.is(idle.out, '');
   assert.match(idle.err, /More messages wait for a lease or a back-off to end/);

@@ -145,4 +145,21 @@ Streams(
   }),
 );
 
+Streams(
+  'restore leaves out a stream that has expired, which is not a failure',
+  asUser(async (user) => {
+    const settings = { content_type: 'application/json', keep: false, closed: true };
+    const lines = [
+      { log_id: 'other', up_to: offsetText(1) },
+      { stream: 'live', ...settings },
+      { stream: 'old', ...settings, expires_at: '2001-01-01T00:00:00Z' },
+      { streams: 2, messages: 0 },
+    ];
+    user.file('backup.streams', lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    const { out, err } = await user.succeeds(['restore', user.file('backup', '')]);
+    assert.match(out, '1 stream with 0 messages restored');
+    assert.match(err, /Not restored: 1 expired stream\./);
+  }),
+);
+
 Streams.run();

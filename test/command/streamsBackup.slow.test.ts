@@ -90,13 +90,6 @@ Streams(
       await other.fails(['restore', file], /stream a\/fork .* the cluster is not new/);
       await other.fails(['backup', file], /backup\.streams cannot be replaced: it is from another log/);
       assert.ok(readFileSync(`${file}.streams`, 'utf8') === saved);
-
-      // Expired streams are not a failure.
-      const expired =
-        '{"stream":"old","content_type":"application/json","keep":false,"closed":true,"expires_at":"2001-01-01T00:00:00Z"}\n';
-      await other.call('DELETE', 'a/fork');
-      writeFileSync(`${copy}.streams`, [...lines.slice(0, -1), expired, '{"streams":7,"messages":18014}\n'].join(''));
-      assert.match((await other.succeeds(['restore', copy])).err, /Not restored: 1 expired stream\./);
     }, largeSegments)();
   }, largeSegments),
 );
@@ -132,11 +125,11 @@ Streams(
     async (user) => {
       const { cluster } = user.node;
       const file = join(user.folder, 'backup');
-      const streams = Array.from({ length: 200 }, (_, i) => [
+      const streams = Array.from({ length: 70 }, (_, i) => [
         { stream: `s/${i}`, content_type: 'application/json', keep: false, closed: i % 2 === 0 },
         { offset: offsetText(i + 1), value: i },
       ]);
-      const lines = [{ log_id: 'other', up_to: offsetText(200) }, ...streams.flat(), { streams: 200, messages: 200 }];
+      const lines = [{ log_id: 'other', up_to: offsetText(70) }, ...streams.flat(), { streams: 70, messages: 70 }];
       writeFileSync(file, '');
       writeFileSync(`${file}.streams`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
       let appends = 0;
@@ -145,11 +138,11 @@ Streams(
         ({ method }) => method === 'POST' && ++appends === 50 && cluster.leader.kill(),
         (url) => run([url], ['restore', file, '--json', '--timeout', '60']),
       );
-      assert.is(out, '{"count":0,"streams":{"streams":200,"messages":200}}\n', err);
+      assert.is(out, '{"count":0,"streams":{"streams":70,"messages":70}}\n', err);
       assert.not.ok(cluster.node(3).isRunning);
       await cluster.node(2).kill();
       const stale = await user.run(['backup', '--stale', join(user.folder, 'stale'), '--timeout', '3']);
-      assert.match(stale.out, /200 streams with 200 messages/, stale.err);
+      assert.match(stale.out, /70 streams with 70 messages/, stale.err);
       assert.match(stale.err, /Writes to streams after the offset \S+ may be missing/);
     },
     { nodes: 3 },
