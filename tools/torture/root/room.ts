@@ -10,7 +10,7 @@
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { lacking, type packages } from '../../../test/support/needs.ts';
+import { lacking, type Needed } from '../../../test/support/needs.ts';
 import { NodeProcess, type RealNode } from '../../../test/support/realCluster.ts';
 
 export type NamespaceKind = 'net' | 'mount';
@@ -35,11 +35,7 @@ export function runNow(command: readonly string[], input = ''): void {
 }
 
 /** Tries the shell command `line` in a new namespace. Returns why that fails on this machine, or undefined if it works. */
-export function whyNamespaceFails(
-  kind: NamespaceKind,
-  line: string,
-  ...commands: (keyof typeof packages)[]
-): string | undefined {
+export function whyNamespaceFails(kind: NamespaceKind, line: string, ...commands: Needed[]): string | undefined {
   if (process.platform !== 'linux') return `${process.platform} has no namespaces`;
   if (process.getuid?.() !== 0) return 'only root can create namespaces';
   for (const command of ['unshare', 'nsenter', ...commands] as const) {
