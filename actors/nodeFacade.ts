@@ -53,7 +53,7 @@ function errorWithoutArchive(log: LogicalLog, scale: 'index' | 'firstId', value:
   const { archive, start } = log.configurations.committedAt(log.commit);
   if (value < start[scale]) return archive ? noArchiveUrl : null;
   const files = { index: log.beginning.index + 1, firstId: log.lowestId };
-  return files.index > start.index && value < files[scale] ? trimUnknown : null;
+  return log.awaitsTrim && value < files[scale] ? trimUnknown : null;
 }
 
 /** Passes a read to the archive actor or, on a node without one, straight to the local log. */
@@ -150,7 +150,9 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
       const { log } = look;
       if (!log) return { first: id + 1, last: Number.MAX_SAFE_INTEGER, missing: null };
       // Only the committed log can declare a gap. What this node's files lack may be in an archive that it does not know yet (R67).
-      return log.configurations.archivedIdsAfter(id, log.commit);
+      const mayBeArchived =
+        log.awaitsTrim || look.inside('archive') || log.configurations.committedAt(log.commit).archive;
+      return mayBeArchived ? log.configurations.archivedIdsAfter(id, log.commit) : log.idsAfter(id);
     },
 
     isArchived: (id) => {

@@ -146,6 +146,16 @@ export class LogicalLog {
     return this.configurations.idsAfter(id, this.commit, this.#lowestId);
   }
   /**
+   * Whether the files begin after the committed start, and the entry of that trim is still to be copied (R34). Release 0.7.1 did
+   * not move the start when it rescued such a log, and then the entry never comes.
+   */
+  get awaitsTrim(): boolean {
+    const { configurations, commit } = this;
+    return (
+      this.#beginning.index + 1 > configurations.committedAt(commit).start.index && !configurations.hasOldRescue(commit)
+    );
+  }
+  /**
    * The epoch of the log's first entry, or 0 if that entry is uncommitted or trimmed. Together with the cluster id it identifies
    * the log: a log that was restarted from scratch under the same cluster id has a different first epoch.
    */

@@ -257,6 +257,29 @@ Logs('is never replaced from a point that it has already committed (R7)', () => 
   breaks('R7', () => logOf([first, second], 2).replaceLog(first.end, second));
 });
 
+Logs('awaits the trim that its files begin at, unless release 0.7.1 has rescued it in that state (R34, R42)', () => {
+  const awaitsTrim = (fields: Partial<Configuration>): boolean => {
+    const configuration = new Configuration({ ...formedWith(new Map([[1, '0'.repeat(16)]])), ...fields });
+    const header = { epoch: e(1, 1), type: 'config', baseIndex: 11, baseLamport: 11, count: 1, firstId: 9 } as const;
+    const tail = [encodeBatch(header, [], configuration)];
+    const beginning = at(e(1, 1), 10);
+    const recovered = {
+      beginning,
+      lowestId: 9,
+      floor: { position: beginning, lamport: 10, nextId: 9 },
+      tail,
+      commit: 11,
+    };
+    return new LogicalLog({ ...recovered, runs: runsOf(tail), messageLamport: 0, configurations: tail }, big)
+      .awaitsTrim;
+  };
+  const gap = { firstId: 9, nextId: 2_000_000, wallTime: 1 };
+  assert.is(awaitsTrim({ format: 4 }), true);
+  assert.is(awaitsTrim({ format: 4, start: { index: 11, firstId: 9 } }), false);
+  assert.is(awaitsTrim({ format: 4, gap }), false);
+  assert.is(awaitsTrim({ format: 5, gap }), true);
+});
+
 Logs.run();
 
 const Search = suite('search for the common prefix (R5, R7)');

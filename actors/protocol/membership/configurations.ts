@@ -6,7 +6,7 @@
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 
-import type { IdGap } from '../archive/state.ts';
+import { formatOfArchives, type IdGap } from '../archive/state.ts';
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import { Configuration, emptyConfiguration, formedWith, type Roster } from './configuration.ts';
@@ -81,6 +81,14 @@ export class Configurations {
   forget(): void {
     this.#first = emptyConfiguration;
     this.#entries.length = 0;
+  }
+
+  /** Whether one of the entries up to this index names a rescue, and has a format of release 0.7.1. */
+  hasOldRescue(index: Index): boolean {
+    return this.#entries.some(
+      (entry) =>
+        entry.index <= index && entry.configuration.gap.wallTime > 0 && entry.configuration.format < formatOfArchives,
+    );
   }
 
   /** The id gaps that the entries up to this index declare, in order. */
