@@ -15,6 +15,17 @@ export interface RawOptions extends Options {
   parse(text: string): unknown;
 }
 
+/** The command repeats a write after a 301 or 302 too, if only the address differs. */
+const keepingMethod =
+  (send: typeof fetch): typeof fetch =>
+  async (url, init) => {
+    const response = await send(url, init);
+    const { pathname, search } = new URL(`${url}`);
+    const { status, headers, body } = response;
+    const isMoved = (status === 301 || status === 302) && headers.get('Location')?.endsWith(pathname + search);
+    return isMoved ? new Response(body, { status: 307, headers }) : response;
+  };
+
 /** The mode is a layer around the transport, so it adds nothing to the bundle for browsers. */
 const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
   ...serverTransport,
@@ -23,7 +34,7 @@ const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
     const query = target.searchParams;
     if (isStale && query.has('timeout') && outgoing.body === undefined) query.set('consistency', 'session');
     if (!touches && query.has('envelope')) query.set('touch', 'false');
-    const response = await serverTransport.request(send, target.href, outgoing);
+    const response = await serverTransport.request(keepingMethod(send), target.href, outgoing);
     return Object.assign(response, { json: async () => parse(await response.text()) });
   },
 });

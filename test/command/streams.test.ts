@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../http/request/offsets.ts';
-import { Call } from './running.ts';
+import { behindProxy, type Intercept } from './proxy.ts';
+import { Call, run } from './running.ts';
 import { asUser, json, runWith } from './user.ts';
 
 const Streams = suite('commands for named streams');
@@ -159,6 +160,19 @@ Streams(
     const { out, err } = await user.succeeds(['restore', user.file('backup', '')]);
     assert.match(out, '1 stream with 0 messages restored');
     assert.match(err, /Not restored: 1 expired stream\./);
+  }),
+);
+
+Streams(
+  'a write follows a 301 to the same call at another address',
+  asUser(async (user) => {
+    await user.call('PUT', 'moved', json, '[1]');
+    const { url } = user.node;
+    const redirect: Intercept = (req, res) => res.writeHead(301, { Location: url + req.url }).end();
+    await behindProxy(url, redirect, async (old) =>
+      assert.is((await run([old], ['streams', '--delete', 'moved'])).code, 0),
+    );
+    assert.is((await fetch(`${url}/v1/stream/moved`)).status, 404);
   }),
 );
 
