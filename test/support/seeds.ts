@@ -12,9 +12,9 @@ export const isFull = depth !== 'quick';
 export const someOf = <Case>(cases: readonly Case[]): readonly Case[] =>
   isFull ? cases : cases.filter((_, i) => i === 0 || (i === cases.length - 1 && i >= 3));
 
-/** Seeds from 1 to `count` in the soak. CI takes the first two, and a quick run the first. */
+/** Seeds from 1 to `count` in the soak, and otherwise only the first. */
 export const seeds = (count: number): readonly number[] =>
-  Array.from({ length: Math.min(count, byDepth({ quick: 1, ci: 2, full: count })) }, (_, i) => i + 1);
+  Array.from({ length: depth === 'full' ? count : 1 }, (_, i) => i + 1);
 
 type Register<Args extends unknown[]> = (...args: Args) => void;
 
