@@ -8,7 +8,7 @@
 
 import { pause } from '../cluster/waiting.ts';
 import type { RoundTrips } from '../wan/commitLatency.ts';
-import { type Cluster } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { lightRoundTripMs } from './regions.ts';
 import type { PairSample } from './results.ts';

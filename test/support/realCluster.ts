@@ -180,16 +180,9 @@ export class RealCluster {
   cut(id: number): void {
     this.trouble({ cut: true }, id);
   }
-  /** Silently blocks the traffic from one node to another. */
-  dropFrom(from: number, to: number): void {
-    this.silence(from, to);
-  }
   /** Silently blocks all traffic to and from `id`. */
   dropAll(id: number): void {
     this.trouble({ silent: ['up', 'down'] }, id);
-  }
-  delay(ms: number): void {
-    for (const cable of this.cables) cable.impose({ delayMs: ms });
   }
   heal(): void {
     for (const cable of this.cables) cable.heal();

@@ -5,7 +5,7 @@
  *                               gate 2 > node 2 --eth0 10.99.0.2--+-- a bridge in a namespace that has no node
  *                               gate 3 > node 3 --eth0 10.99.0.3--'
  *
- * After that, the cluster's own `cut`, `dropFrom`, `dropAll`, `delay` and `heal` act on packets.
+ * After that, the cluster's own `cut`, `dropAll` and `heal` act on packets.
  *
  * - Rules filter incoming packets in the receiver's namespace. Each rule blocks one direction, so blocking both takes two rules.
  *   A node's rules are replaced atomically, so no packet slips through during a change.
@@ -76,9 +76,7 @@ export class Namespaces {
       throw error;
     }
     cluster.cut = (id) => void made.cut(id);
-    cluster.dropFrom = (from, to) => void made.drop(from, to);
     cluster.dropAll = (id) => void made.isolate(id);
-    cluster.delay = (ms) => made.delay(ms);
     cluster.heal = () => made.heal();
     return made;
   }
