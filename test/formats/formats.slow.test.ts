@@ -19,13 +19,13 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
-import { folderOf, unpacked, unpackFolder } from './folders.ts';
-import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { urlsOf } from '../support/operator.ts';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
+import { folderOf, unpacked, unpackFolder } from './folders.ts';
+import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 
 const Formats = suite('stored data of earlier releases');
 
