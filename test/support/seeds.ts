@@ -1,7 +1,7 @@
 /** Lets a test do less in `npm test` than in CI, and less in CI than in the soak. */
 import { type Depth, depthVariable } from '../../scripts/test/tiers.ts';
 
-const depth = (process.env[depthVariable] ?? (process.env.DLOG_TEST_FULL ? 'ci' : 'quick')) as Depth;
+const depth = (process.env[depthVariable] ?? 'quick') as Depth;
 
 export const byDepth = <T>(choices: Readonly<Record<Depth, T>>): T => choices[depth];
 

@@ -1,7 +1,6 @@
 /** Verifies and restores archives with corrupt, truncated, missing and foreign objects. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slow } from '../../support/seeds.ts';
 import { nameOfDelta } from '../../../actors/protocol/archive/names.ts';
 import {
   type Boundary,
@@ -13,6 +12,7 @@ import {
 } from '../../../actors/protocol/archive/object.ts';
 import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { lastIdAt } from '../../../actors/restore/points.ts';
+import { slow } from '../../support/seeds.ts';
 import { append } from '../../support/streamWorld.ts';
 import { adviceOf, anArchive, failed, Site, succeeded } from './world.ts';
 

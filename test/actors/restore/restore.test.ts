@@ -1,8 +1,8 @@
 /** Restores from an intact archive (R69). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slow } from '../../support/seeds.ts';
 import { lastIdAt } from '../../../actors/restore/points.ts';
+import { slow } from '../../support/seeds.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
 import { adviceOf, anArchive, failed, Site, succeeded } from './world.ts';
 

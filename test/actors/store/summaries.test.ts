@@ -1,7 +1,6 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slow } from '../../support/seeds.ts';
 import type { Disk, LogLines } from '../../../actors/ports.ts';
 import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
@@ -25,6 +24,7 @@ import {
   writeGroup,
 } from '../../support/logWorld.ts';
 import { segment } from '../../support/recoveryFixture.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Summaries = suite('segment summaries');
 

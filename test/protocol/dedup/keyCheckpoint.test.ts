@@ -1,7 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slow } from '../../support/seeds.ts';
 import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
 import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import {
@@ -17,6 +16,7 @@ import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../..
 import { partsOfRun } from '../../../actors/protocol/formats/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Told = suite('key checkpoints (R33)');
 

@@ -1,7 +1,6 @@
 /** The large bounds of streams at their real values. decide.test.ts checks the details with small ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slow } from '../../support/seeds.ts';
 import { decide } from '../../../actors/protocol/streams/decide.ts';
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
@@ -10,6 +9,7 @@ import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import { type FailureReason, failureOf } from '../../../http/streams/answers.ts';
 import { firstPiece } from '../../../http/streams/reader.ts';
+import { slow } from '../../support/seeds.ts';
 import { append, create, remove } from '../../support/streamWorld.ts';
 
 const Bounds = suite('the bounds of streams');
