@@ -1,8 +1,9 @@
 /** The operations that read and change the cluster's membership and settings. */
 import { maxVoters } from '../../../actors/protocol/membership/configuration.ts';
+import { fields } from './jsonSchema.ts';
 import { ifMatch } from './parameters.ts';
 import { schema } from './schemas.ts';
-import { json, type Operation } from './vocabulary.ts';
+import { jsonAnswer, jsonBody, jsonContent, type Operation, refused } from './vocabulary.ts';
 
 const look: Operation = {
   id: 'getCluster',
@@ -13,12 +14,13 @@ const look: Operation = {
   description:
     "Returns this node's view of the cluster. The `ETag` is the `revision` in quotes. Send it as `If-Match` with a change.",
   answers: [
-    {
-      status: 200,
-      description: 'The nodes, sorted by id. A lost disk and its replacement have the same id.',
-      headers: ['Log-Id', 'ETag'],
-      content: { [json]: { schema: schema('Cluster') } },
-    },
+    jsonAnswer(
+      200,
+      'The nodes, sorted by id. A lost disk and its replacement have the same id.',
+      schema('Cluster'),
+      'Log-Id',
+      'ETag',
+    ),
   ],
   errors: [],
   examples: [
@@ -59,9 +61,7 @@ const archiveProgress: Operation = {
   group: 'node',
   summary: { en: 'See how far the archive is behind', es: 'Consultar el retraso del archivo' },
   description: 'The leader uploads the log to the archive. Any other node asks the leader.',
-  answers: [
-    { status: 200, description: "The leader's progress.", content: { [json]: { schema: schema('ArchiveProgress') } } },
-  ],
+  answers: [jsonAnswer(200, "The leader's progress.", schema('ArchiveProgress'))],
   errors: [],
   examples: [{ path: '/cluster/archive', status: 200, answer: { lag_seconds: null, error: null } }],
 };
@@ -85,24 +85,14 @@ const change: Operation = {
     'makes the cluster forget its archive, without deleting any object. `next_id` sets the id of the next message, which a restore needs. A node ' +
     'without an API token accepts changes only from its own machine.',
   parameters: [ifMatch],
-  body: { [json]: { schema: schema('ClusterChange') } },
+  body: jsonContent(schema('ClusterChange')),
   answers: [
-    {
-      status: 200,
-      description: 'The change was applied, or was already in effect.',
-      headers: ['Log-Id'],
-      content: {
-        [json]: {
-          schema: {
-            type: 'object',
-            properties: {
-              revision: { type: 'integer', minimum: 0, description: 'The revision of the latest change.' },
-            },
-            required: ['revision'],
-          },
-        },
-      },
-    },
+    jsonAnswer(
+      200,
+      'The change was applied, or was already in effect.',
+      fields({ revision: { type: 'integer', minimum: 0, description: 'The revision of the latest change.' } }),
+      'Log-Id',
+    ),
   ],
   errors: [
     'CLUSTER_REFUSED',
@@ -118,25 +108,17 @@ const change: Operation = {
     'MEDIA_TYPE_UNSUPPORTED',
   ],
   examples: [
-    { path: '/cluster', body: { type: json, text: '{"format": 3}' }, status: 200, answer: { revision: 0 } },
-    {
-      path: '/cluster',
-      body: { type: json, text: '{"voters": [8001, 8002]}' },
-      status: 409,
-      code: 'CLUSTER_REFUSED',
-      detail: 'a cluster needs 1, 3, 5 or 7 distinct voters, but got 8001, 8002',
-    },
-    {
-      path: '/cluster',
-      body: { type: json, text: '{"first_id": 100}' },
-      status: 409,
-      code: 'CLUSTER_REFUSED',
-      detail: 'the newest message is 57, and it cannot be removed',
-    },
+    { path: '/cluster', body: jsonBody('{"format": 3}'), status: 200, answer: { revision: 0 } },
+    refused('/cluster', 'CLUSTER_REFUSED', 'a cluster needs 1, 3, 5 or 7 distinct voters, but got 8001, 8002', {
+      body: jsonBody('{"voters": [8001, 8002]}'),
+    }),
+    refused('/cluster', 'CLUSTER_REFUSED', 'the newest message is 57, and it cannot be removed', {
+      body: jsonBody('{"first_id": 100}'),
+    }),
     {
       path: '/cluster',
       headers: { 'If-Match': '"7"' },
-      body: { type: json, text: '{"voters": [8001, 8002, {"id": 8003, "disk": "9f3b61d02c5e4a17"}]}' },
+      body: jsonBody('{"voters": [8001, 8002, {"id": 8003, "disk": "9f3b61d02c5e4a17"}]}'),
       status: 412,
       code: 'CLUSTER_CHANGED',
       detail: 'the cluster has changed in the meantime: the voters are now 8001. Check its status and try again',

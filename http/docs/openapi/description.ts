@@ -1,7 +1,8 @@
 /** The operations that serve the API reference. */
 import { ofParameters } from './errorAnswers.ts';
+import { fields } from './jsonSchema.ts';
 import { ifNoneMatch, language } from './parameters.ts';
-import { type Answer, json, type Operation } from './vocabulary.ts';
+import { type Answer, jsonAnswer, type Operation, refused } from './vocabulary.ts';
 
 const html = 'text/html';
 const notModified: Answer = {
@@ -19,24 +20,16 @@ const document: Operation = {
   description: 'An OpenAPI 3.1 document with the endpoints that this node serves.',
   parameters: [ifNoneMatch],
   answers: [
-    {
-      status: 200,
-      description: 'The document.',
-      headers: ['ETag'],
-      content: {
-        [json]: {
-          schema: {
-            type: 'object',
-            properties: {
-              openapi: { type: 'string', pattern: '^3\\.1\\.\\d+$' },
-              info: { type: 'object' },
-              paths: { type: 'object' },
-            },
-            required: ['openapi', 'info', 'paths'],
-          },
-        },
-      },
-    },
+    jsonAnswer(
+      200,
+      'The document.',
+      fields({
+        openapi: { type: 'string', pattern: '^3\\.1\\.\\d+$' },
+        info: { type: 'object' },
+        paths: { type: 'object' },
+      }),
+      'ETag',
+    ),
     notModified,
   ],
   errors: [],
@@ -63,7 +56,7 @@ const page: Operation = {
   errors: [...ofParameters],
   examples: [
     { path: '/docs?lang=es', status: 200, type: html, answer: '<!doctype html>\n<html lang="es">\n…\n' },
-    { path: '/docs?lang=tlh', status: 400, code: 'PARAMETER_INVALID', detail: 'lang must be en or es' },
+    refused('/docs?lang=tlh', 'PARAMETER_INVALID', 'lang must be en or es'),
   ],
 };
 

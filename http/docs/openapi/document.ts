@@ -17,19 +17,10 @@ import {
   ofNoCall,
   rightsOf,
 } from './errorAnswers.ts';
-import type { Schema } from './jsonSchema.ts';
+import { ref, type Schema } from './jsonSchema.ts';
 import { operationsOf } from './operations.ts';
 import { schemas } from './schemas.ts';
-import {
-  type Answer,
-  type Content,
-  type Example,
-  groups,
-  json,
-  type Operation,
-  type Parameter,
-  ref,
-} from './vocabulary.ts';
+import { type Answer, type Content, type Example, groups, json, type Operation, type Parameter } from './vocabulary.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -101,15 +92,7 @@ function operationOf(operation: Operation, base: string): Json {
       requestBody: { required: operation.bodyOptional !== true, content: bodyOf(body, operation.examples) },
     }),
     responses: responsesOf(operation),
-    ...(webSocket && {
-      'x-websocket': {
-        send: webSocket.send,
-        receive: webSocket.receive,
-        lineSchema: webSocket.lineSchema,
-        closeCodes: webSocket.closeCodes,
-        example: webSocket.example,
-      },
-    }),
+    ...(webSocket && { 'x-websocket': webSocket }),
     'x-codeSamples': [
       ...operation.examples.map((example) => ({
         lang: 'Shell',

@@ -4,9 +4,8 @@ import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/stream
 import { namePattern } from '../../auth/tokenFile.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
-import type { Schema } from './jsonSchema.ts';
-import { envelopeContent, envelopePlace, streamName, whole } from './streamSchemas.ts';
-import { object, ref } from './vocabulary.ts';
+import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
+import { envelopeContent, envelopePlace, streamName } from './streamSchemas.ts';
 
 export const groupName: Schema = { type: 'string', pattern: namePattern.source };
 
@@ -135,4 +134,4 @@ export const groupSchemas = {
   ResultOffsets: object('The result of a call with a receipt.', {
     offsets: { type: 'array', items: ref('Offset'), description: 'The new tail of each stream in `appends`.' },
   }),
-} as const satisfies Readonly<Record<string, Schema>>;
+} as const satisfies Properties;

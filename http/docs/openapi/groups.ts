@@ -6,20 +6,24 @@ import { groupName } from './groupSchemas.ts';
 import { keyParameters, lamportTime, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';
 import { appendErrors, readErrors, readParameters, writeErrors, writeParameters } from './streams.ts';
-import { type Answer, type Example, json, ndjson, type Operation, type Parameter } from './vocabulary.ts';
+import {
+  type Answer,
+  type Example,
+  jsonAnswer,
+  jsonBody,
+  jsonContent,
+  ndjson,
+  type Operation,
+  type Parameter,
+} from './vocabulary.ts';
 
 const name: Parameter = { name: 'name', in: 'path', schema: groupName, description: 'The name of the group.' };
 const path = '/v1/groups/:name';
 const writing = { group: 'groups', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'groups', right: 'read' } as const;
 
-const contentOf = (name: SchemaName) => ({ [json]: { schema: schema(name) } });
-const answerOf = (status: number, description: string, name: SchemaName): Answer => ({
-  status,
-  description,
-  headers: ['Lamport-Time'],
-  content: contentOf(name),
-});
+const answerOf = (status: number, description: string, name: SchemaName): Answer =>
+  jsonAnswer(status, description, schema(name), 'Lamport-Time');
 
 const callErrors: readonly ErrorCode[] = writeErrors.filter((code) => code !== 'STREAM_NOT_FOUND');
 const bodyErrors: readonly ErrorCode[] = [...callErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'];
@@ -30,7 +34,7 @@ const settings = { group: 'audit', streams: 'bank/*', lease_ms: 30_000, backoff_
 const summary = { ...settings, lag: 1, leased: 0, backing_off: 1, dead: 0 };
 const example = (path: string, body: object, status: number, answer: unknown): Example => ({
   path,
-  body: { type: json, text: JSON.stringify(body) },
+  body: jsonBody(JSON.stringify(body)),
   status,
   answer,
 });
@@ -53,7 +57,7 @@ const put: Operation = {
     'The streams need not exist yet, and cannot be changed later. This call and all others that change a group need the ' +
     'right to read its streams, and to write `dead/GROUP`.',
   parameters: [name, ...writeParameters],
-  body: contentOf('NewGroup'),
+  body: jsonContent(schema('NewGroup')),
   answers: [
     answerOf(200, 'The group already exists, and now has these settings.', 'GroupSettings'),
     answerOf(201, 'The group was created.', 'GroupSettings'),
@@ -81,7 +85,7 @@ const claim: Operation = {
     },
     lamportTime,
   ],
-  body: contentOf('Claim'),
+  body: jsonContent(schema('Claim')),
   bodyOptional: true,
   answers: [
     answerOf(200, 'The lease is committed.', 'Lease'),
@@ -102,7 +106,7 @@ const renew: Operation = {
   path: `${path}/renew`,
   summary: { en: 'Renew a lease', es: 'Renovar una concesión' },
   description: 'Starts `lease_ms` again. A lease that runs out counts as a failure.',
-  body: contentOf('Renewal'),
+  body: jsonContent(schema('Renewal')),
   answers: [answerOf(200, 'The lease was renewed.', 'ResultOffsets')],
   errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'LEASE_LOST'],
   examples: [example(`${audit}/renew`, { receipt: first.receipt }, 200, { offsets: [] })],
@@ -118,7 +122,7 @@ const ack: Operation = {
   description:
     "Moves the group past the receipt's message, and ends the lease. A repeat writes nothing: it gets the first answer if it " +
     'has the same `Idempotency-Key`, and `LEASE_LOST` otherwise.',
-  body: contentOf('Acknowledgement'),
+  body: jsonContent(schema('Acknowledgement')),
   answers: [answerOf(200, 'The acknowledgement and its results are committed.', 'ResultOffsets')],
   errors: resultErrors,
   examples: [
@@ -141,7 +145,7 @@ const fail: Operation = {
   description:
     "Acknowledges the messages before the receipt's, and ends the lease. The failed message is delivered again after a " +
     'back-off. After `tries` failures, it goes to the stream `dead/GROUP` instead.',
-  body: contentOf('Failure'),
+  body: jsonContent(schema('Failure')),
   answers: [answerOf(200, 'The failure and the results are committed.', 'ResultOffsets')],
   errors: resultErrors,
   examples: [example(`${audit}/fail`, { receipt: second.messages[0].receipt, error }, 200, { offsets: [] })],

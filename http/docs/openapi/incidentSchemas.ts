@@ -1,16 +1,10 @@
 /** The response schemas of `GET /incidents`. The types are documented in more detail in http/incidents/view.ts. */
 import type { Absence, Cause, EventKind, Incident, NodePast, Why } from '../../incidents/view.ts';
-import type { Schema } from './jsonSchema.ts';
-import { object, ref } from './vocabulary.ts';
+import { enumOf, listOf, nodeId, object, type Properties, ref, type Schema } from './jsonSchema.ts';
 
-/** Takes a record so that a missing value is a compile error. */
-const oneOf = <Name extends string>(record: Readonly<Record<Name, true>>): Schema => ({
-  type: 'string',
-  enum: Object.keys(record),
-});
-const heard = oneOf<NodePast['heard']>({ itself: true, answered: true, unreachable: true, too_old: true });
-const absenceKinds = oneOf<Absence['kind']>({ stopped: true, died: true, paused: true });
-const eventKinds = oneOf<EventKind>({
+const heard = enumOf<NodePast['heard']>({ itself: true, answered: true, unreachable: true, too_old: true });
+const absenceKinds = enumOf<Absence['kind']>({ stopped: true, died: true, paused: true });
+const eventKinds = enumOf<EventKind>({
   started: true,
   stopping: true,
   failed: true,
@@ -39,7 +33,7 @@ const eventKinds = oneOf<EventKind>({
   healed: true,
   log_lost: true,
 });
-const whys = oneOf<Why>({
+const whys = enumOf<Why>({
   closed: true,
   silent: true,
   handed_over: true,
@@ -49,7 +43,7 @@ const whys = oneOf<Why>({
   stuck: true,
   superseded: true,
 });
-const incidentKinds = oneOf<Incident['kind']>({
+const incidentKinds = enumOf<Incident['kind']>({
   no_leader: true,
   writes: true,
   reads: true,
@@ -69,7 +63,7 @@ const incidentKinds = oneOf<Incident['kind']>({
   retention_set: true,
   admin_call: true,
 });
-const causeKinds = oneOf<Cause['kind']>({
+const causeKinds = enumOf<Cause['kind']>({
   unknown: true,
   died: true,
   stopped: true,
@@ -87,9 +81,9 @@ const causeKinds = oneOf<Cause['kind']>({
   no_leader: true,
 });
 
-const id: Schema = { type: 'integer', minimum: 1, maximum: 65_535 };
+const id = nodeId;
 const idOrNull: Schema = { ...id, type: ['integer', 'null'] };
-const ids: Schema = { type: 'array', items: id };
+const ids = listOf(id);
 const time: Schema = { type: 'number', description: "Milliseconds since 1970, on the responding node's clock." };
 const ms: Schema = { type: 'number', description: 'Milliseconds.' };
 const msOrNull: Schema = { ...ms, type: ['number', 'null'] };
@@ -97,7 +91,6 @@ const count: Schema = { type: 'integer', minimum: 0 };
 const flag: Schema = { type: 'boolean' };
 const call: Schema = { type: 'string', description: 'The call, as in the audit log.' };
 const epoch: Schema = { type: ['integer', 'null'] };
-const listOf = (items: Schema): Schema => ({ type: 'array', items });
 
 export const incidentSchemas = {
   Incidents: object('What happened to the cluster during a time range.', {
@@ -235,4 +228,4 @@ export const incidentSchemas = {
     p99_ms: msOrNull,
     max_ms: msOrNull,
   }),
-} as const satisfies Readonly<Record<string, Schema>>;
+} as const satisfies Properties;

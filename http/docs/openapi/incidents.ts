@@ -1,14 +1,15 @@
 /** The operation that reports the incident history. */
 import { spanAccepted } from '../../incidents/span.ts';
+import { query } from './parameters.ts';
 import { schema } from './schemas.ts';
-import { json, type Operation, type Parameter } from './vocabulary.ts';
+import { jsonAnswer, type Operation, type Parameter, refused } from './vocabulary.ts';
 
-const moment = (name: string, description: string): Parameter => ({
-  name,
-  in: 'query',
-  schema: { type: 'string' },
-  description: `${description} Use a time such as \`2026-03-01T15:00:00Z\`, or milliseconds since 1970.`,
-});
+const moment = (name: string, description: string): Parameter =>
+  query(
+    name,
+    { type: 'string' },
+    `${description} Use a time such as \`2026-03-01T15:00:00Z\`, or milliseconds since 1970.`,
+  );
 
 const incidents: Operation = {
   id: 'getIncidents',
@@ -20,22 +21,17 @@ const incidents: Operation = {
     'Each node keeps a 7-day history of its events and client latencies. The node that receives the request collects the ' +
     'histories of all reachable nodes, waiting at most two seconds, and derives the incidents. The default range is the last hour.',
   parameters: [
-    {
-      name: 'since',
-      in: 'query',
-      schema: { type: 'string', default: '1h' },
-      description: `How far back to look: ${spanAccepted}.`,
-    },
+    query('since', { type: 'string', default: '1h' }, `How far back to look: ${spanAccepted}.`),
     moment('from', 'The start of the range, instead of `since`.'),
     moment('to', 'The end of the range. The default is now.'),
   ],
   answers: [
-    {
-      status: 200,
-      description: "The leaders, the incidents with their causes, and each node's history.",
-      headers: ['Log-Id'],
-      content: { [json]: { schema: schema('Incidents') } },
-    },
+    jsonAnswer(
+      200,
+      "The leaders, the incidents with their causes, and each node's history.",
+      schema('Incidents'),
+      'Log-Id',
+    ),
   ],
   errors: ['PARAMETER_INVALID', 'UNKNOWN_PARAMETER'],
   examples: [
@@ -65,7 +61,7 @@ const incidents: Operation = {
         ],
       },
     },
-    { path: '/incidents?since=soon', status: 400, code: 'PARAMETER_INVALID', detail: `since is ${spanAccepted}` },
+    refused('/incidents?since=soon', 'PARAMETER_INVALID', `since is ${spanAccepted}`),
   ],
 };
 

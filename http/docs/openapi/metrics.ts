@@ -1,7 +1,7 @@
 /** The operation that reports a node's metrics. */
 import type { Schema } from './jsonSchema.ts';
 import { schema } from './schemas.ts';
-import { json, type Operation, text } from './vocabulary.ts';
+import { json, type Operation, refused, text } from './vocabulary.ts';
 
 const openMetrics = 'application/openmetrics-text';
 const exposition = (description: string, pattern: string): Schema => ({ type: 'string', description, pattern });
@@ -58,13 +58,9 @@ const getMetrics: Operation = {
       type: openMetrics,
       answer: `${[...lines, '# EOF'].join('\n')}\n`,
     },
-    {
-      path: '/metrics',
+    refused('/metrics', 'NOT_ACCEPTABLE', 'application/json, text/plain, application/openmetrics-text', {
       headers: { Accept: 'image/png' },
-      status: 406,
-      code: 'NOT_ACCEPTABLE',
-      detail: 'application/json, text/plain, application/openmetrics-text',
-    },
+    }),
   ],
 };
 

@@ -2,7 +2,7 @@
 import { ofReads } from './errorAnswers.ts';
 import { after, idIn, last, lastEventId, limit, readParameters } from './parameters.ts';
 import { schema } from './schemas.ts';
-import { eventStream, json, ndjson, type Operation } from './vocabulary.ts';
+import { eventStream, json, jsonAnswer, ndjson, type Operation, refused } from './vocabulary.ts';
 
 const hello = {
   id: 1,
@@ -69,12 +69,11 @@ const getMessages: Operation = {
       status: 200,
       answer: [text],
     },
-    {
-      path: '/messages?first=1',
-      status: 400,
-      code: 'UNKNOWN_PARAMETER',
-      detail: '"first" is not a parameter of this endpoint, which accepts after, last, limit, timeout, consistency',
-    },
+    refused(
+      '/messages?first=1',
+      'UNKNOWN_PARAMETER',
+      '"first" is not a parameter of this endpoint, which accepts after, last, limit, timeout, consistency',
+    ),
   ],
 };
 
@@ -87,23 +86,11 @@ const getMessage: Operation = {
   description:
     'Send the `Lamport-Time` of the response that gave you the id, and any node will return the message or wait for it.',
   parameters: [idIn('id', 'Id of the message.'), ...readParameters],
-  answers: [
-    {
-      status: 200,
-      description: 'The message.',
-      headers: ['Lamport-Time', 'Log-Id'],
-      content: { [json]: { schema: schema('Message') } },
-    },
-  ],
+  answers: [jsonAnswer(200, 'The message.', schema('Message'), 'Lamport-Time', 'Log-Id')],
   errors: [...ofReads, 'ARCHIVE_UNAVAILABLE', 'MESSAGE_NOT_FOUND', 'MESSAGE_GONE'],
   examples: [
     { path: '/messages/1', status: 200, answer: hello },
-    {
-      path: '/messages/1000000',
-      status: 404,
-      code: 'MESSAGE_NOT_FOUND',
-      detail: 'no message 1000000; the newest on this node is 12',
-    },
+    refused('/messages/1000000', 'MESSAGE_NOT_FOUND', 'no message 1000000; the newest on this node is 12'),
   ],
 };
 
@@ -117,14 +104,7 @@ const getRelation: Operation = {
     'a is before b if the node that accepted b had already committed a, or if a came first in the same request. ' +
     'If neither is before the other, they are concurrent.',
   parameters: [idIn('a', 'Id of the first message.'), idIn('b', 'Id of the second message.'), ...readParameters],
-  answers: [
-    {
-      status: 200,
-      description: 'How a relates to b.',
-      headers: ['Lamport-Time', 'Log-Id'],
-      content: { [json]: { schema: schema('Relation') } },
-    },
-  ],
+  answers: [jsonAnswer(200, 'How a relates to b.', schema('Relation'), 'Lamport-Time', 'Log-Id')],
   errors: [...ofReads, 'ARCHIVE_UNAVAILABLE', 'MESSAGE_NOT_FOUND', 'MESSAGE_GONE'],
   examples: [{ path: '/messages/1/relation/2', status: 200, answer: { relation: 'before' } }],
 };

@@ -9,9 +9,8 @@ import type { Relation } from '../../messages/reads.ts';
 import { maxMessageBytes } from '../../messages/requests.ts';
 import { groupSchemas } from './groupSchemas.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
-import type { Schema } from './jsonSchema.ts';
+import { enumOf, fields, nodeId, object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 import { streamSchemas } from './streamSchemas.ts';
-import { object, ref } from './vocabulary.ts';
 
 const id: Schema = {
   type: 'integer',
@@ -23,7 +22,6 @@ const lamport: Schema = {
   minimum: 1,
   description: 'The Lamport time, which increases along the log.',
 };
-const nodeId: Schema = { type: 'integer', minimum: 1, maximum: 65_535 };
 const disk: Schema = { type: 'string', minLength: 1, maxLength: 64, description: 'Identifies a data directory.' };
 const origin: Schema = { ...nodeId, description: 'The node that accepted the message from the client.' };
 const leaderId: Schema = {
@@ -37,17 +35,11 @@ const seen: Schema = {
   description: 'The highest id that this node had committed when it accepted the message.',
 };
 const seconds: Schema = { type: 'number', description: "That node's wall clock, in seconds; for debugging only." };
-const count = (description: string): Schema => ({ type: 'integer', minimum: 0, description });
 const amount = (description: string): Schema => ({ type: 'number', minimum: 0, description });
 const uptime = amount('Seconds since the process started.');
 
-type Properties = Readonly<Record<string, Schema>>;
-
-/** Takes a record so that a missing value is a compile error. */
-const valuesOf = <Name extends string>(record: Readonly<Record<Name, true>>): readonly Name[] =>
-  Object.keys(record) as Name[];
-const relations = valuesOf<Relation>({ before: true, after: true, concurrent: true, same: true });
-const roles = valuesOf<Role>({
+const relations = enumOf<Relation>({ before: true, after: true, concurrent: true, same: true });
+const roles = enumOf<Role>({
   starting: true,
   follower: true,
   probing: true,
@@ -57,14 +49,14 @@ const roles = valuesOf<Role>({
   leading: true,
   draining: true,
 });
-const voterProblems = valuesOf<NonNullable<NodeStatus['identityTrouble']>>({
+const voterProblems = enumOf<NonNullable<NodeStatus['identityTrouble']>>({
   TWO_PROCESSES: true,
   IDENTITY_LOST: true,
   NOT_A_VOTER: true,
   CONFIG_MISMATCH: true,
   DAMAGED: true,
 });
-const parts = valuesOf<ClusterNode['role']>({ votes: true, joins: true, leaves: true, copies: true });
+const parts = enumOf<ClusterNode['role']>({ votes: true, joins: true, leaves: true, copies: true });
 const errorCodes = Object.keys(errors) as ErrorCode[];
 
 const healthMembers = {
@@ -88,39 +80,30 @@ const errorMembers: Properties = {
 };
 const errorExtras: Properties = {
   detail: { type: 'string', description: 'Details of this particular error.' },
-  retry_after_ms: count('How many milliseconds to wait before retrying. Only present when a retry is safe.'),
-  line: count('The line of the body that has the error, counted from 1.'),
-  element: count('The element of the JSON array that has the error, counted from 0.'),
-  position: count('The position of the error in the JSON text, counted from 0.'),
-  first_id: count('For missing messages, the first id after the gap. That message may not exist yet.'),
-  last_id: count('The last id before the gap, or 0 if there is none.'),
+  retry_after_ms: whole('How many milliseconds to wait before retrying. Only present when a retry is safe.'),
+  line: whole('The line of the body that has the error, counted from 1.'),
+  element: whole('The element of the JSON array that has the error, counted from 0.'),
+  position: whole('The position of the error in the JSON text, counted from 0.'),
+  first_id: whole('For missing messages, the first id after the gap. That message may not exist yet.'),
+  last_id: whole('The last id before the gap, or 0 if there is none.'),
   stream: { type: 'string', description: 'The named stream that the error is about.' },
   tail: { ...ref('Offset'), description: 'The offset at which that stream ends.' },
   group: { type: 'string', description: 'The consumer group that the error is about.' },
 };
 
-const keep = (description: string): Schema => ({
-  type: 'object',
-  description,
-  properties: {
-    bytes: count('The maximum size of the log on disk, or 0 for no limit.'),
-    seconds: count('The maximum age of a message, or 0 for no limit.'),
-  },
-  required: ['bytes', 'seconds'],
-});
+const keep = (description: string): Schema =>
+  object(description, {
+    bytes: whole('The maximum size of the log on disk, or 0 for no limit.'),
+    seconds: whole('The maximum age of a message, or 0 for no limit.'),
+  });
 
-const archiveSeconds = count('The archive keeps at least this many seconds of history, or everything if it is 0.');
+const archiveSeconds = whole('The archive keeps at least this many seconds of history, or everything if it is 0.');
 
-const ids = (description: string): Schema => ({
-  type: 'array',
-  minItems: 1,
-  items: { type: 'integer', minimum: 1, maximum: 65_535 },
-  description,
-});
+const ids = (description: string): Schema => ({ type: 'array', minItems: 1, items: nodeId, description });
 /** What clients see of a rescue. */
 const rescue = object('A rescue: the log was forced to continue without a majority of its nodes.', {
-  first_id: count('Acknowledged messages from this id on may have been lost.'),
-  next_id: count('The id at which the log continued. No message has an id between the two.'),
+  first_id: whole('Acknowledged messages from this id on may have been lost.'),
+  next_id: whole('The id at which the log continued. No message has an id between the two.'),
   physical_timestamp: { type: 'number', description: 'The time of the rescue, in seconds since 1970.' },
 });
 
@@ -158,7 +141,7 @@ export const schemas = {
   },
   NewMessage: {
     description: 'One message: `"text"` or `{"message": "text"}`.',
-    oneOf: [ref('MessageText'), { type: 'object', properties: { message: ref('MessageText') }, required: ['message'] }],
+    oneOf: [ref('MessageText'), fields({ message: ref('MessageText') })],
   },
   NewMessages: {
     type: 'array',
@@ -183,12 +166,12 @@ export const schemas = {
     physical_timestamp: seconds,
   }),
   AppendedBatch: object('Messages that are on disk on a majority of the nodes.', {
-    count: { ...count('The number of messages.'), minimum: 1 },
+    count: { ...whole('The number of messages.'), minimum: 1 },
     first_id: id,
     messages: {
       type: 'array',
       minItems: 1,
-      items: { type: 'object', properties: { id, lamport_timestamp: lamport }, required: ['id', 'lamport_timestamp'] },
+      items: fields({ id, lamport_timestamp: lamport }),
     },
     node_id: origin,
     seen,
@@ -197,7 +180,7 @@ export const schemas = {
   StreamLine: object('Acknowledges all frames since the previous line, up to frame `n`.', {
     n: { type: 'integer', minimum: 1, description: 'The number of the last acknowledged frame.' },
     first_id: { ...id, description: 'The id of the first message in these frames. The others follow consecutively.' },
-    count: { ...count('The number of messages in these frames.'), minimum: 1 },
+    count: { ...whole('The number of messages in these frames.'), minimum: 1 },
     lamport_timestamp: {
       ...lamport,
       description: 'The Lamport time of the first message. The others follow consecutively.',
@@ -209,7 +192,7 @@ export const schemas = {
     errorExtras,
   ),
   Relation: object('How a relates to b.', {
-    relation: { type: 'string', enum: relations, description: '`before`: a could have caused b.' },
+    relation: { ...relations, description: '`before`: a could have caused b.' },
   }),
   Healthy: object(
     'This node is serving and knows the leader.',
@@ -221,11 +204,11 @@ export const schemas = {
     {
       status: { const: 'unhealthy' },
       reason: { type: 'string', enum: ['no_leader', 'no_id', 'certificate'] },
-      role: { type: 'string', enum: roles, description: "This node's current role." },
+      role: { ...roles, description: "This node's current role." },
       ...healthMembers,
     },
     {
-      trouble: { type: 'string', enum: voterProblems, description: 'Why it cannot vote.' },
+      trouble: { ...voterProblems, description: 'Why it cannot vote.' },
       hint: { type: 'string', description: 'What to do about the first problem in `troubles`.' },
       ...healthExtras,
     },
@@ -247,12 +230,12 @@ export const schemas = {
   Cluster: object(
     "One node's view of the cluster.",
     {
-      revision: count('The revision of the latest change, for `If-Match`. It is 0 before the first change.'),
+      revision: whole('The revision of the latest change, for `If-Match`. It is 0 before the first change.'),
       format: object('The log format.', {
-        agreed: count('The newest format that the cluster has agreed to write.'),
-        known: count('The newest format that this node supports.'),
+        agreed: whole('The newest format that the cluster has agreed to write.'),
+        known: whole('The newest format that this node supports.'),
       }),
-      first_id: count('The id of the oldest message on the disks, or of the next one if they have none.'),
+      first_id: whole('The id of the oldest message on the disks, or of the next one if they have none.'),
       keep: keep('The retention limits. Messages beyond them are deleted from the disks.'),
       is_changing: { type: 'boolean', description: 'Whether a change is in progress.' },
       rescue: { anyOf: [rescue, { type: 'null' }], description: 'The most recent rescue, if any.' },
@@ -261,7 +244,7 @@ export const schemas = {
     {
       archive: object('The archive in an object store. Absent if the cluster has none.', {
         timeline: { type: 'string', description: 'The folder under `ARCHIVE_URL` that this cluster writes to.' },
-        first_id: count('The id of the oldest message that can be read.'),
+        first_id: whole('The id of the oldest message that can be read.'),
         seconds: archiveSeconds,
       }),
     },
@@ -277,7 +260,7 @@ export const schemas = {
   ClusterNode: object('A node, identified by its id and its disk.', {
     id: nodeId,
     disk,
-    role: { type: 'string', enum: parts, description: '`copies` means that the node is a learner and does not vote.' },
+    role: { ...parts, description: '`copies` means that the node is a learner and does not vote.' },
     release: {
       type: ['string', 'null'],
       description: 'The release that the node runs. Null if it has not been heard from, or is too old to report it.',
@@ -293,63 +276,39 @@ export const schemas = {
   ClusterChange: {
     description: 'Exactly one of these changes.',
     oneOf: [
-      {
-        type: 'object',
-        properties: {
-          voters: {
-            type: 'array',
-            minItems: 1,
-            maxItems: maxVoters,
-            items: { anyOf: [nodeId, { type: 'object', properties: { id: nodeId, disk }, required: ['id'] }] },
-            description: 'The new set of voters.',
-          },
+      fields({
+        voters: {
+          type: 'array',
+          minItems: 1,
+          maxItems: maxVoters,
+          items: { anyOf: [nodeId, fields({ id: nodeId }, { disk })] },
+          description: 'The new set of voters.',
         },
-        required: ['voters'],
-      },
-      {
-        type: 'object',
-        properties: { format: { type: 'integer', minimum: 1, maximum: newestFormat } },
-        required: ['format'],
-      },
-      {
-        type: 'object',
-        properties: {
-          next_id: {
-            type: 'integer',
-            minimum: 1,
-            maximum: 2 ** 52,
-            description: 'The id of the next message, for a restore.',
-          },
+      }),
+      fields({ format: { type: 'integer', minimum: 1, maximum: newestFormat } }),
+      fields({
+        next_id: {
+          type: 'integer',
+          minimum: 1,
+          maximum: 2 ** 52,
+          description: 'The id of the next message, for a restore.',
         },
-        required: ['next_id'],
-      },
-      {
-        type: 'object',
-        properties: { first_id: { type: 'integer', minimum: 1, description: 'Messages before this one are removed.' } },
-        required: ['first_id'],
-      },
-      {
-        type: 'object',
-        properties: { keep: keep('The new retention limits.') },
-        required: ['keep'],
-      },
-      {
-        type: 'object',
-        properties: {
-          archive: {
-            oneOf: [object("The archive's new retention limit.", { seconds: archiveSeconds }), { const: 'off' }],
-          },
+      }),
+      fields({ first_id: { type: 'integer', minimum: 1, description: 'Messages before this one are removed.' } }),
+      fields({ keep: keep('The new retention limits.') }),
+      fields({
+        archive: {
+          oneOf: [object("The archive's new retention limit.", { seconds: archiveSeconds }), { const: 'off' }],
         },
-        required: ['archive'],
-      },
+      }),
     ],
   },
   Metrics: object('Metrics since the process started or since the last reset.', {
     uptime_seconds: uptime,
-    messages_sent: count('Committed messages that this node accepted from clients.'),
-    messages_received: count('Committed messages that other nodes accepted.'),
-    causality_violations: count('Batches stored out of causal order. Should always be 0.'),
-    leader_elections: count('Leader elections that this node observed.'),
+    messages_sent: whole('Committed messages that this node accepted from clients.'),
+    messages_received: whole('Committed messages that other nodes accepted.'),
+    causality_violations: whole('Batches stored out of causal order. Should always be 0.'),
+    leader_elections: whole('Leader elections that this node observed.'),
     avg_latency_ms: amount(
       "The average time from sending a batch to a peer's acknowledgement, over the last minute. Measured by the leader.",
     ),
@@ -357,18 +316,14 @@ export const schemas = {
     throughput_msg_per_sec: amount('Committed messages per second, over the last 10 seconds. Catch-up does not count.'),
     latency_measurements: {
       type: 'array',
-      items: {
-        type: 'object',
-        properties: { source: nodeId, target: nodeId, ms: amount('Milliseconds.') },
-        required: ['source', 'target', 'ms'],
-      },
+      items: fields({ source: nodeId, target: nodeId, ms: amount('Milliseconds.') }),
     },
   }),
   ...incidentSchemas,
   ...streamSchemas,
   ...groupSchemas,
   Error: object('Why a request failed.', errorMembers, errorExtras),
-} as const satisfies Readonly<Record<string, Schema>>;
+} as const satisfies Properties;
 
 export type SchemaName = keyof typeof schemas;
 /** A misspelled name is a compile error. */

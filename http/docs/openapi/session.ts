@@ -1,15 +1,11 @@
 /** The operations that let a browser exchange an API token for a session cookie. */
 import { rights } from '../../auth/rights.ts';
-import type { Schema } from './jsonSchema.ts';
-import { type Answer, json, type Operation } from './vocabulary.ts';
+import { fields, type Schema } from './jsonSchema.ts';
+import { jsonAnswer, type Operation } from './vocabulary.ts';
 
 const signedIn: Schema = { type: 'boolean', description: 'Whether this client is authenticated.' };
 
-const answer: Answer = {
-  status: 200,
-  description: 'Done.',
-  content: { [json]: { schema: { type: 'object', properties: { signed_in: signedIn }, required: ['signed_in'] } } },
-};
+const answer = jsonAnswer(200, 'Done.', fields({ signed_in: signedIn }));
 
 const look: Operation = {
   id: 'getSession',
@@ -20,28 +16,21 @@ const look: Operation = {
   description:
     'Reports whether a token is required and whether this client has a valid one. The dashboard requests this first.',
   answers: [
-    {
-      status: 200,
-      description: 'The authentication status.',
-      content: {
-        [json]: {
-          schema: {
-            type: 'object',
-            properties: {
-              token_for: { type: 'string', enum: ['nothing', 'writes', 'all'] },
-              signed_in: signedIn,
-              name: { type: 'string', description: "The token's name." },
-              may: {
-                type: 'array',
-                items: { type: 'string', pattern: `^(${rights.join('|')}|(read|write):.+)$` },
-                description: "The token's rights.",
-              },
-            },
-            required: ['token_for', 'signed_in'],
+    jsonAnswer(
+      200,
+      'The authentication status.',
+      fields(
+        { token_for: { type: 'string', enum: ['nothing', 'writes', 'all'] }, signed_in: signedIn },
+        {
+          name: { type: 'string', description: "The token's name." },
+          may: {
+            type: 'array',
+            items: { type: 'string', pattern: `^(${rights.join('|')}|(read|write):.+)$` },
+            description: "The token's rights.",
           },
         },
-      },
-    },
+      ),
+    ),
   ],
   errors: [],
   examples: [{ path: '/session', status: 200, answer: { token_for: 'all', signed_in: false } }],

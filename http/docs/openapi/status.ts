@@ -1,6 +1,6 @@
 /** The operations that report a node's own status. */
 import { schema } from './schemas.ts';
-import { json, type Operation, text } from './vocabulary.ts';
+import { jsonAnswer, type Operation, text } from './vocabulary.ts';
 
 const health: Operation = {
   id: 'getHealth',
@@ -11,17 +11,8 @@ const health: Operation = {
   description:
     'Checks that this node is serving and knows the leader. A 503 response gives the reason, and what to do if an operator is needed.',
   answers: [
-    {
-      status: 200,
-      description: 'The node is serving and knows the leader.',
-      headers: ['Lamport-Time', 'Log-Id'],
-      content: { [json]: { schema: schema('Healthy') } },
-    },
-    {
-      status: 503,
-      description: 'The node is not serving, or knows no leader.',
-      content: { [json]: { schema: schema('Unhealthy') } },
-    },
+    jsonAnswer(200, 'The node is serving and knows the leader.', schema('Healthy'), 'Lamport-Time', 'Log-Id'),
+    jsonAnswer(503, 'The node is not serving, or knows no leader.', schema('Unhealthy')),
   ],
   errors: [],
   examples: [
@@ -41,8 +32,8 @@ const live: Operation = {
   summary: { en: 'Check liveness, for load balancers', es: 'Comprobar la disponibilidad, para balanceadores' },
   description: 'Succeeds even without a leader, because committed messages can still be read.',
   answers: [
-    { status: 200, description: 'The node can serve reads.', content: { [json]: { schema: schema('Live') } } },
-    { status: 503, description: 'The node is still starting.', content: { [json]: { schema: schema('NotLive') } } },
+    jsonAnswer(200, 'The node can serve reads.', schema('Live')),
+    jsonAnswer(503, 'The node is still starting.', schema('NotLive')),
   ],
   errors: [],
   examples: [{ path: '/health/live', status: 200, answer: { status: 'live', node_id: 8001 } }],
@@ -56,8 +47,8 @@ const ready: Operation = {
   summary: { en: 'Check readiness, for Kubernetes', es: 'Comprobar si el nodo está listo, para Kubernetes' },
   description: 'Succeeds once the node votes and has caught up with the leader, and from then on until the node stops.',
   answers: [
-    { status: 200, description: 'The node is ready.', content: { [json]: { schema: schema('Ready') } } },
-    { status: 503, description: 'The node is not ready yet.', content: { [json]: { schema: schema('NotReady') } } },
+    jsonAnswer(200, 'The node is ready.', schema('Ready')),
+    jsonAnswer(503, 'The node is not ready yet.', schema('NotReady')),
   ],
   errors: [],
   examples: [{ path: '/health/ready', status: 200, answer: { status: 'ready', node_id: 8001 } }],
@@ -70,9 +61,7 @@ const leader: Operation = {
   group: 'node',
   summary: { en: 'Get the leader', es: 'Consultar el líder' },
   description: 'Returns the leader, as far as this node knows.',
-  answers: [
-    { status: 200, description: "The leader's id, or null.", content: { [json]: { schema: schema('LeaderId') } } },
-  ],
+  answers: [jsonAnswer(200, "The leader's id, or null.", schema('LeaderId'))],
   errors: [],
   examples: [{ path: '/leader', status: 200, answer: 8003 }],
 };
@@ -102,9 +91,7 @@ const lamportTime: Operation = {
   group: 'node',
   summary: { en: "Get the node's Lamport clock", es: 'Consultar el reloj de Lamport del nodo' },
   description: 'The clock also advances on events other than messages.',
-  answers: [
-    { status: 200, description: 'The current Lamport time.', content: { [json]: { schema: schema('LamportTime') } } },
-  ],
+  answers: [jsonAnswer(200, 'The current Lamport time.', schema('LamportTime'))],
   errors: [],
   examples: [{ path: '/lamport_time', status: 200, answer: { time: 191 } }],
 };

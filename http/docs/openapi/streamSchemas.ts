@@ -1,7 +1,6 @@
 /** The schemas of named streams. */
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
-import type { Schema } from './jsonSchema.ts';
-import { object, ref } from './vocabulary.ts';
+import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 
 const offsetForm = '\\d{16}_0{16}';
 /** An offset, or one of the given words. */
@@ -13,7 +12,6 @@ export const streamName: Schema = { type: 'string', minLength: 1, maxLength: max
 
 const stream: Schema = { ...streamName, description: 'The name of the stream.' };
 const keep: Schema = { type: 'boolean', description: 'Whether the messages outlive retention.' };
-export const whole = (description: string): Schema => ({ type: 'integer', minimum: 0, description });
 const list = (items: Schema, description: string): Schema => ({ type: 'array', items, minItems: 1, description });
 
 export const envelopePlace = { stream, offset: ref('Offset') };
@@ -68,4 +66,4 @@ export const streamSchemas = {
     messages: whole('The number of messages appended to them, including trimmed ones.'),
     bytes: whole('The size of those messages.'),
   }),
-} as const satisfies Readonly<Record<string, Schema>>;
+} as const satisfies Properties;

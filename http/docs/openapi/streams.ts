@@ -9,7 +9,18 @@ import type { Schema } from './jsonSchema.ts';
 import { consistency, header, ifNoneMatch, keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { offsetOr, streamName } from './streamSchemas.ts';
-import { type Answer, eventStream, json, ndjson, type Operation, type Parameter } from './vocabulary.ts';
+import {
+  type Answer,
+  eventStream,
+  json,
+  jsonAnswer,
+  jsonBody,
+  jsonContent,
+  ndjson,
+  type Operation,
+  type Parameter,
+  refused,
+} from './vocabulary.ts';
 
 const string: Schema = { type: 'string' };
 const boolean: Schema = { type: 'boolean' };
@@ -91,7 +102,7 @@ const create: Operation = {
     positioned(201, 'The stream was created.'),
   ],
   errors: [...messageErrors, 'STREAM_NAME_INVALID', 'STREAM_LIMIT', 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
-  examples: [{ path: tea, body: { type: json, text: '[]' }, status: 201 }],
+  examples: [{ path: tea, body: jsonBody('[]'), status: 201 }],
 };
 
 const append: Operation = {
@@ -127,15 +138,11 @@ const append: Operation = {
   ],
   errors: [...appendErrors, 'STREAM_NAME_INVALID', 'BATCH_EMPTY', 'SEQUENCE_CONFLICT', 'PRODUCER_FENCED'],
   examples: [
-    { path: tea, body: { type: json, text: '{"text":"hello"}' }, status: 204 },
-    {
-      path: tea,
+    { path: tea, body: jsonBody('{"text":"hello"}'), status: 204 },
+    refused(tea, 'OFFSET_CONFLICT', 'the stream "chat/tea" does not end at the expected offset', {
       headers: { 'Stream-Expected-Offset': '-1' },
-      body: { type: json, text: '{"text":"first!"}' },
-      status: 409,
-      code: 'OFFSET_CONFLICT',
-      detail: 'the stream "chat/tea" does not end at the expected offset',
-    },
+      body: jsonBody('{"text":"first!"}'),
+    }),
   ],
 };
 
@@ -151,20 +158,13 @@ const appendAll: Operation = {
     'Appends to all the streams or to none. A missing stream is created, unless an offset other than `-1` is expected. An ' +
     'error names the first stream that failed.',
   parameters: [...writeParameters, ...keyParameters],
-  body: { [json]: { schema: schema('StreamAppends') } },
-  answers: [
-    {
-      status: 200,
-      description: 'All messages are committed.',
-      headers: ['Lamport-Time'],
-      content: { [json]: { schema: schema('StreamOffsets') } },
-    },
-  ],
+  body: jsonContent(schema('StreamAppends')),
+  answers: [jsonAnswer(200, 'All messages are committed.', schema('StreamOffsets'), 'Lamport-Time')],
   errors: [...appendErrors, 'STREAM_LIMIT'],
   examples: [
     {
       path: '/v1/append',
-      body: { type: json, text: transfer },
+      body: jsonBody(transfer),
       status: 200,
       answer: { offsets: [offsetText(431), offsetText(433)] },
     },

@@ -7,7 +7,7 @@
  * - Every example is a request that can be sent to a node unchanged, in the order of the operations. The example response has
  *   the same fields as the real one. Only a receipt must be replaced by the one that the claim really returned.
  */
-import type { ErrorCode } from '../../answer/errors.ts';
+import { type ErrorCode, errors } from '../../answer/errors.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import type { Schema } from './jsonSchema.ts';
 
@@ -115,13 +115,30 @@ export const eventStream = 'text/event-stream';
 export const text = 'text/plain';
 export const form = 'application/x-www-form-urlencoded';
 
-export const ref = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
-
-type Properties = Readonly<Record<string, Schema>>;
-/** An object schema in which every property of `required` is mandatory. */
-export const object = (description: string, required: Properties, optional: Properties = {}): Schema => ({
-  type: 'object',
+export const jsonContent = (schema: Schema) => ({ [json]: { schema } });
+export const jsonAnswer = (
+  status: number,
+  description: string,
+  schema: Schema,
+  ...headers: AnswerHeader[]
+): Answer => ({
+  status,
   description,
-  properties: { ...required, ...optional },
-  required: Object.keys(required),
+  headers,
+  content: jsonContent(schema),
 });
+
+/** An example of a request that fails. */
+export const refused = (
+  path: string,
+  code: ErrorCode,
+  detail: string,
+  request?: Pick<Example, 'headers' | 'body'>,
+): Example => ({
+  path,
+  ...request,
+  status: errors[code].status,
+  code,
+  detail,
+});
+export const jsonBody = (text: string): RequestBody => ({ type: json, text });

@@ -2,6 +2,7 @@
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import { maxBatchBodyBytes } from '../../request/writes.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
+import { fields } from './jsonSchema.ts';
 import {
   format,
   from,
@@ -15,7 +16,7 @@ import {
   writeParameters,
 } from './parameters.ts';
 import { schema } from './schemas.ts';
-import { form, json, ndjson, type Operation, text } from './vocabulary.ts';
+import { form, json, jsonAnswer, jsonBody, ndjson, type Operation, refused, text } from './vocabulary.ts';
 
 const unconditional = 'Appends are not conditional: `If-Match` is refused with 400 `HEADER_INVALID`.';
 
@@ -56,44 +57,27 @@ const postMessage: Operation = {
   body: {
     [json]: { schema: schema('NewMessage') },
     [text]: { schema: schema('MessageText') },
-    [form]: { schema: { type: 'object', properties: { message: schema('MessageText') }, required: ['message'] } },
+    [form]: { schema: fields({ message: schema('MessageText') }) },
   },
-  answers: [
-    {
-      status: 200,
-      description: 'The message is committed.',
-      headers: ['Lamport-Time', 'Log-Id'],
-      content: { [json]: { schema: schema('Appended') } },
-    },
-  ],
+  answers: [jsonAnswer(200, 'The message is committed.', schema('Appended'), 'Lamport-Time', 'Log-Id')],
   errors: [...ofWrites, ...ofBodies],
   examples: [
-    { path: '/', body: { type: json, text: '{"message": "hello"}' }, status: 200, answer: appended(1, 38) },
+    { path: '/', body: jsonBody('{"message": "hello"}'), status: 200, answer: appended(1, 38) },
     { path: '/', body: { type: text, text: "it's text" }, status: 200, answer: appended(2, 48) },
     { path: '/?message=in%20the%20query', status: 200, answer: appended(3, 57) },
     { path: '/', body: { type: form, text: 'message=from+a+form' }, status: 200, answer: appended(4, 60) },
     {
       path: '/?timeout=2000',
       headers: { 'Idempotency-Key': 'order-17' },
-      body: { type: json, text: '{"message": "pay 10"}' },
+      body: jsonBody('{"message": "pay 10"}'),
       status: 200,
       answer: appended(5, 64),
     },
-    {
-      path: '/',
+    refused('/', 'KEY_REUSED', 'this Idempotency-Key was already used with a different body', {
       headers: { 'Idempotency-Key': 'order-17' },
-      body: { type: json, text: '{"message": "pay 99"}' },
-      status: 422,
-      code: 'KEY_REUSED',
-      detail: 'this Idempotency-Key was already used with a different body',
-    },
-    {
-      path: '/',
-      body: { type: json, text: '{"message": 17}' },
-      status: 400,
-      code: 'MESSAGE_NOT_TEXT',
-      detail: 'found number',
-    },
+      body: jsonBody('{"message": "pay 99"}'),
+    }),
+    refused('/', 'MESSAGE_NOT_TEXT', 'found number', { body: jsonBody('{"message": 17}') }),
   ],
 };
 
@@ -112,24 +96,17 @@ const postMessages: Operation = {
     [json]: { schema: schema('NewMessages') },
     [ndjson]: { schema: { type: 'string' }, itemSchema: schema('NewMessage') },
   },
-  answers: [
-    {
-      status: 200,
-      description: 'The messages are committed.',
-      headers: ['Lamport-Time', 'Log-Id'],
-      content: { [json]: { schema: schema('AppendedBatch') } },
-    },
-  ],
+  answers: [jsonAnswer(200, 'The messages are committed.', schema('AppendedBatch'), 'Lamport-Time', 'Log-Id')],
   errors: [...ofWrites, ...ofBodies, 'BATCH_EMPTY', 'BATCH_MALFORMED', 'BATCH_TOO_LARGE'],
   examples: [
-    { path: '/messages', body: { type: json, text: '["one", {"message": "two"}]' }, status: 200, answer: batch },
+    { path: '/messages', body: jsonBody('["one", {"message": "two"}]'), status: 200, answer: batch },
     {
       path: '/messages?timeout=5000',
       body: { type: ndjson, text: '"three"\n{"message": "four"}\n' },
       status: 200,
       answer: batch,
     },
-    { path: '/messages', body: { type: json, text: '[]' }, status: 400, code: 'BATCH_EMPTY' },
+    { path: '/messages', body: jsonBody('[]'), status: 400, code: 'BATCH_EMPTY' },
   ],
 };
 
