@@ -5,7 +5,7 @@
  * Cloud Storage through Private Google Access.
  */
 import { accountOf, archiveUrlOf, bucketOf } from './layout.ts';
-import { binding, gcloudOf } from './planProject.ts';
+import { binding, gcloudOf, resourceOf } from './planProject.ts';
 import { asArray, type Json, type Step } from './step.ts';
 
 /** Bucket names are global. Listing the project's own buckets ensures that a stranger's bucket is never taken for ours. */
@@ -41,13 +41,7 @@ export function bucketStep(project: string, region: string): Step {
 
 /** The role covers the objects in this bucket, but not its settings or its policy. */
 export function bucketAccessStep(project: string): Step {
-  const { ask, run } = gcloudOf(project);
-  const url = archiveUrlOf(project);
-  return binding(
-    'nodes may use the archive',
-    'roles/storage.objectUser',
-    `serviceAccount:${accountOf(project)}`,
-    ask('storage', 'buckets', 'get-iam-policy', url),
-    (verb) => run('storage', 'buckets', verb, url),
-  );
+  const { ask, run } = resourceOf(project, 'storage buckets', archiveUrlOf(project));
+  const member = `serviceAccount:${accountOf(project)}`;
+  return binding('nodes may use the archive', 'roles/storage.objectUser', member, ask('get-iam-policy'), run);
 }

@@ -7,7 +7,7 @@
 import { names, type Place, ports } from './layout.ts';
 import { frontSteps } from './planFront.ts';
 import { policyStep } from './planPolicy.ts';
-import { gcloudOf } from './planProject.ts';
+import { resourceOf } from './planProject.ts';
 import { asArray, asObject, type Command, isAsWanted, type Json, lastOf, lastPart, type Step } from './step.ts';
 
 export interface Balancer {
@@ -22,45 +22,48 @@ export interface Balancer {
 const timeoutSeconds = 3600;
 
 const groupTitle = ({ group, zone }: Place): string => `instance group ${group} in ${zone}`;
+const groupOf = (project: string, { group, zone }: Place) =>
+  resourceOf(project, 'compute instance-groups', group, `--zone=${zone}`);
+const backendOf = (project: string) => resourceOf(project, 'compute backend-services', names.backend, '--global');
+const groupFlags = ({ group, zone }: Place): readonly string[] => [
+  `--instance-group=${group}`,
+  `--instance-group-zone=${zone}`,
+];
 
 /** A VM leaves its group when it is deleted. */
 export function memberStep(project: string, place: Place): Step {
-  const { ask, run } = gcloudOf(project);
-  const { group, zone, name } = place;
-  const at = `--zone=${zone}`;
+  const { ask, run } = groupOf(project, place);
+  const { group, name } = place;
   return {
     title: `${name} in ${group}`,
     look: {
-      argv: ask('compute', 'instance-groups', 'unmanaged', 'list-instances', group, at),
+      argv: ask('unmanaged list-instances'),
       isThere: (found) => asArray(found).some(({ instance }) => lastPart(instance) === name),
     },
-    make: [run('compute', 'instance-groups', 'unmanaged', 'add-instances', group, at, `--instances=${name}`)],
+    make: [run('unmanaged add-instances', `--instances=${name}`)],
     goesWith: groupTitle(place),
   };
 }
 
 function groupSteps({ project, places }: Balancer): readonly Step[] {
-  const { ask, run } = gcloudOf(project);
-  const port = `http:${ports.node}`;
   return places.flatMap((place): readonly Step[] => {
-    const { group, zone } = place;
-    const at = `--zone=${zone}`;
+    const { ask, run } = groupOf(project, place);
     const title = groupTitle(place);
     return [
       {
         title,
-        look: { argv: ask('compute', 'instance-groups', 'describe', group, at) },
-        make: [run('compute', 'instance-groups', 'unmanaged', 'create', group, at)],
-        remove: [run('compute', 'instance-groups', 'unmanaged', 'delete', group, at)],
+        look: { argv: ask('describe') },
+        make: [run('unmanaged create')],
+        remove: [run('unmanaged delete')],
       },
       memberStep(project, place),
       {
-        title: `port of ${group}`,
+        title: `port of ${place.group}`,
         look: {
-          argv: ask('compute', 'instance-groups', 'unmanaged', 'get-named-ports', group, at),
+          argv: ask('unmanaged get-named-ports'),
           isThere: (found) => isAsWanted(asArray(found), [{ name: 'http', port: ports.node }]),
         },
-        make: [run('compute', 'instance-groups', 'set-named-ports', group, at, `--named-ports=${port}`)],
+        make: [run('set-named-ports', `--named-ports=http:${ports.node}`)],
         goesWith: title,
       },
     ];
@@ -68,70 +71,45 @@ function groupSteps({ project, places }: Balancer): readonly Step[] {
 }
 
 /** Turns traffic to a node on (1) or off (0). Google refuses 0 if it is the only node. */
-export const requestsTo = (project: string, { group, zone }: Place, share: 0 | 1): Command =>
-  gcloudOf(project).run(
-    ...['compute', 'backend-services', 'update-backend', names.backend, '--global'],
-    ...[`--instance-group=${group}`, `--instance-group-zone=${zone}`, `--capacity-scaler=${share}`],
-  );
+export const requestsTo = (project: string, place: Place, share: 0 | 1): Command =>
+  backendOf(project).run('update-backend', ...groupFlags(place), `--capacity-scaler=${share}`);
 
-function backendSteps(balancer: Balancer): readonly Step[] {
-  const { project, places, cidrs } = balancer;
-  const { ask, run } = gcloudOf(project);
+function backendSteps({ project, places, cidrs }: Balancer): readonly Step[] {
+  const { ask, run, step } = backendOf(project);
   const title = `backend service ${names.backend}`;
-  const look = ask('compute', 'backend-services', 'describe', names.backend, '--global');
+  const look = ask('describe');
   const policy = cidrs.length > 0 ? names.policy : null;
+  const timeout = `--timeout=${timeoutSeconds}s`;
   return [
-    {
+    step(
       title,
-      look: {
-        argv: look,
-        expects: [
-          {
-            what: 'timeout in seconds',
-            wanted: timeoutSeconds,
-            of: (found) => asObject(found).timeoutSec,
-            fix: run(
-              'compute',
-              'backend-services',
-              'update',
-              names.backend,
-              '--global',
-              `--timeout=${timeoutSeconds}s`,
-            ),
-          },
-          { what: 'kind', wanted: 'EXTERNAL_MANAGED', of: (found) => asObject(found).loadBalancingScheme },
-        ],
-      },
-      make: [
-        run(
-          'compute',
-          'backend-services',
-          'create',
-          names.backend,
-          '--global',
-          '--load-balancing-scheme=EXTERNAL_MANAGED',
-          '--protocol=HTTP',
-          '--port-name=http',
-          `--health-checks=${names.healthCheck}`,
-          '--global-health-checks',
-          `--timeout=${timeoutSeconds}s`,
-          '--connection-draining-timeout=30s',
-          // Request logs would contain the messages sent with `POST /?message=`.
-          '--no-enable-logging',
-        ),
+      [
+        '--load-balancing-scheme=EXTERNAL_MANAGED',
+        '--protocol=HTTP',
+        '--port-name=http',
+        `--health-checks=${names.healthCheck}`,
+        '--global-health-checks',
+        timeout,
+        '--connection-draining-timeout=30s',
+        // Request logs would contain the messages sent with `POST /?message=`.
+        '--no-enable-logging',
       ],
-      remove: [run('compute', 'backend-services', 'delete', names.backend, '--global')],
-    },
+      {
+        what: 'timeout in seconds',
+        wanted: timeoutSeconds,
+        of: (found) => asObject(found).timeoutSec,
+        fix: run('update', timeout),
+      },
+      { what: 'kind', wanted: 'EXTERNAL_MANAGED', of: (found) => asObject(found).loadBalancingScheme },
+    ),
     {
       title: policy === null ? 'allow any address' : 'allow only listed addresses',
       look: { argv: look, isThere: (found) => (lastOf('securityPolicy')(found) ?? null) === policy },
-      make: [
-        run('compute', 'backend-services', 'update', names.backend, '--global', `--security-policy=${policy ?? ''}`),
-      ],
+      make: [run('update', `--security-policy=${policy ?? ''}`)],
       goesWith: title,
     },
     ...places.map((place): Step => {
-      const { group, zone } = place;
+      const { group } = place;
       const backendIn = (found: unknown): Json | undefined =>
         asArray(asObject(found).backends).find((one) => lastPart(one.group) === group);
       return {
@@ -149,19 +127,7 @@ function backendSteps(balancer: Balancer): readonly Step[] {
             },
           ],
         },
-        make: [
-          run(
-            'compute',
-            'backend-services',
-            'add-backend',
-            names.backend,
-            '--global',
-            `--instance-group=${group}`,
-            `--instance-group-zone=${zone}`,
-            '--balancing-mode=RATE',
-            '--max-rate-per-instance=1000',
-          ),
-        ],
+        make: [run('add-backend', ...groupFlags(place), '--balancing-mode=RATE', '--max-rate-per-instance=1000')],
         goesWith: title,
       };
     }),
@@ -170,7 +136,8 @@ function backendSteps(balancer: Balancer): readonly Step[] {
 
 export function balancerSteps(balancer: Balancer): readonly Step[] {
   const { project, cidrs } = balancer;
-  const { ask, run } = gcloudOf(project);
+  const address = resourceOf(project, 'compute addresses', names.address, '--global');
+  const { ask, run } = resourceOf(project, 'compute health-checks', names.healthCheck, '--global');
   const check = [
     '--use-serving-port',
     '--request-path=/health/live',
@@ -180,33 +147,28 @@ export function balancerSteps(balancer: Balancer): readonly Step[] {
     '--unhealthy-threshold=3',
   ];
   return [
-    {
-      title: `address ${names.address} on the internet`,
-      look: { argv: ask('compute', 'addresses', 'describe', names.address, '--global') },
-      make: [run('compute', 'addresses', 'create', names.address, '--global', '--ip-version=IPV4')],
-      remove: [run('compute', 'addresses', 'delete', names.address, '--global')],
-    },
+    address.step(`address ${names.address} on the internet`, ['--ip-version=IPV4']),
     {
       title: `health check ${names.healthCheck}`,
       look: {
-        argv: ask('compute', 'health-checks', 'describe', names.healthCheck, '--global'),
+        argv: ask('describe'),
         expects: [
           {
             what: 'check timing',
             wanted: { checkIntervalSec: 10, timeoutSec: 5, healthyThreshold: 2, unhealthyThreshold: 3 },
             of: (found) => found,
-            fix: run('compute', 'health-checks', 'update', 'http', names.healthCheck, '--global', ...check),
+            fix: run('update http', ...check),
           },
           {
             what: 'check path',
             wanted: '/health/live',
             of: (found) => asObject(asObject(found).httpHealthCheck).requestPath,
-            fix: run('compute', 'health-checks', 'update', 'http', names.healthCheck, '--global', ...check),
+            fix: run('update http', ...check),
           },
         ],
       },
-      make: [run('compute', 'health-checks', 'create', 'http', names.healthCheck, '--global', ...check)],
-      remove: [run('compute', 'health-checks', 'delete', names.healthCheck, '--global')],
+      make: [run('create http', ...check)],
+      remove: [run('delete')],
     },
     ...groupSteps(balancer),
     ...(cidrs.length > 0 ? [policyStep(project, cidrs, balancer.files.policy)] : []),

@@ -1,6 +1,6 @@
 /** The steps for the load balancer's front end: URL map, certificate, proxies and forwarding rules. Pure. */
 import { names, ports } from './layout.ts';
-import { gcloudOf } from './planProject.ts';
+import { resourceOf } from './planProject.ts';
 import { asObject, lastOf, type Step } from './step.ts';
 
 interface Front {
@@ -20,117 +20,53 @@ export const redirectFile = `${JSON.stringify(
 )}\n`;
 
 export function frontSteps({ project, domain, redirect }: Front): readonly Step[] {
-  const { ask, run } = gcloudOf(project);
-  const compute = (kind: string, name: string): readonly string[] => ask('compute', kind, 'describe', name, '--global');
-  const webMap = domain === null ? names.urlMap : names.redirect;
-  const rule = (name: string, proxy: string, flag: string, port: number): Step => ({
-    title: `port ${port} of the address`,
-    look: {
-      argv: compute('forwarding-rules', name),
-      expects: [{ what: 'proxy', wanted: proxy, of: lastOf('target') }],
-    },
-    make: [
-      run(
-        'compute',
-        'forwarding-rules',
-        'create',
-        name,
-        '--global',
+  const globalOf = (kind: string, name: string) => resourceOf(project, `compute ${kind}`, name, '--global');
+  const rule = (name: string, proxy: string, flag: string, port: number): Step =>
+    globalOf('forwarding-rules', name).step(
+      `port ${port} of the address`,
+      [
         '--load-balancing-scheme=EXTERNAL_MANAGED',
         '--network-tier=PREMIUM',
         `--address=${names.address}`,
         `${flag}=${proxy}`,
         `--ports=${port}`,
-      ),
-    ],
-    remove: [run('compute', 'forwarding-rules', 'delete', name, '--global')],
-  });
-  const map: Step = {
-    title: `URL map ${names.urlMap}`,
-    look: {
-      argv: compute('url-maps', names.urlMap),
-      expects: [{ what: 'backend', wanted: names.backend, of: lastOf('defaultService') }],
-    },
-    make: [run('compute', 'url-maps', 'create', names.urlMap, '--global', `--default-service=${names.backend}`)],
-    remove: [run('compute', 'url-maps', 'delete', names.urlMap, '--global')],
-  };
-  const secure: readonly Step[] =
-    domain === null
-      ? []
-      : [
-          {
-            title: `certificate for ${domain}`,
-            look: {
-              argv: compute('ssl-certificates', names.certificate),
-              expects: [
-                { what: 'domains', wanted: [domain], of: (found) => asObject(asObject(found).managed).domains },
-              ],
-            },
-            make: [run('compute', 'ssl-certificates', 'create', names.certificate, '--global', `--domains=${domain}`)],
-            remove: [run('compute', 'ssl-certificates', 'delete', names.certificate, '--global')],
-          },
-          {
-            title: `HTTPS proxy ${names.proxyTls}`,
-            look: { argv: compute('target-https-proxies', names.proxyTls) },
-            make: [
-              run(
-                'compute',
-                'target-https-proxies',
-                'create',
-                names.proxyTls,
-                '--global',
-                `--url-map=${names.urlMap}`,
-                `--ssl-certificates=${names.certificate}`,
-                '--global-ssl-certificates',
-                '--global-url-map',
-              ),
-            ],
-            remove: [run('compute', 'target-https-proxies', 'delete', names.proxyTls, '--global')],
-          },
-          {
-            title: `redirect to https ${names.redirect}`,
-            look: { argv: compute('url-maps', names.redirect) },
-            make: [run('compute', 'url-maps', 'import', names.redirect, '--global', `--source=${redirect}`)],
-            remove: [run('compute', 'url-maps', 'delete', names.redirect, '--global')],
-          },
-        ];
-  return [
-    map,
-    ...secure,
-    {
-      title: `HTTP proxy ${names.proxy}`,
-      look: {
-        argv: compute('target-http-proxies', names.proxy),
-        expects: [
-          {
-            what: 'URL map',
-            wanted: webMap,
-            of: lastOf('urlMap'),
-            fix: run(
-              'compute',
-              'target-http-proxies',
-              'update',
-              names.proxy,
-              '--global',
-              `--url-map=${webMap}`,
-              '--global-url-map',
-            ),
-          },
-        ],
-      },
-      make: [
-        run(
-          'compute',
-          'target-http-proxies',
-          'create',
-          names.proxy,
-          '--global',
-          `--url-map=${webMap}`,
-          '--global-url-map',
-        ),
       ],
-      remove: [run('compute', 'target-http-proxies', 'delete', names.proxy, '--global')],
+      { what: 'proxy', wanted: proxy, of: lastOf('target') },
+    );
+  const redirectMap = globalOf('url-maps', names.redirect);
+  const secure: readonly Step[] = [
+    globalOf('ssl-certificates', names.certificate).step(`certificate for ${domain}`, [`--domains=${domain}`], {
+      what: 'domains',
+      wanted: [domain],
+      of: (found) => asObject(asObject(found).managed).domains,
+    }),
+    globalOf('target-https-proxies', names.proxyTls).step(`HTTPS proxy ${names.proxyTls}`, [
+      `--url-map=${names.urlMap}`,
+      `--ssl-certificates=${names.certificate}`,
+      '--global-ssl-certificates',
+      '--global-url-map',
+    ]),
+    {
+      ...redirectMap.step(`redirect to https ${names.redirect}`, []),
+      make: [redirectMap.run('import', `--source=${redirect}`)],
     },
+  ];
+  const httpProxy = globalOf('target-http-proxies', names.proxy);
+  const webMap = domain === null ? names.urlMap : names.redirect;
+  const toWebMap = [`--url-map=${webMap}`, '--global-url-map'];
+  return [
+    globalOf('url-maps', names.urlMap).step(`URL map ${names.urlMap}`, [`--default-service=${names.backend}`], {
+      what: 'backend',
+      wanted: names.backend,
+      of: lastOf('defaultService'),
+    }),
+    ...(domain === null ? [] : secure),
+    httpProxy.step(`HTTP proxy ${names.proxy}`, toWebMap, {
+      what: 'URL map',
+      wanted: webMap,
+      of: lastOf('urlMap'),
+      fix: httpProxy.run('update', ...toWebMap),
+    }),
     ...(domain === null ? [] : [rule(names.ruleTls, names.proxyTls, '--target-https-proxy', ports.frontTls)]),
     rule(names.rule, names.proxy, '--target-http-proxy', ports.front),
   ];

@@ -1,7 +1,7 @@
 /** Steps for disks, network and VMs. Pure. */
 import { balancerRanges, iapRange } from './cloudInit.ts';
 import { accountOf, names, type Place, ports, system, tag, tags } from './layout.ts';
-import { gcloudOf } from './planProject.ts';
+import { gcloudOf, resourceOf } from './planProject.ts';
 import { asArray, asObject, type Expectation, lastOf, type Step } from './step.ts';
 
 const of = (name: string) => (found: unknown) => asObject(found)[name];
@@ -35,102 +35,52 @@ export function diskSteps({
   diskType,
   archive,
 }: Pick<Machines, 'project' | 'places' | 'diskGb' | 'diskType' | 'archive'>): readonly Step[] {
-  const { ask, run } = gcloudOf(project);
-  return places.map(({ disk, zone, id }) => ({
-    title: `data disk ${disk} in ${zone}`,
-    look: {
-      argv: ask('compute', 'disks', 'describe', disk, `--zone=${zone}`),
-      expects: [
-        {
-          what: 'size in GB, at least',
-          wanted: true,
-          of: (found) => Number(asObject(found).sizeGb) >= diskGb,
-          fix: run('compute', 'disks', 'resize', disk, `--zone=${zone}`, `--size=${diskGb}GB`),
-          // The file system grows when it is mounted (gcp/mount-data.sh).
-          note: whenRestarted,
-        },
-        {
-          what: 'archive label',
-          wanted: archive === true,
-          of: hasArchiveLabel,
-          fix: archive
-            ? run('compute', 'disks', 'add-labels', disk, `--zone=${zone}`, '--labels=archive=on')
-            : run('compute', 'disks', 'remove-labels', disk, `--zone=${zone}`, '--labels=archive'),
-        },
-      ],
-    },
-    make: [
-      run(
-        'compute',
-        'disks',
-        'create',
-        disk,
-        `--zone=${zone}`,
-        `--type=${diskType}`,
-        `--size=${diskGb}GB`,
-        `--labels=app=${names.app},node-id=${id}${archive ? ',archive=on' : ''}`,
-      ),
-    ],
-    remove: [run('compute', 'disks', 'delete', disk, `--zone=${zone}`)],
-    keep: 'data',
-  }));
+  return places.map(({ disk, zone, id }) => {
+    const { run, step } = resourceOf(project, 'compute disks', disk, `--zone=${zone}`);
+    const size = `--size=${diskGb}GB`;
+    const labels = `--labels=app=${names.app},node-id=${id}${archive ? ',archive=on' : ''}`;
+    const isLargeEnough: Expectation = {
+      what: 'size in GB, at least',
+      wanted: true,
+      of: (found) => Number(asObject(found).sizeGb) >= diskGb,
+      fix: run('resize', size),
+      // The file system grows when it is mounted (gcp/mount-data.sh).
+      note: whenRestarted,
+    };
+    const isLabelled: Expectation = {
+      what: 'archive label',
+      wanted: archive === true,
+      of: hasArchiveLabel,
+      fix: archive ? run('add-labels', '--labels=archive=on') : run('remove-labels', '--labels=archive'),
+    };
+    const title = `data disk ${disk} in ${zone}`;
+    return { ...step(title, [`--type=${diskType}`, size, labels], isLargeEnough, isLabelled), keep: 'data' };
+  });
 }
 
 export function networkSteps({ project, places }: Machines): readonly Step[] {
   const { ask, run } = gcloudOf(project);
   const network = `--network=${names.network}`;
   const firewall = (name: string, title: string, allowed: string, from: readonly string[], fromTags = false): Step => {
-    const sources = fromTags ? `--source-tags=${from.join(',')}` : `--source-ranges=${from.join(',')}`;
-    return {
-      title: `firewall: ${title}`,
-      look: {
-        argv: ask('compute', 'firewall-rules', 'describe', name),
-        expects: [
-          {
-            what: 'allowed traffic',
-            wanted: { ports: ruleText(allowed).split(','), from },
-            of: (found) => {
-              const { allowed: rules, sourceRanges, sourceTags } = asObject(found);
-              return { ports: rulesOf(rules), from: fromTags ? sourceTags : sourceRanges };
-            },
-            fix: run('compute', 'firewall-rules', 'update', name, `--rules=${ruleText(allowed)}`, sources),
-          },
-        ],
+    const rule = resourceOf(project, 'compute firewall-rules', name);
+    const traffic = [`--rules=${ruleText(allowed)}`, `--source-${fromTags ? 'tags' : 'ranges'}=${from.join(',')}`];
+    const flags = [network, '--direction=INGRESS', '--action=ALLOW', ...traffic, `--target-tags=${tag}`];
+    return rule.step(`firewall: ${title}`, flags, {
+      what: 'allowed traffic',
+      wanted: { ports: ruleText(allowed).split(','), from },
+      of: (found) => {
+        const { allowed: rules, sourceRanges, sourceTags } = asObject(found);
+        return { ports: rulesOf(rules), from: fromTags ? sourceTags : sourceRanges };
       },
-      make: [
-        run(
-          'compute',
-          'firewall-rules',
-          'create',
-          name,
-          network,
-          '--direction=INGRESS',
-          '--action=ALLOW',
-          `--rules=${ruleText(allowed)}`,
-          sources,
-          `--target-tags=${tag}`,
-        ),
-      ],
-      remove: [run('compute', 'firewall-rules', 'delete', name)],
-    };
+      fix: rule.run('update', ...traffic),
+    });
   };
   return [
-    {
-      title: `network ${names.network}`,
-      look: { argv: ask('compute', 'networks', 'describe', names.network) },
-      make: [
-        run(
-          'compute',
-          'networks',
-          'create',
-          names.network,
-          '--subnet-mode=custom',
-          '--bgp-routing-mode=regional',
-          '--mtu=1460',
-        ),
-      ],
-      remove: [run('compute', 'networks', 'delete', names.network)],
-    },
+    resourceOf(project, 'compute networks', names.network).step(`network ${names.network}`, [
+      '--subnet-mode=custom',
+      '--bgp-routing-mode=regional',
+      '--mtu=1460',
+    ]),
     ...places.map(
       ({ subnet, subnetRange, region }): Step => ({
         title: `subnet ${subnet} in ${region}`,
@@ -140,12 +90,7 @@ export function networkSteps({ project, places }: Machines): readonly Step[] {
         },
         make: [
           run(
-            'compute',
-            'networks',
-            'subnets',
-            'create',
-            subnet,
-            network,
+            ...['compute', 'networks', 'subnets', 'create', subnet, network],
             `--region=${region}`,
             `--range=${subnetRange}`,
             // Lets the VMs reach Google's APIs and registry without a public address.
@@ -155,26 +100,12 @@ export function networkSteps({ project, places }: Machines): readonly Step[] {
         remove: [run('compute', 'networks', 'subnets', 'delete', subnet, `--region=${region}`)],
       }),
     ),
-    ...places.map(
-      ({ address, subnet, ip, region }): Step => ({
-        title: `internal address ${ip} in ${region}`,
-        look: {
-          argv: ask('compute', 'addresses', 'describe', address, `--region=${region}`),
-          expects: [{ what: 'address', wanted: ip, of: of('address') }],
-        },
-        make: [
-          run(
-            'compute',
-            'addresses',
-            'create',
-            address,
-            `--region=${region}`,
-            `--subnet=${subnet}`,
-            `--addresses=${ip}`,
-          ),
-        ],
-        remove: [run('compute', 'addresses', 'delete', address, `--region=${region}`)],
-      }),
+    ...places.map(({ address, subnet, ip, region }) =>
+      resourceOf(project, 'compute addresses', address, `--region=${region}`).step(
+        `internal address ${ip} in ${region}`,
+        [`--subnet=${subnet}`, `--addresses=${ip}`],
+        { what: 'address', wanted: ip, of: of('address') },
+      ),
     ),
     firewall(names.allowChecks, 'load balancer and its health checks', `tcp:${ports.node}`, balancerRanges),
     firewall(names.allowPeers, 'traffic between the nodes', `tcp:${ports.peers}`, [tag], true),
@@ -202,22 +133,21 @@ const metadataOf = (name: string) => (found: unknown) =>
 
 export function machineSteps(machines: Omit<Machines, 'diskGb' | 'diskType' | 'archive'>): readonly Step[] {
   const { project, places, machineType, image, userData } = machines;
-  const { ask, run } = gcloudOf(project);
   return places.map((place): Step => {
     const { name, zone, subnet, ip, disk, id } = place;
-    const at = `--zone=${zone}`;
+    const { ask, run } = resourceOf(project, 'compute instances', name, `--zone=${zone}`);
     const { path, content } = userData(place);
     const setting = (what: string, key: string, wanted: string, flag: string): Expectation => ({
       what,
       wanted,
       of: metadataOf(key),
-      fix: run('compute', 'instances', 'add-metadata', name, at, flag),
+      fix: run('add-metadata', flag),
       note: whenRestarted,
     });
     return {
       title: `VM ${name} in ${zone}`,
       look: {
-        argv: ask('compute', 'instances', 'describe', name, at),
+        argv: ask('describe'),
         expects: [
           { what: 'machine type', wanted: machineType, of: lastOf('machineType') },
           {
@@ -227,18 +157,14 @@ export function machineSteps(machines: Omit<Machines, 'diskGb' | 'diskType' | 'a
           },
           setting('settings', 'user-data', content, `--metadata-from-file=user-data=${path}`),
           setting('image', 'distributed-log-image', image, `--metadata=distributed-log-image=${image}`),
-          {
-            what: 'state',
-            wanted: 'RUNNING',
-            of: of('status'),
-            fix: run('compute', 'instances', 'start', name, at),
-          },
+          { what: 'state', wanted: 'RUNNING', of: of('status'), fix: run('start') },
         ],
       },
       make: [
         {
           ...run(
-            ...['compute', 'instances', 'create', name, at, `--machine-type=${machineType}`],
+            'create',
+            `--machine-type=${machineType}`,
             `--image-family=${system.family}`,
             `--image-project=${system.project}`,
             '--boot-disk-size=10GB',
@@ -259,7 +185,7 @@ export function machineSteps(machines: Omit<Machines, 'diskGb' | 'diskType' | 'a
           retryOn: /service ?account.*(?:does not exist|was not found)|resourceNotReady|is not ready/i,
         },
       ],
-      remove: [run('compute', 'instances', 'delete', name, at)],
+      remove: [run('delete')],
     };
   });
 }

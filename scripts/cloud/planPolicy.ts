@@ -8,7 +8,7 @@
  */
 import { isIP } from 'node:net';
 import { names } from './layout.ts';
-import { gcloudOf } from './planProject.ts';
+import { gcloudOf, resourceOf } from './planProject.ts';
 import { asArray, asObject, type Command, type Step } from './step.ts';
 
 /** The most ranges in one rule. */
@@ -107,22 +107,12 @@ function changesOf(project: string, found: Admission, wanted: readonly string[])
 }
 
 export function policyStep(project: string, cidrs: readonly string[], file: string): Step {
-  const { ask, run } = gcloudOf(project);
+  const { step } = resourceOf(project, 'compute security-policies', names.policy);
   const wanted = distinct(cidrs);
-  return {
-    title: `security policy ${names.policy}`,
-    look: {
-      argv: ask('compute', 'security-policies', 'describe', names.policy),
-      expects: [
-        {
-          what: 'addresses',
-          wanted: { allowed: wanted, refusesOthers: true },
-          of: admissionOf,
-          fix: (found) => changesOf(project, found as Admission, wanted),
-        },
-      ],
-    },
-    make: [run('compute', 'security-policies', 'create', names.policy, `--file-name=${file}`, '--file-format=yaml')],
-    remove: [run('compute', 'security-policies', 'delete', names.policy)],
-  };
+  return step(`security policy ${names.policy}`, [`--file-name=${file}`, '--file-format=yaml'], {
+    what: 'addresses',
+    wanted: { allowed: wanted, refusesOthers: true },
+    of: admissionOf,
+    fix: (found) => changesOf(project, found as Admission, wanted),
+  });
 }

@@ -1,7 +1,7 @@
 /** The steps for project-wide resources: APIs, the image repository, the VMs' service account and the secrets. Pure. */
 import { type GoogleRepository, googleRepository } from '../image/plan.ts';
 import { accountOf, names } from './layout.ts';
-import { asArray, asObject, type Command, type Step } from './step.ts';
+import { asArray, asObject, type Command, type Expectation, type Step } from './step.ts';
 
 const apis = [
   'compute',
@@ -25,6 +25,22 @@ export const gcloudOf = (project: string): Gcloud => ({
   run: (...words) => ({ argv: ['gcloud', ...words, `--project=${project}`, '--quiet'] }),
 });
 
+/** Builds the command lines for one resource. They all have the form `gcloud KIND VERB NAME SCOPE FLAGS`. */
+export function resourceOf(project: string, kind: string, name: string, ...scope: readonly string[]) {
+  const gcloud = gcloudOf(project);
+  const words = (verb: string): readonly string[] => [...`${kind} ${verb}`.split(' '), name, ...scope];
+  const ask = (verb: string): readonly string[] => gcloud.ask(...words(verb));
+  const run = (verb: string, ...flags: readonly string[]): Command => gcloud.run(...words(verb), ...flags);
+  /** The usual step: `describe` finds the resource, `create` makes it with these flags, and `delete` removes it. */
+  const step = (title: string, flags: readonly string[], ...expects: readonly Expectation[]): Step => ({
+    title,
+    look: { argv: ask('describe'), expects },
+    make: [run('create', ...flags)],
+    remove: [run('delete')],
+  });
+  return { ask, run, step };
+}
+
 /** The registry has already been validated with the options (options.ts). */
 export function repositoryOf(registry: string): GoogleRepository {
   const repository = googleRepository(registry);
@@ -32,12 +48,15 @@ export function repositoryOf(registry: string): GoogleRepository {
   return repository;
 }
 
+function imagesOf(registry: string) {
+  const { project, repository, location } = repositoryOf(registry);
+  return { repository, ...resourceOf(project, 'artifacts repositories', repository, `--location=${location}`) };
+}
+
 /** The steps that must run before an image can be pushed. */
 export function prerequisiteSteps(project: string, registry: string): readonly Step[] {
   const { ask, run } = gcloudOf(project);
-  const repository = repositoryOf(registry);
-  const inRepository = gcloudOf(repository.project);
-  const at = `--location=${repository.location}`;
+  const images = imagesOf(registry);
   return [
     {
       title: 'APIs of the project',
@@ -52,18 +71,9 @@ export function prerequisiteSteps(project: string, registry: string): readonly S
       keep: 'always',
     },
     {
-      title: `image repository ${repository.repository}`,
-      look: { argv: inRepository.ask('artifacts', 'repositories', 'describe', repository.repository, at) },
-      make: [
-        inRepository.run(
-          'artifacts',
-          'repositories',
-          'create',
-          repository.repository,
-          at,
-          '--repository-format=docker',
-        ),
-      ],
+      title: `image repository ${images.repository}`,
+      look: { argv: images.ask('describe') },
+      make: [images.run('create', '--repository-format=docker')],
       keep: 'always',
     },
   ];
@@ -103,8 +113,7 @@ export function identitySteps(project: string, registry: string): readonly Step[
   const { ask, run } = gcloudOf(project);
   const email = accountOf(project);
   const member = `serviceAccount:${email}`;
-  const repository = repositoryOf(registry);
-  const inRepository = gcloudOf(repository.project);
+  const images = imagesOf(registry);
   const ofProject = (what: string, role: string): Step =>
     binding(what, role, member, ask('projects', 'get-iam-policy', project), (verb) => run('projects', verb, project));
   return [
@@ -116,49 +125,17 @@ export function identitySteps(project: string, registry: string): readonly Step[
     },
     ofProject('nodes may write logs', 'roles/logging.logWriter'),
     ofProject('nodes may write metrics', 'roles/monitoring.metricWriter'),
-    binding(
-      'nodes may read images',
-      'roles/artifactregistry.reader',
-      member,
-      inRepository.ask(
-        'artifacts',
-        'repositories',
-        'get-iam-policy',
-        repository.repository,
-        `--location=${repository.location}`,
-      ),
-      (verb) =>
-        inRepository.run('artifacts', 'repositories', verb, repository.repository, `--location=${repository.location}`),
-    ),
+    binding('nodes may read images', 'roles/artifactregistry.reader', member, images.ask('get-iam-policy'), images.run),
   ];
 }
 
 function secretSteps(project: string, name: string, which: 'cluster' | 'token', shown: string): readonly Step[] {
-  const { ask, run } = gcloudOf(project);
-  const create = run(
-    'secrets',
-    'create',
-    name,
-    '--replication-policy=automatic',
-    `--labels=app=${names.app}`,
-    '--data-file=-',
-  );
-  const look = ask('secrets', 'get-iam-policy', name);
+  const { ask, run, step } = resourceOf(project, 'secrets', name);
+  const create = run('create', '--replication-policy=automatic', `--labels=app=${names.app}`, '--data-file=-');
+  const member = `serviceAccount:${accountOf(project)}`;
   return [
-    {
-      title: `secret ${name}`,
-      look: { argv: ask('secrets', 'describe', name) },
-      make: [{ ...create, stdin: { secret: which, shown } }],
-      remove: [run('secrets', 'delete', name)],
-      keep: 'data',
-    },
-    binding(
-      `nodes may read ${name}`,
-      'roles/secretmanager.secretAccessor',
-      `serviceAccount:${accountOf(project)}`,
-      look,
-      (verb) => run('secrets', verb, name),
-    ),
+    { ...step(`secret ${name}`, []), make: [{ ...create, stdin: { secret: which, shown } }], keep: 'data' },
+    binding(`nodes may read ${name}`, 'roles/secretmanager.secretAccessor', member, ask('get-iam-policy'), run),
   ];
 }
 
