@@ -6,7 +6,7 @@ import { settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { LeaderSpell, WriteSample } from './results.ts';
-import { ms } from './statistics.ts';
+import { ms, since, spellsSince } from './statistics.ts';
 import { LeaderWatch } from './watch.ts';
 
 const clients = 6;
@@ -44,7 +44,7 @@ export async function durability(context: Context): Promise<Measured<'durability
   say.progress('waiting for them to come back');
   const back = await pollUntil(() => (watch.leaderOfAll === null ? undefined : now()), backWithinMs, 5);
   await pause(afterMs);
-  const writes = (await load.stop()).map((write) => ({ ...write, atMs: ms(write.atMs - killedAt) }));
+  const writes = since(killedAt, await load.stop());
   const spells = await watch.stop();
   await settled(cluster, backWithinMs);
 
@@ -66,14 +66,7 @@ export async function durability(context: Context): Promise<Measured<'durability
   };
   return {
     parameters: { loadMs, downMs, clients },
-    samples: {
-      writes,
-      leaders: spells.map((spell) => ({
-        ...spell,
-        fromMs: ms(spell.fromMs - killedAt),
-        toMs: ms(spell.toMs - killedAt),
-      })),
-    },
+    samples: { writes, leaders: spellsSince(killedAt, spells) },
     figures,
     promises: [
       { promise: 'all nodes were dead', held: died.size === ids.length, detail: `${died.size} of ${ids.length}` },

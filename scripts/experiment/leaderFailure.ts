@@ -9,7 +9,7 @@ import { type Cluster, leaderOf, majorityOf, nodeOf, settled, Unusable } from '.
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { FailureRound, LeaderSpell, WriteSample } from './results.ts';
-import { gapAround, ms, spreadOf } from './statistics.ts';
+import { gapAround, ms, since, spellsSince, spreadOf } from './statistics.ts';
 import { LeaderWatch, spellsTold, storiesOf } from './watch.ts';
 
 const clients = 6;
@@ -49,11 +49,6 @@ function agreedAt(
   for (const { node, fromMs } of named) first.set(node, Math.min(fromMs, first.get(node) ?? fromMs));
   return [...first.values()].sort((a, b) => a - b)[majority - 1] ?? null;
 }
-
-const since = <T extends { readonly atMs: number }>(at: number, all: readonly T[]): readonly T[] =>
-  all.map((each) => ({ ...each, atMs: ms(each.atMs - at) }));
-const spellsSince = (at: number, spells: readonly LeaderSpell[]): readonly LeaderSpell[] =>
-  spells.map((spell) => ({ ...spell, fromMs: ms(spell.fromMs - at), toMs: ms(spell.toMs - at) }));
 
 /** Waits for the preferred leader to take over again after its restart, so that this does not disturb the next round. */
 async function leaderAgain(cluster: Cluster, usual: number): Promise<number> {

@@ -9,7 +9,7 @@ import { type Cluster, majorityOf, nodeOf, settled, Unusable } from './cluster.t
 import type { Context, Measured } from './experiment.ts';
 import { Load } from './load.ts';
 import type { WriteSample } from './results.ts';
-import { ms } from './statistics.ts';
+import { ms, since, spellsSince } from './statistics.ts';
 import { LeaderWatch, storiesOf } from './watch.ts';
 
 /** The number of clients per node. */
@@ -103,7 +103,7 @@ export async function partition(context: Context): Promise<Measured<'partition'>
     load.records.some((write) => minority.includes(write.node) && isAcknowledged(write) && write.atMs > healedAt);
   await pollUntil(() => hasResumed() || undefined, agreeWithinMs, 20);
   await pause(afterMs);
-  const writes = (await load.stop()).map((write) => ({ ...write, atMs: ms(write.atMs - cutAt) }));
+  const writes = since(cutAt, await load.stop());
   const spells = await watch.stop();
   const story = await storiesOf(cluster, cutAt - beforeMs, Date.now() - now());
   await settled(cluster, agreeWithinMs);
@@ -139,15 +139,7 @@ export async function partition(context: Context): Promise<Measured<'partition'>
   const codes = Object.entries(refusals).map(([code, count]) => `${count} ${code}`);
   return {
     parameters: { apartMs: wantedMs, clients: homes.length, timeoutMs },
-    samples: {
-      writes,
-      leaders: spells.map((spell) => ({
-        ...spell,
-        fromMs: ms(spell.fromMs - cutAt),
-        toMs: ms(spell.toMs - cutAt),
-      })),
-      story: story.map((mark) => ({ ...mark, atMs: ms(mark.atMs - cutAt) })),
-    },
+    samples: { writes, leaders: spellsSince(cutAt, spells), story: since(cutAt, story) },
     figures,
     promises: [
       {

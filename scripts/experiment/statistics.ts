@@ -1,5 +1,5 @@
 /** Statistics over samples. Pure. An empty set gives zeros, so that a run without any success still has a result. */
-import type { Spread } from './results.ts';
+import type { LeaderSpell, Spread } from './results.ts';
 
 const rounded = (value: number): number => Math.round(value * 1000) / 1000;
 
@@ -46,3 +46,9 @@ export function gapAround(moments: readonly number[], at: number, from: number, 
 
 /** Rounds a time to a microsecond. More precision would be noise. */
 export const ms = rounded;
+
+/** These two shift times so that they count from `at`. */
+export const since = <T extends { readonly atMs: number }>(at: number, all: readonly T[]): readonly T[] =>
+  all.map((each) => ({ ...each, atMs: ms(each.atMs - at) }));
+export const spellsSince = (at: number, spells: readonly LeaderSpell[]): readonly LeaderSpell[] =>
+  spells.map((spell) => ({ ...spell, fromMs: ms(spell.fromMs - at), toMs: ms(spell.toMs - at) }));

@@ -52,36 +52,41 @@ function byLabel<Name extends ExperimentName>(
   return Object.fromEntries(found);
 }
 
-function concurrencyRows(runs: readonly Run[]): readonly TableRow[] {
-  const row = (
+/** Returns a function that makes the rows of one experiment, without a planned value or a floor. */
+const rowMaker =
+  <Name extends ExperimentName>(runs: readonly Run[], experiment: Name) =>
+  (
     key: string,
     words: string,
     unit: TableRow['unit'],
-    planned: number,
     better: TableRow['better'],
-    of: (run: RunOf<'concurrency'>) => number,
-    floor: ByLabel = {},
-  ): TableRow => ({
-    key: `concurrency.${key}`,
-    experiment: 'concurrency',
-    words,
-    unit,
-    plan: planned,
-    better,
-    ours: byLabel(runs, 'concurrency', of),
-    floor,
-  });
+    of: (figures: RunOf<Name>['figures']) => number | null,
+    digits?: number,
+  ): TableRow => {
+    const ours = byLabel(runs, experiment, ({ figures }) => of(figures), digits);
+    return { key: `${experiment}.${key}`, experiment, words, unit, plan: null, better, ours, floor: {} };
+  };
+
+function concurrencyRows(runs: readonly Run[]): readonly TableRow[] {
+  const row = rowMaker(runs, 'concurrency');
   const floor = byLabel(runs, 'concurrency', ({ figures }) => figures.floorMs);
   // A client has one message outstanding, so it can send at most one per round trip.
   const most = byLabel(runs, 'concurrency', ({ figures, parameters }) =>
     figures.floorMs ? (1_000 * parameters.clients) / figures.floorMs : null,
   );
   return [
-    row('acknowledged', 'messages acknowledged', 'messages', plan.acknowledged, 'more', (r) => r.figures.acknowledged),
-    row('average', 'latency, average', 'ms', plan.averageMs, 'less', (r) => r.figures.latencyMs.average, floor),
-    row('p95', 'latency, 95th percentile', 'ms', plan.p95Ms, 'less', (r) => r.figures.latencyMs.p95, floor),
-    row('throughput', 'throughput', 'msg/s', plan.messagesPerSecond, 'more', (r) => r.figures.messagesPerSecond, most),
-    row('violations', 'causality violations', '', 0, 'less', (r) => r.figures.violations),
+    {
+      ...row('acknowledged', 'messages acknowledged', 'messages', 'more', (f) => f.acknowledged),
+      plan: plan.acknowledged,
+    },
+    { ...row('average', 'latency, average', 'ms', 'less', (f) => f.latencyMs.average), plan: plan.averageMs, floor },
+    { ...row('p95', 'latency, 95th percentile', 'ms', 'less', (f) => f.latencyMs.p95), plan: plan.p95Ms, floor },
+    {
+      ...row('throughput', 'throughput', 'msg/s', 'more', (f) => f.messagesPerSecond),
+      plan: plan.messagesPerSecond,
+      floor: most,
+    },
+    { ...row('violations', 'causality violations', '', 'less', (f) => f.violations), plan: 0 },
   ];
 }
 
@@ -113,75 +118,45 @@ function pairRows(runs: readonly Run[]): readonly TableRow[] {
   });
 }
 
-/** The rows for which the plan has no numbers. It kept its log in memory and did not test partitions. */
-function furtherRows(runs: readonly Run[]): readonly TableRow[] {
-  const row = (
-    key: string,
-    experiment: ExperimentName,
-    words: string,
-    unit: TableRow['unit'],
-    better: TableRow['better'],
-    ours: ByLabel,
-  ): TableRow => ({ key, experiment, words, unit, plan: null, better, ours, floor: {} });
-  return [
-    row(
-      'leader-failure.gap',
-      'leader-failure',
-      "leader killed: from its last acknowledgement to its successor's first",
-      'ms',
-      'less',
-      byLabel(runs, 'leader-failure', ({ figures }) => figures.gapMs.p50, 0),
-    ),
-    row(
-      'partition.lost',
-      'partition',
-      'partition: acknowledged writes lost',
-      'messages',
-      'less',
-      byLabel(runs, 'partition', ({ figures }) => figures.lost),
-    ),
-    row(
-      'partition.agreedAgain',
-      'partition',
-      'partition healed: all name one leader again',
-      'ms',
-      'less',
-      byLabel(runs, 'partition', ({ figures }) => figures.agreedAgainMs, 0),
-    ),
-    row(
-      'durability.lost',
-      'durability',
-      'all nodes killed: acknowledged writes lost',
-      'messages',
-      'less',
-      byLabel(runs, 'durability', ({ figures }) => figures.lost),
-    ),
-    row(
-      'causality.concurrent',
-      'causality',
-      'concurrent messages told as concurrent, of those sent side by side',
-      '',
-      'more',
-      byLabel(runs, 'causality', ({ figures }) => figures.concurrentFound / Math.max(1, figures.sideBySide), 3),
-    ),
-  ];
-}
-
 function tableOf(runs: readonly Run[]): readonly TableRow[] {
+  const failure = rowMaker(runs, 'leader-failure');
+  const partition = rowMaker(runs, 'partition');
+  const durability = rowMaker(runs, 'durability');
+  const causality = rowMaker(runs, 'causality');
   return [
     ...concurrencyRows(runs),
     {
-      key: 'leader-failure.recovered',
-      experiment: 'leader-failure',
-      words: 'leader killed: until a write is acknowledged again',
-      unit: 'ms',
+      ...failure(
+        'recovered',
+        'leader killed: until a write is acknowledged again',
+        'ms',
+        'less',
+        (f) => f.recoveredMs.p50,
+        0,
+      ),
       plan: plan.recoveryMs,
-      better: 'less',
-      ours: byLabel(runs, 'leader-failure', ({ figures }) => figures.recoveredMs.p50, 0),
-      floor: {},
     },
     ...pairRows(runs),
-    ...furtherRows(runs),
+    // The plan has no numbers for the rest. It kept its log in memory and did not test partitions.
+    failure(
+      'gap',
+      "leader killed: from its last acknowledgement to its successor's first",
+      'ms',
+      'less',
+      (f) => f.gapMs.p50,
+      0,
+    ),
+    partition('lost', 'partition: acknowledged writes lost', 'messages', 'less', (f) => f.lost),
+    partition('agreedAgain', 'partition healed: all name one leader again', 'ms', 'less', (f) => f.agreedAgainMs, 0),
+    durability('lost', 'all nodes killed: acknowledged writes lost', 'messages', 'less', (f) => f.lost),
+    causality(
+      'concurrent',
+      'concurrent messages told as concurrent, of those sent side by side',
+      '',
+      'more',
+      (f) => f.concurrentFound / Math.max(1, f.sideBySide),
+      3,
+    ),
   ];
 }
 
