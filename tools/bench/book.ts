@@ -9,6 +9,17 @@ export interface Row {
   readonly unit: string;
   readonly best: 'high' | 'low';
 }
+/** Returns a function that makes the rows of one scenario. Their ids and texts start with the given prefixes. */
+export const rowMaker =
+  (scenario: string, idPrefix = '', textPrefix = '') =>
+  (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
+    id: idPrefix + id,
+    scenario,
+    words: textPrefix + text,
+    unit,
+    best,
+  });
+
 export interface Measurement {
   readonly row: string;
   readonly system: string;

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { until } from '../../test/support/realCluster.ts';
-import type { Row } from './book.ts';
+import { rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
 import { clusterOf } from './own.ts';
@@ -57,13 +57,7 @@ async function measure(stage: Stage): Promise<void> {
   const { system, running, wanted, book, folder, say } = stage;
   const cluster = clusterOf(stage);
   const count = wanted.messages ?? wanted.million;
-  const row = (id: string, text: string, unit: string, best: Row['best']): Row => ({
-    id: `catch-up-${id}`,
-    scenario: 'catch-up',
-    words: `${words(count)} messages: ${text}`,
-    unit,
-    best,
-  });
+  const row = rowMaker('catch-up', 'catch-up-', `${words(count)} messages: `);
   const { leader } = await running.endpoints();
   const writer = await LoadProcess.start(system.name, 'socket', {
     ...filling,

@@ -4,13 +4,14 @@
  */
 import { encrypted, oldSecret, roll, type Step, steps } from '../../test/support/changeover.ts';
 import { keptReleases } from '../../test/support/releases.ts';
-import type { Row } from './book.ts';
+import { rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours, startOurs } from './ours.ts';
 import { VerdictBuilder } from './own.ts';
 import { pause, type Stage, textBytes, words } from './stage.ts';
 
 const calm: Step = { words: 'to what it is already', change: () => {} };
+const gapRow = rowMaker('changeover', 'changeover-');
 const mostMs = 200;
 /** How long to keep measuring after a restart. The preferred leader regains leadership two seconds after it has caught up. */
 const afterMs = 4_000;
@@ -38,13 +39,7 @@ export const changeover = {
           await pause(afterMs);
           const { longestGapMs, acknowledged } = await load.look();
           const name = `from ${release}, ${step.words}`;
-          const row: Row = {
-            id: `changeover-${1 + steps.indexOf(step)}`,
-            scenario: 'changeover',
-            words: `${name}: longest gap`,
-            unit: 'ms',
-            best: 'low',
-          };
+          const row = gapRow(`${1 + steps.indexOf(step)}`, `${name}: longest gap`, 'ms');
           book.add(row, system.name, longestGapMs);
           const isDone = step === calm || (await encrypted(old.cluster)).every((links) => links === '11');
           const line = `${name}: longest gap ${words(longestGapMs)} ms, ${words(acknowledged)} writes`;

@@ -9,7 +9,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
-import { median, type Row } from './book.ts';
+import { median, rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
 import { clusterOf, untilAcknowledged, VerdictBuilder } from './own.ts';
@@ -108,13 +108,7 @@ async function measure(stage: Stage): Promise<void> {
   const count = wanted.messages ?? 50_000_000;
   const leading = await cluster.leader();
   const { leader } = await running.endpoints();
-  const row = (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
-    id: `keep-${id}`,
-    scenario: 'keep',
-    words: text,
-    unit,
-    best,
-  });
+  const row = rowMaker('keep', 'keep-');
   await change(leading, { keep: { bytes: keptBytes, seconds: 0 } });
   const tenths: Tenth[] = [];
   const load = await LoadProcess.start(system.name, 'socket', { ...fullSpeed, at: [leader], bytes: storedTextBytes });

@@ -8,7 +8,7 @@
  *   least `--seconds`.
  */
 import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
-import type { Measured, Row, Verdict } from './book.ts';
+import { type Measured, rowMaker, type Verdict } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
@@ -35,13 +35,7 @@ const loadWords = ({ window, isKeyed }: KeyedLoad): string =>
   `${streams} streams x ${words(window)} in flight, ${isKeyed ? 'with' : 'without'} keys`;
 
 export function rowsOf(load: KeyedLoad) {
-  const row = (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
-    id: `${load.isKeyed ? 'keyed' : 'unkeyed'}-${load.window}${id}`,
-    scenario: 'keyed',
-    words: `${loadWords(load)}${text}`,
-    unit,
-    best,
-  });
+  const row = rowMaker('keyed', `${load.isKeyed ? 'keyed' : 'unkeyed'}-${load.window}`, loadWords(load));
   return {
     rate: row('', '', 'messages/s', 'high'),
     cpu: row('-cpu', ': CPU time at the leader', 'µs/message'),

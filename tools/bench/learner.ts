@@ -8,7 +8,7 @@
  */
 import { rmSync } from 'node:fs';
 import { type RealNode, until } from '../../test/support/realCluster.ts';
-import { median, type Row } from './book.ts';
+import { median, rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
 import { clusterOf, VerdictBuilder } from './own.ts';
@@ -99,13 +99,7 @@ async function measure(stage: Stage): Promise<void> {
   const judge = new VerdictBuilder();
   const newcomer = await cluster.join(4);
   for (const { id, name, load } of loads) {
-    const row = (what: string, text: string, unit: string, best: Row['best']): Row => ({
-      id: `learner-${id}${what}`,
-      scenario: 'learner',
-      words: `${name}${text}`,
-      unit,
-      best,
-    });
+    const row = rowMaker('learner', `learner-${id}`, name);
     const clients = await LoadProcess.start(system.name, 'http', { ...load, at, bytes: textBytes });
     try {
       await pause(wanted.warmMs);

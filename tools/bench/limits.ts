@@ -4,32 +4,20 @@
  * These limits leave out replication, which costs most. With one client, release 0.7.1 reached 0.63 of the rate of three bare
  * processes that only synced each message and replied. So even a log without any overhead of its own would not be twice as fast.
  */
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { endChild, tracked } from './children.ts';
 import { type Contest, record } from './comparison/compare.ts';
 import { textBytes, times } from './stage.ts';
-import {
-  type ClientCodec,
-  type CodecResult,
-  type Running,
-  type Shape,
-  type System,
-  textOf,
-  type WritePath,
-} from './systems.ts';
+import { type ClientCodec, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
 import { httpSpeaker, post, tcpClient } from './wires.ts';
 
 const script = fileURLToPath(new URL('./bareServer.js', import.meta.url));
-const all = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of all) child.kill('SIGKILL');
-});
 
 async function start(name: string): Promise<Running> {
-  const child = fork(script, [name], { execArgv: [] });
-  all.add(child);
+  const child = tracked(fork(script, [name], { execArgv: [] }));
   const port = await new Promise<number>((resolve, reject) => {
     child.once('message', (told) => resolve(told as number));
     child.once('exit', (code, signal) => reject(new Error(`the bare server exited: ${signal ?? code}`)));
@@ -40,12 +28,7 @@ async function start(name: string): Promise<Running> {
     folders: [],
     endpoints: async () => ({ leader: { host: '127.0.0.1', port }, others: [] }),
     processes: () => [{ name, pid: child.pid ?? 0 }],
-    stop: async () => {
-      const ended = new Promise((resolve) => child.once('exit', resolve));
-      child.kill('SIGKILL');
-      await ended;
-      all.delete(child);
-    },
+    stop: () => endChild(child),
   };
 }
 
@@ -55,7 +38,7 @@ function echoSpeaker({ bytes, numbered }: Shape): ClientCodec {
   let have = 0;
   return {
     encode: (n) => (numbered ? Buffer.from(textOf(n, bytes)) : text),
-    parse: (chunk): CodecResult => {
+    parse: (chunk) => {
       have += chunk.length;
       const done = Math.floor(have / bytes);
       have -= done * bytes;

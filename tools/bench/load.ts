@@ -6,34 +6,28 @@
  *
  * Every process started here is killed, at the latest when this process exits.
  */
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { endChild, tracked } from './children.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import type { Percentiles } from './histogram.ts';
 import type { DeliveryJob, LoadCommand, LoadReply } from './loadProcess.ts';
 import type { Endpoint } from './systems.ts';
 
 const script = fileURLToPath(new URL('./loadProcess.js', import.meta.url));
-const all = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of all) child.kill('SIGKILL');
-});
 
 export class LoadProcess {
-  readonly #child: ChildProcess;
+  readonly #child = tracked(fork(script, [], { execArgv: [] }));
   readonly #waiting: { resolve(told: LoadReply): void; reject(error: Error): void }[] = [];
   #exit: Error | undefined;
 
   constructor() {
-    this.#child = fork(script, [], { execArgv: [] });
-    all.add(this.#child);
     this.#child.on('message', (told: LoadReply) => {
       const waiting = this.#waiting.shift();
       if (told.type === 'failed') waiting?.reject(new Error(`load generator: ${told.words}`));
       else waiting?.resolve(told);
     });
     this.#child.on('exit', (code, signal) => {
-      all.delete(this.#child);
       this.#exit = new Error(`the load generator exited: ${signal ?? code}`);
       for (const { reject } of this.#waiting.splice(0)) reject(this.#exit);
     });
@@ -80,11 +74,8 @@ export class LoadProcess {
   finished(): Promise<LoadStats> {
     return this.#seen({ type: 'finish' });
   }
-  async end(): Promise<void> {
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    const ended = new Promise((resolve) => this.#child.once('exit', resolve));
-    this.#child.kill('SIGKILL');
-    await ended;
+  end(): Promise<void> {
+    return endChild(this.#child);
   }
 
   async deliver(system: string, way: string, job: DeliveryJob): Promise<Percentiles> {

@@ -5,11 +5,11 @@
  *   overload   offers twice the node's capacity for a while, then measures how soon it recovers
  */
 import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
-import type { Row } from './book.ts';
+import { type Row, rowMaker } from './book.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
-import { clusterOf, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
+import { clusterOf, elections, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
 import { measured, pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';
@@ -18,13 +18,6 @@ const percent = (part: number): string => `${Math.round(part * 100)} %`;
 
 const residents = (cluster: RealCluster): number[] =>
   cluster.nodes.filter(({ running }) => running).map(({ process }) => residentMiB(process?.pid ?? 0));
-
-const elections = async (cluster: RealCluster): Promise<number> => {
-  let sum = 0;
-  for (const node of cluster.nodes.filter(({ running }) => running))
-    sum += Number((await node.metrics()).leader_elections);
-  return sum;
-};
 
 // -------------------------------------------------------------------------------------------------------------- soak
 
@@ -125,18 +118,8 @@ const soak: Scenario = {
           `p99 ${meanwhile.latencyMs.p99.toFixed(1)} ms, before ${last.p99.toFixed(1)} ms`,
       );
       judge.look(peak <= mostMiB, `peak memory per node during catch-up was ${peak.toFixed(0)} MiB`);
-      const row = (id: string, text: string, unit: string, best: Row['best']): Row => ({
-        id,
-        scenario: 'soak',
-        words: text,
-        unit,
-        best,
-      });
-      book.add(
-        row('soak-catchup', 'catch-up of a follower under load', 'messages/s', 'high'),
-        system.name,
-        count / seconds,
-      );
+      const row = rowMaker('soak')('soak-catchup', 'catch-up of a follower under load', 'messages/s', 'high');
+      book.add(row, system.name, count / seconds);
       book.verdicts.push(
         judge.verdict('soak', system.name, {
           ratePerTenth: tenths.map((tenth) => tenth.rate),
@@ -176,25 +159,16 @@ const overload: Scenario = {
     const capacityMs = Math.max(leastCapacityMs, wanted.seconds * 1000);
     await measured(stage, way, { ...at, ...full }, capacityMs);
     const capacity = perSecond(await measured(stage, way, { ...at, ...full }, capacityMs));
-    const calm = (await measured(stage, way, { ...at, clients: 1, window: 1, batch: 1 })).latencyMs.p50;
+    const oneClient = { ...at, clients: 1, window: 1, batch: 1 };
+    const calm = (await measured(stage, way, oneClient)).latencyMs.p50;
     const electionsBefore = await elections(cluster);
     say(`    capacity ${words(capacity)}/s; idle latency ${calm.toFixed(2)} ms`);
 
     const ms = Math.max(floodMs, wanted.seconds * 1000);
     const patienceMs = 60_000;
-    const probe = await LoadProcess.start(system.name, way.name, {
-      ...at,
-      clients: 1,
-      window: 1,
-      batch: 1,
-      patienceMs,
-    });
-    const load = await LoadProcess.start(system.name, way.name, {
-      ...at,
-      ...flood,
-      rate: capacity * floodFactor,
-      patienceMs,
-    });
+    const rate = capacity * floodFactor;
+    const probe = await LoadProcess.start(system.name, way.name, { ...oneClient, patienceMs });
+    const load = await LoadProcess.start(system.name, way.name, { ...at, ...flood, rate, patienceMs });
     const memory: number[] = [];
     let flooded: LoadStats;
     try {
@@ -223,7 +197,7 @@ const overload: Scenario = {
       'percent',
       (100 * through) / capacity,
       { least: 100 * leastPart },
-      `${words(through)}/s acknowledged of ${words(capacity * floodFactor)}/s offered, ${percent(through / capacity)} of capacity`,
+      `${words(through)}/s acknowledged of ${words(rate)}/s offered, ${percent(through / capacity)} of capacity`,
     );
     const refusals = Object.entries(flooded.refused);
     judge.look(

@@ -1,21 +1,16 @@
 /** Describes the machine that was measured, because results from different machines are not comparable. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { cpus, loadavg, release, totalmem, type } from 'node:os';
+import { machine } from '../../scripts/experiment/machine.ts';
+import type { Machine as Host } from '../../scripts/experiment/results.ts';
 
-export interface Machine {
-  readonly cpu: string;
-  readonly cores: number;
-  readonly memoryGiB: number;
-  readonly kernel: string;
-  readonly node: string;
+export interface Machine extends Host {
   readonly fileSystem: string;
   readonly disk: string;
-  /** The load average before the benchmark started, which shows what else was running. */
-  readonly loadAverage: number;
 }
 
-const said = (command: string, ...args: string[]): string => {
+/** The output of a command, or an empty string if it fails. */
+export const said = (command: string, ...args: string[]): string => {
   try {
     return execFileSync(command, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   } catch {
@@ -40,15 +35,6 @@ function diskOf(device: string): string {
 
 export function machineOf(folder: string): Machine {
   const [device = '', system = ''] = said('df', '--output=source,fstype', folder).split('\n')[1]?.split(/\s+/) ?? [];
-  const processors = cpus();
-  return {
-    cpu: processors[0]?.model.trim() ?? 'unknown',
-    cores: processors.length,
-    memoryGiB: Math.round(totalmem() / 2 ** 30),
-    kernel: `${type()} ${release()}`,
-    node: process.version,
-    fileSystem: system || 'unknown',
-    disk: diskOf(device) || 'unknown',
-    loadAverage: Math.round((loadavg()[0] ?? 0) * 100) / 100,
-  };
+  const { loadAverage, ...host } = machine();
+  return { ...host, fileSystem: system || 'unknown', disk: diskOf(device) || 'unknown', loadAverage };
 }

@@ -1,5 +1,5 @@
 /** Measures what a large log costs. Systems are measured one after another, each on a fresh cluster. */
-import type { Row } from './book.ts';
+import { rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { pause, type Scenario, textBytes, times, words } from './stage.ts';
 import { peakLoads } from './systems.ts';
@@ -13,13 +13,7 @@ export const million: Scenario = {
   words: 'a million messages of 100 B: memory, disk, reading the whole log, restarting',
   run: async ({ system, running, book, wanted, say }) => {
     const count = wanted.messages ?? wanted.million;
-    const row = (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
-      id,
-      scenario: 'million',
-      words: text,
-      unit,
-      best,
-    });
+    const row = rowMaker('million');
     const { leader } = await running.endpoints();
     const tries = peakLoads(system, textBytes);
     const { way, load } = tries.find((each) => each.load.batch > 1) ?? tries[0]!;

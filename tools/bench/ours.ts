@@ -1,5 +1,4 @@
 /** This log, configured as in production: three nodes, fsync on, and logging to a file at level info. */
-import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import {
@@ -10,6 +9,7 @@ import {
   type RealNode,
   until,
 } from '../../test/support/realCluster.ts';
+import { said } from './machine.ts';
 import { conditional, toStreams } from './streams/ways.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
 import { httpSpeaker, post, socketSpeaker, tcpClient, textFrame } from './wires.ts';
@@ -121,14 +121,6 @@ function readAll(at: Endpoint): Promise<number> {
   });
 }
 
-const version = (): string => {
-  try {
-    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8', stdio: 'pipe' }).trim();
-  } catch {
-    return 'unknown';
-  }
-};
-
 /** Exposes the cluster for scenarios that only apply to this log. */
 export interface OwnRunning extends Running {
   readonly cluster: RealCluster;
@@ -148,23 +140,18 @@ export async function startOurs(
     await cluster.ready();
     await cluster.leads(best ?? Math.max(...cluster.ids), 30_000);
   };
-  const settled = async (run: () => Promise<void>): Promise<void> => {
-    try {
-      await run();
-    } catch (error) {
-      process.stderr.write(`${cluster.report()}\n`);
-      await cluster.end();
-      throw error;
-    }
-  };
-  await settled(async () => {
+  try {
     cluster.start();
     await inOrder();
-  });
+  } catch (error) {
+    process.stderr.write(`${cluster.report()}\n`);
+    await cluster.end();
+    throw error;
+  }
   let crashed: RealNode | undefined;
   return {
     cluster,
-    version: version(),
+    version: said('git', 'rev-parse', '--short', 'HEAD') || 'unknown',
     settings: { FSYNC: 'always', LOG_LEVEL: 'info', ...env } as Record<string, string>,
     folders: cluster.nodes.map(({ dataDir }) => dataDir),
     endpoints: async () => {

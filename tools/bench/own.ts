@@ -14,6 +14,13 @@ export const wayCalled = ({ ways }: System, name: string): WritePath => {
   return found;
 };
 
+/** The sum of the elections that the running nodes have seen. */
+export async function elections({ nodes }: RealCluster): Promise<number> {
+  let sum = 0;
+  for (const node of nodes.filter(({ running }) => running)) sum += Number((await node.metrics()).leader_elections);
+  return sum;
+}
+
 const mostSilenceMs = 30_000;
 
 /** Waits until `count` messages have been acknowledged since the last mark. */

@@ -8,20 +8,13 @@
  */
 import { connect, type Log } from '../../client/node.ts';
 import { type Region, regions } from '../../scripts/wan/regions.ts';
-import { median, type Row } from './book.ts';
+import { median, rowMaker } from './book.ts';
 import { pause, type Stage, times, words } from './stage.ts';
 import { clusterLedFrom, endpointOf, type Place, placeOf } from './wan.ts';
 
 const callsPerRun = 10;
 const text = 'x'.repeat(100);
 
-const row = (client: Region, id: string, what: string): Row => ({
-  id: `regions-${client}-${id}`,
-  scenario: 'regions',
-  words: `${client}: ${what}`,
-  unit: 'ms',
-  best: 'low',
-});
 const p99 = (samples: readonly number[]): number =>
   [...samples].sort((a, b) => a - b)[Math.ceil(samples.length * 0.99) - 1] ?? 0;
 
@@ -78,10 +71,11 @@ async function measure(stage: Stage): Promise<void> {
     await log.close();
     const rtt = client === place.leader ? 0 : await roundTripMs(place, client);
     const found = { write: writes, 'linearizable read': reads, delivery: await delivered(place, client) };
-    if (rtt > 0) book.add(row(client, 'rtt', 'round trip to the leader'), system.name, rtt);
+    const row = rowMaker('regions', `regions-${client}-`, `${client}: `);
+    if (rtt > 0) book.add(row('rtt', 'round trip to the leader', 'ms'), system.name, rtt);
     for (const [what, samples] of Object.entries(found)) {
-      book.add(row(client, `${what}-p50`, `${what}, p50`), system.name, median(samples));
-      book.add(row(client, `${what}-p99`, `${what}, p99`), system.name, p99(samples));
+      book.add(row(`${what}-p50`, `${what}, p50`, 'ms'), system.name, median(samples));
+      book.add(row(`${what}-p99`, `${what}, p99`, 'ms'), system.name, p99(samples));
     }
     const shown = Object.entries(found).map(
       ([what, took]) => `${what} ${words(median(took))}, p99 ${words(p99(took))}`,

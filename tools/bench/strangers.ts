@@ -5,7 +5,7 @@
  * to a bare server.
  */
 import { connect, createServer, type Socket } from 'node:net';
-import { median, type Row } from './book.ts';
+import { median, rowMaker } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
 import { clusterOf, VerdictBuilder } from './own.ts';
@@ -80,14 +80,9 @@ export const strangers = {
           const { latencyMs, refused, lost, acknowledged } = await load.look();
           crowd.end();
           found.set(place, [...(found.get(place) ?? []), latencyMs]);
-          const row = (which: string): Row => ({
-            id: `strangers-${place}-${which}`,
-            scenario: 'strangers',
-            words: `idle connections to ${place}: ${which} of writes`,
-            unit: 'ms',
-            best: 'low',
-          });
-          for (const which of ['p50', 'p99'] as const) book.add(row(which), system.name, latencyMs[which]);
+          const row = rowMaker('strangers', `strangers-${place}-`, `idle connections to ${place}: `);
+          for (const which of ['p50', 'p99'] as const)
+            book.add(row(which, `${which} of writes`, 'ms'), system.name, latencyMs[which]);
           const troubles = Object.keys(refused).length + lost;
           judge.look(troubles === 0, `idle connections to ${place}: ${words(acknowledged)} writes, ${troubles} failed`);
           say(

@@ -12,12 +12,13 @@
 import { writeLatency } from '../../scripts/wan/commitLatency.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
 import type { RealCluster } from '../../test/support/realCluster.ts';
-import type { Row } from './book.ts';
+import { rowMaker } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { type OwnRunning, ours, startOurs } from './ours.ts';
+import { ours, startOurs } from './ours.ts';
+import { clusterOf, elections, wayCalled } from './own.ts';
 import { measured, pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
-import type { Endpoint, Load, System, WritePath } from './systems.ts';
+import type { Endpoint, Load, System } from './systems.ts';
 
 /** The same defaults as in `npm run wan`. */
 const jitterMs = 2;
@@ -49,13 +50,7 @@ export function floorMs(leader: Region, client: Region): number {
   return writeLatency(regions.map(nodeIn), rtts, nodeIn(leader), nodeIn(client)) ?? 0;
 }
 
-const row = (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
-  id: `wan-${id}`,
-  scenario: 'wan',
-  words: text,
-  unit,
-  best,
-});
+const row = rowMaker('wan', 'wan-');
 
 export interface Place extends Stage {
   readonly cluster: RealCluster;
@@ -63,14 +58,13 @@ export interface Place extends Stage {
 }
 export const placeOf = (stage: Stage): Place => ({
   ...stage,
-  cluster: (stage.running as OwnRunning).cluster,
+  cluster: clusterOf(stage),
   leader: regions.find((region) => stage.system.name === clusterLedFrom(region).name) as Region,
 });
 export const endpointOf = ({ cluster }: Place, region: Region): Endpoint => ({
   host: '127.0.0.1',
   port: cluster.node(nodeIn(region)).port,
 });
-const wayCalled = (name: string): WritePath => ours.ways.find((way) => way.name === name) as WritePath;
 /** The load generator only knows this log under the name 'ours'. */
 const asOurs = (place: Place): Stage => ({ ...place, system: ours });
 
@@ -78,7 +72,12 @@ async function latency(place: Place): Promise<void> {
   const { book, system, say, wanted, leader } = place;
   for (const client of regions) {
     const job = { at: [endpointOf(place, client)], clients: 8, window: 1, batch: 1, bytes: textBytes };
-    const { latencyMs } = await measured(asOurs(place), wayCalled('http'), job, Math.max(3, wanted.seconds) * 1000);
+    const { latencyMs } = await measured(
+      asOurs(place),
+      wayCalled(ours, 'http'),
+      job,
+      Math.max(3, wanted.seconds) * 1000,
+    );
     const floor = floorMs(leader, client);
     book.add(
       row(`floor-${client}`, `commit, client in ${client}: lower bound set by the network`, 'ms'),
@@ -110,7 +109,7 @@ async function throughput(place: Place): Promise<void> {
     for (const load of pipelines) {
       const job = { ...load, at: [endpointOf(place, client)], bytes: textBytes, patienceMs: 30_000 };
       const rate = perSecond(
-        await measured(asOurs(place), wayCalled('socket'), job, Math.max(3, wanted.seconds) * 1000),
+        await measured(asOurs(place), wayCalled(ours, 'socket'), job, Math.max(3, wanted.seconds) * 1000),
       );
       say(`    ${where}, ${load.clients} x ${load.window} frames of ${load.batch}: ${words(rate)}/s`);
       if (rate > best) note = `${load.clients} streams, ${load.window} frames of ${load.batch}`;
@@ -121,11 +120,6 @@ async function throughput(place: Place): Promise<void> {
   }
 }
 
-const elections = async ({ cluster }: Place): Promise<number> => {
-  let sum = 0;
-  for (const node of cluster.nodes) sum += Number((await node.metrics()).leader_elections);
-  return sum;
-};
 const steady = (place: Place): EngineJob => ({
   at: regions.map((region) => endpointOf(place, region)),
   clients: 9,
@@ -140,11 +134,11 @@ async function calm(place: Place): Promise<void> {
   const { book, system, say, wanted } = place;
   const load = await LoadProcess.start(ours.name, 'socket', steady(place));
   try {
-    const before = await elections(place);
+    const before = await elections(place.cluster);
     await load.mark();
     await pause(wanted.calmMs);
     const seen = await load.look();
-    const elected = (await elections(place)) - before;
+    const elected = (await elections(place.cluster)) - before;
     const held = elected === 0 && seen.acknowledged > 0;
     const line = `${elected} elections in ${wanted.calmMs / 1000} s of ${words(perSecond(seen))} writes per second`;
     book.add(row('elections', 'elections under steady load', ''), system.name, elected);
@@ -156,6 +150,8 @@ async function calm(place: Place): Promise<void> {
 }
 
 const afterMs = 4_000;
+const crashRow = row('crash', 'kill -9 of the leader: longest gap in acknowledged writes', 'ms');
+const returnRow = row('handover', 'the old leader returns and takes over: longest gap', 'ms');
 
 async function failover(place: Place): Promise<void> {
   const { book, system, say, wanted, running } = place;
@@ -171,16 +167,8 @@ async function failover(place: Place): Promise<void> {
       await running.mend?.();
       await pause(afterMs);
       const back = await load.look();
-      book.add(
-        row('crash', 'kill -9 of the leader: longest gap in acknowledged writes', 'ms'),
-        system.name,
-        crash.longestGapMs,
-      );
-      book.add(
-        row('handover', 'the old leader returns and takes over: longest gap', 'ms'),
-        system.name,
-        back.longestGapMs,
-      );
+      book.add(crashRow, system.name, crash.longestGapMs);
+      book.add(returnRow, system.name, back.longestGapMs);
       say(`    gap ${words(crash.longestGapMs)} ms after kill -9, ${words(back.longestGapMs)} ms when it came back`);
     }
   } finally {

@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import { BucketView } from '../../../test/support/bucketView.ts';
 import { type ClusterOptions, type RealNode, until, untilTrue } from '../../../test/support/realCluster.ts';
 import { type Seaweed, startSeaweed } from '../../../test/support/seaweed.ts';
-import type { Row } from '../book.ts';
+import { type Row, rowMaker } from '../book.ts';
 import { change } from '../keep.ts';
 import { LoadProcess } from '../load.ts';
 import { type OwnRunning, ours, startOurs } from '../ours.ts';
@@ -12,13 +12,8 @@ import type { Load, System } from '../systems.ts';
 
 export const scenario = 'archive';
 
-export const rowOf = (words: string, unit: string, best: Row['best']): Row => ({
-  id: `${scenario} ${words}`,
-  scenario,
-  words,
-  unit,
-  best,
-});
+export const rowOf = (words: string, unit: string, best: Row['best']): Row =>
+  rowMaker(scenario)(`${scenario} ${words}`, words, unit, best);
 
 export interface NamedLoad extends Load {
   readonly name: string;

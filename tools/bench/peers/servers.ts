@@ -8,6 +8,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause, until } from '../../../test/support/realCluster.ts';
+import { endChild, tracked } from '../children.ts';
 import type { Endpoint, Running, WritePath } from '../systems.ts';
 
 // ------------------------------------------------------------------------------------------------------- installed
@@ -57,11 +58,6 @@ export interface Peer {
   prepare?(): Promise<void>;
 }
 
-const everyChild = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of everyChild) child.kill('SIGKILL');
-});
-
 class Server {
   readonly node: PeerNode;
   readonly #command: string;
@@ -80,10 +76,8 @@ class Server {
     mkdirSync(this.node.folder, { recursive: true });
     const log = openSync(`${this.node.folder}.log`, 'a');
     const child = spawn(this.#command, this.node.args, { stdio: ['ignore', log, log], cwd: this.node.folder });
-    everyChild.add(child);
-    this.#child = child;
+    this.#child = tracked(child);
     const forget = (): void => {
-      everyChild.delete(child);
       if (this.#child === child) this.#child = undefined;
     };
     child.once('exit', forget).once('error', forget);
@@ -92,10 +86,8 @@ class Server {
   async end(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
-    const ended = new Promise((resolve) => child.once('exit', resolve));
-    child.kill(signal);
     const late = setTimeout(() => child.kill('SIGKILL'), 20_000);
-    await ended;
+    await endChild(child, signal);
     clearTimeout(late);
   }
 
