@@ -199,21 +199,16 @@ function aWay(refuses: (port: number) => boolean = () => false): { way: WritePat
   return { way, clients };
 }
 const at = (...ports: number[]) => ports.map((port) => ({ host: 'x', port }));
+const sentBy = (clients: readonly FakeClient[]): number[] => clients.map(({ sent }) => sent.length);
 const later = (ms = 30): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 Load('a client keeps its window full and never exceeds it', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1), clients: 2, window: 3, batch: 10, bytes: 100 });
   await engine.start();
-  assert.equal(
-    clients.map(({ sent }) => sent.length),
-    [3, 3],
-  );
+  assert.equal(sentBy(clients), [3, 3]);
   clients[0]!.told.done(2);
-  assert.equal(
-    clients.map(({ sent }) => sent.length),
-    [5, 3],
-  );
+  assert.equal(sentBy(clients), [5, 3]);
   const { acknowledged, latencyMs } = engine.look();
   assert.is(acknowledged, 20, 'messages, not requests');
   assert.is(latencyMs.count, 2);
@@ -270,17 +265,11 @@ Load('an open loop holds back what does not fit in the window, and does not send
   const engine = new Engine(way, { at: at(1), clients: 2, window: 2, batch: 1, bytes: 100, rate: 1_000 });
   await engine.start();
   await untilTrue('more than finds a place', () => engine.look().heldBack > 0);
-  assert.equal(
-    clients.map(({ sent }) => sent.length),
-    [2, 2],
-  );
+  assert.equal(sentBy(clients), [2, 2]);
   clients[1]!.told.done(2);
   await untilTrue('the places to be taken', () => clients[1]!.sent.length >= 4);
   await later();
-  assert.equal(
-    clients.map(({ sent }) => sent.length),
-    [2, 4],
-  );
+  assert.equal(sentBy(clients), [2, 4]);
   engine.stop();
 });
 Load('a client that cannot connect tries the next endpoint', async () => {

@@ -170,14 +170,13 @@ class Machine {
     return new Promise((resolve) => child.on('close', (code) => resolve({ code: code ?? 1, said })));
   }
 }
-const onMachine = (body: (machine: Machine) => Promise<void>) => async () => {
-  const machine = await new Machine().start();
-  try {
-    await body(machine);
-  } finally {
-    machine.stop();
-  }
-};
+/** Adds a test that gets a machine of its own. */
+function onMachine(name: string, body: (machine: Machine) => Promise<void>): void {
+  Shell(name, async () => {
+    const machine = await new Machine().start();
+    await body(machine).finally(() => machine.stop());
+  });
+}
 const attributes = '/computeMetadata/v1/instance';
 /** Google's JSON has a space after each colon. */
 const tokenAnswer = {
@@ -187,162 +186,135 @@ const secretAnswer = (name: string, value: string): Record<string, string> => ({
   [`/v1/projects/demo-project/secrets/${name}/versions/latest:access`]: `{\n  "name": "n",\n  "payload": {\n    "data": "${Buffer.from(value).toString('base64')}",\n    "dataCrc32c": "1"\n  }\n}`,
 });
 
-Shell(
-  "fetch secrets with the VM's identity, into files that only the node can read",
-  onMachine(async (machine) => {
-    machine.answers = {
-      ...tokenAnswer,
-      ...secretAnswer('distributed-log-cluster-secret', 'cluster-secret-value'),
-      ...secretAnswer('distributed-log-api-token', 'api-token-value'),
-    };
-    writeFileSync(join(machine.folder, 'tokens'), 'digests');
-    assert.equal(await machine.run('fetch-secrets.sh'), { code: 0, said: '' });
-    assert.is(machine.read('distributed-log/tokens'), 'digests');
-    assert.is(machine.read('distributed-log/cluster-secret'), 'cluster-secret-value');
-    assert.is(machine.read('distributed-log/api-token'), 'api-token-value');
-    assert.is(machine.asked[0]?.headers['metadata-flavor'], 'Google');
-    assert.is(machine.asked[1]?.headers.authorization, 'Bearer ya29.x');
-    assert.ok(machine.calls.every((call) => call.startsWith('chown 1000:1000 ')));
-  }),
-);
-Shell(
-  'fail if a secret is unavailable, and keep the previous one',
-  onMachine(async (machine) => {
-    machine.answers = { ...tokenAnswer, ...secretAnswer('distributed-log-cluster-secret', '') };
-    mkdirSync(join(machine.folder, 'distributed-log'));
-    writeFileSync(join(machine.folder, 'distributed-log/cluster-secret'), 'old');
-    const { code, said } = await machine.run('fetch-secrets.sh');
-    assert.is.not(code, 0);
-    assert.match(said, 'the secret distributed-log-cluster-secret is empty');
-    assert.is(machine.read('distributed-log/cluster-secret'), 'old');
-  }),
-);
-Shell(
-  'pull the image that the metadata names, once',
-  onMachine(async (machine) => {
-    const image = `gcr.io/demo-project/distributed-log@sha256:${'b'.repeat(64)}`;
-    machine.answers = { [`${attributes}/attributes/distributed-log-image`]: image };
-    machine.stub('docker', 'case "$1 $2" in "image inspect") exit 1 ;; esac');
-    machine.stub('docker-credential-gcr', 'true');
-    assert.is((await machine.run('pull-image.sh')).code, 0);
-    assert.ok(machine.calls.includes(`docker pull --quiet ${image}`));
-    assert.ok(machine.calls.includes('docker-credential-gcr configure-docker --registries=gcr.io'));
-    assert.is(machine.read('distributed-log-image'), `IMAGE=${image}\n`);
-    machine.stub('docker', 'true');
-    const before = machine.calls.length;
-    assert.is((await machine.run('pull-image.sh')).code, 0);
-    assert.not.ok(machine.calls.slice(before).some((call) => call.includes('pull')));
-  }),
-);
-Shell(
-  'start no node without its mounted disk',
-  onMachine(async (machine) => {
-    writeFileSync(join(machine.folder, 'distributed-log-image'), 'IMAGE=x\n');
-    machine.stub('docker', 'true');
-    machine.stub('mountpoint', 'exit 1');
-    const { code, said } = await machine.run('run-node.sh');
-    assert.is(code, 1);
-    assert.match(said, 'is no mounted disk: the node does not start');
-    assert.not.ok(machine.calls.some((call) => call.startsWith('docker')));
-  }),
-);
-Shell(
-  'start the node with write access only to its data',
-  onMachine(async (machine) => {
-    writeFileSync(join(machine.folder, 'distributed-log-image'), 'IMAGE=the-image\n');
-    machine.stub('docker', 'true');
-    machine.stub('mountpoint', 'exit 0');
-    assert.is((await machine.run('run-node.sh')).code, 0);
-    const run = machine.calls.at(-1) ?? '';
-    for (const word of [
-      '--name=distributed-log ',
-      '--network=host',
-      '--user=1000:1000',
-      '--read-only',
-      '--cap-drop=ALL',
-      '--memory=700m',
-      'target=/data the-image',
-    ])
-      assert.match(run, word);
-  }),
-);
-Shell(
-  "open the host's ports to the balancer, IAP and the peers, idempotently",
-  onMachine(async (machine) => {
-    machine.stub('iptables', 'case "$2" in -C) exit 1 ;; esac');
-    assert.is((await machine.run('open-ports.sh')).code, 0);
-    const added = machine.calls.filter((call) => call.includes(' -A '));
-    assert.equal(
-      added.map((call) => /-s (\S+) --dport (\d+)/.exec(call)?.slice(1).join(':')),
-      ['130.211.0.0/22:8080', '35.191.0.0/16:8080', '35.235.240.0/20:8080', '10.80.0.0/16:9000'],
-    );
-    machine.stub('iptables', 'true');
-    await machine.run('open-ports.sh');
-    assert.is(machine.calls.filter((call) => call.includes(' -A ')).length, 4);
-  }),
-);
-Shell(
-  "send metrics in Cloud Monitoring's format, using the node's token",
-  onMachine(async (machine) => {
-    mkdirSync(join(machine.folder, 'distributed-log'));
-    writeFileSync(join(machine.folder, 'distributed-log/api-token'), 'api-token-value');
-    machine.answers = {
-      ...tokenAnswer,
-      '/metrics':
-        '# HELP x\ndlog_is_leader 1\ndlog_commit_index 12\ndlog_disk_used_ratio NaN\ndlog_role{role="leading"} 1\nprocess_resident_memory_bytes 1.5e+08\n',
-      [`${attributes}/zone`]: 'projects/1/zones/europe-west1-b',
-      [`${attributes}/id`]: '42',
-      '/v3/projects/demo-project/timeSeries': '{}',
-    };
-    assert.equal(await machine.run('send-metrics.sh'), { code: 0, said: '' });
-    assert.is(machine.asked.find(({ url }) => url === '/metrics')?.headers.authorization, 'Bearer api-token-value');
-    const sent = machine.asked.at(-1);
-    assert.is(sent?.headers.authorization, 'Bearer ya29.x');
-    const { timeSeries } = JSON.parse(sent?.body ?? '') as {
-      timeSeries: { metric: { type: string; labels: object }; resource: object; points: { value: object }[] }[];
-    };
-    assert.equal(
-      timeSeries.map(({ metric, points }) => [metric.type.split('/').at(-1), points[0]?.value]),
-      [
-        ['is_leader', { doubleValue: 1 }],
-        ['commit_index', { doubleValue: 12 }],
-        ['process_resident_memory_bytes', { doubleValue: 150_000_000 }],
-      ],
-    );
-    assert.equal(timeSeries[0]?.metric.labels, { node_id: '8002' });
-    assert.equal(timeSeries[0]?.resource, {
-      type: 'gce_instance',
-      labels: { project_id: 'demo-project', instance_id: '42', zone: 'europe-west1-b' },
-    });
-  }),
-);
-Shell(
-  'report what status and update need to know about a node',
-  onMachine(async (machine) => {
-    machine.answers = {
-      ...{ '/health': '{"status":"healthy"}', '/cluster': '{"nodes":[]}', '/metrics': 'dlog_last_index 3\n' },
-    };
-    machine.stub('docker', 'echo the-image');
-    const { code, said } = await machine.run('ask-node.sh');
-    assert.is(code, 0);
-    assert.match(said, /^boot [\w-]{36}\nimage the-image\n\{"status":"healthy"\}\ncluster \{"nodes":\[\]\}\n/);
-    assert.match(said, 'dlog_last_index 3');
-  }),
-);
-Shell(
-  "report the last script output of an unresponsive node, without systemd's own lines",
-  onMachine(async (machine) => {
-    const reason = 'the data disk /dev/disk/by-id/google-data is not attached';
-    const around = ['Control process exited', 'Failed to start', 'Scheduled restart job', 'Stopped', 'Starting', 'x'];
-    const journal = [reason, ...around.map((words) => `systemd: ${words}`)].join('\\n');
-    // Filtering the journal by unit includes systemd's own lines. _SYSTEMD_UNIT selects only the unit's processes.
-    const lines = `printf '${journal}\\n' | case "$*" in _SYSTEMD_UNIT=*) grep --invert-match ^systemd: ;; *) cat ;; esac`;
-    machine.stub('journalctl', `${lines} | tail --lines=5`);
-    machine.stub('docker', 'exit 1');
-    machine.isSilent = true;
-    const { code, said } = await machine.run('ask-node.sh');
-    assert.is.not(code, 0);
-    assert.equal(lastWordsOf(said), [reason]);
-  }),
-);
+onMachine("fetch secrets with the VM's identity, into files that only the node can read", async (machine) => {
+  machine.answers = {
+    ...tokenAnswer,
+    ...secretAnswer('distributed-log-cluster-secret', 'cluster-secret-value'),
+    ...secretAnswer('distributed-log-api-token', 'api-token-value'),
+  };
+  writeFileSync(join(machine.folder, 'tokens'), 'digests');
+  assert.equal(await machine.run('fetch-secrets.sh'), { code: 0, said: '' });
+  assert.is(machine.read('distributed-log/tokens'), 'digests');
+  assert.is(machine.read('distributed-log/cluster-secret'), 'cluster-secret-value');
+  assert.is(machine.read('distributed-log/api-token'), 'api-token-value');
+  assert.is(machine.asked[0]?.headers['metadata-flavor'], 'Google');
+  assert.is(machine.asked[1]?.headers.authorization, 'Bearer ya29.x');
+  assert.ok(machine.calls.every((call) => call.startsWith('chown 1000:1000 ')));
+});
+onMachine('fail if a secret is unavailable, and keep the previous one', async (machine) => {
+  machine.answers = { ...tokenAnswer, ...secretAnswer('distributed-log-cluster-secret', '') };
+  mkdirSync(join(machine.folder, 'distributed-log'));
+  writeFileSync(join(machine.folder, 'distributed-log/cluster-secret'), 'old');
+  const { code, said } = await machine.run('fetch-secrets.sh');
+  assert.is.not(code, 0);
+  assert.match(said, 'the secret distributed-log-cluster-secret is empty');
+  assert.is(machine.read('distributed-log/cluster-secret'), 'old');
+});
+onMachine('pull the image that the metadata names, once', async (machine) => {
+  const image = `gcr.io/demo-project/distributed-log@sha256:${'b'.repeat(64)}`;
+  machine.answers = { [`${attributes}/attributes/distributed-log-image`]: image };
+  machine.stub('docker', 'case "$1 $2" in "image inspect") exit 1 ;; esac');
+  machine.stub('docker-credential-gcr', 'true');
+  assert.is((await machine.run('pull-image.sh')).code, 0);
+  assert.ok(machine.calls.includes(`docker pull --quiet ${image}`));
+  assert.ok(machine.calls.includes('docker-credential-gcr configure-docker --registries=gcr.io'));
+  assert.is(machine.read('distributed-log-image'), `IMAGE=${image}\n`);
+  machine.stub('docker', 'true');
+  const before = machine.calls.length;
+  assert.is((await machine.run('pull-image.sh')).code, 0);
+  assert.not.ok(machine.calls.slice(before).some((call) => call.includes('pull')));
+});
+onMachine('start no node without its mounted disk', async (machine) => {
+  writeFileSync(join(machine.folder, 'distributed-log-image'), 'IMAGE=x\n');
+  machine.stub('docker', 'true');
+  machine.stub('mountpoint', 'exit 1');
+  const { code, said } = await machine.run('run-node.sh');
+  assert.is(code, 1);
+  assert.match(said, 'is no mounted disk: the node does not start');
+  assert.not.ok(machine.calls.some((call) => call.startsWith('docker')));
+});
+onMachine('start the node with write access only to its data', async (machine) => {
+  writeFileSync(join(machine.folder, 'distributed-log-image'), 'IMAGE=the-image\n');
+  machine.stub('docker', 'true');
+  machine.stub('mountpoint', 'exit 0');
+  assert.is((await machine.run('run-node.sh')).code, 0);
+  const run = machine.calls.at(-1) ?? '';
+  for (const word of [
+    '--name=distributed-log ',
+    '--network=host',
+    '--user=1000:1000',
+    '--read-only',
+    '--cap-drop=ALL',
+    '--memory=700m',
+    'target=/data the-image',
+  ])
+    assert.match(run, word);
+});
+onMachine("open the host's ports to the balancer, IAP and the peers, idempotently", async (machine) => {
+  machine.stub('iptables', 'case "$2" in -C) exit 1 ;; esac');
+  assert.is((await machine.run('open-ports.sh')).code, 0);
+  const added = machine.calls.filter((call) => call.includes(' -A '));
+  assert.equal(
+    added.map((call) => /-s (\S+) --dport (\d+)/.exec(call)?.slice(1).join(':')),
+    ['130.211.0.0/22:8080', '35.191.0.0/16:8080', '35.235.240.0/20:8080', '10.80.0.0/16:9000'],
+  );
+  machine.stub('iptables', 'true');
+  await machine.run('open-ports.sh');
+  assert.is(machine.calls.filter((call) => call.includes(' -A ')).length, 4);
+});
+onMachine("send metrics in Cloud Monitoring's format, using the node's token", async (machine) => {
+  mkdirSync(join(machine.folder, 'distributed-log'));
+  writeFileSync(join(machine.folder, 'distributed-log/api-token'), 'api-token-value');
+  machine.answers = {
+    ...tokenAnswer,
+    '/metrics':
+      '# HELP x\ndlog_is_leader 1\ndlog_commit_index 12\ndlog_disk_used_ratio NaN\ndlog_role{role="leading"} 1\nprocess_resident_memory_bytes 1.5e+08\n',
+    [`${attributes}/zone`]: 'projects/1/zones/europe-west1-b',
+    [`${attributes}/id`]: '42',
+    '/v3/projects/demo-project/timeSeries': '{}',
+  };
+  assert.equal(await machine.run('send-metrics.sh'), { code: 0, said: '' });
+  assert.is(machine.asked.find(({ url }) => url === '/metrics')?.headers.authorization, 'Bearer api-token-value');
+  const sent = machine.asked.at(-1);
+  assert.is(sent?.headers.authorization, 'Bearer ya29.x');
+  const { timeSeries } = JSON.parse(sent?.body ?? '') as {
+    timeSeries: { metric: { type: string; labels: object }; resource: object; points: { value: object }[] }[];
+  };
+  assert.equal(
+    timeSeries.map(({ metric, points }) => [metric.type.split('/').at(-1), points[0]?.value]),
+    [
+      ['is_leader', { doubleValue: 1 }],
+      ['commit_index', { doubleValue: 12 }],
+      ['process_resident_memory_bytes', { doubleValue: 150_000_000 }],
+    ],
+  );
+  assert.equal(timeSeries[0]?.metric.labels, { node_id: '8002' });
+  assert.equal(timeSeries[0]?.resource, {
+    type: 'gce_instance',
+    labels: { project_id: 'demo-project', instance_id: '42', zone: 'europe-west1-b' },
+  });
+});
+onMachine('report what status and update need to know about a node', async (machine) => {
+  machine.answers = {
+    ...{ '/health': '{"status":"healthy"}', '/cluster': '{"nodes":[]}', '/metrics': 'dlog_last_index 3\n' },
+  };
+  machine.stub('docker', 'echo the-image');
+  const { code, said } = await machine.run('ask-node.sh');
+  assert.is(code, 0);
+  assert.match(said, /^boot [\w-]{36}\nimage the-image\n\{"status":"healthy"\}\ncluster \{"nodes":\[\]\}\n/);
+  assert.match(said, 'dlog_last_index 3');
+});
+onMachine("report the last script output of an unresponsive node, without systemd's own lines", async (machine) => {
+  const reason = 'the data disk /dev/disk/by-id/google-data is not attached';
+  const around = ['Control process exited', 'Failed to start', 'Scheduled restart job', 'Stopped', 'Starting', 'x'];
+  const journal = [reason, ...around.map((words) => `systemd: ${words}`)].join('\\n');
+  // Filtering the journal by unit includes systemd's own lines. _SYSTEMD_UNIT selects only the unit's processes.
+  const lines = `printf '${journal}\\n' | case "$*" in _SYSTEMD_UNIT=*) grep --invert-match ^systemd: ;; *) cat ;; esac`;
+  machine.stub('journalctl', `${lines} | tail --lines=5`);
+  machine.stub('docker', 'exit 1');
+  machine.isSilent = true;
+  const { code, said } = await machine.run('ask-node.sh');
+  assert.is.not(code, 0);
+  assert.equal(lastWordsOf(said), [reason]);
+});
 Shell.run();

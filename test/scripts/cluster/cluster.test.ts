@@ -175,13 +175,9 @@ Planning("quotes words for the platform's shell", () => {
   assert.is(quoted("it's", 'linux'), "'it'\\''s'");
 });
 
-function aFolder(...words: string[]): {
-  options: ClusterOptions;
-  prepare: (...more: string[]) => string;
-  data: string;
-} {
+function aFolder() {
   const data = join(mkdtempSync(join(tmpdir(), 'cluster-')), 'data');
-  const options = optionsOf('--data', data, ...words);
+  const options = optionsOf('--data', data);
   const prepare = (...more: string[]): string => {
     const again = optionsOf('--data', data, ...more);
     const outcome = prepareFolder(planOf(again, 'logs'), again);

@@ -185,13 +185,14 @@ Decisions('isolate the leader with the largest possible minority', () => {
   assert.equal(sidesOf([1, 2, 3, 4, 5], 4, 3), { minority: [4, 1], majority: [2, 3, 5] });
 });
 
+const spell = (node: number, fromMs: number, toMs: number, leader: LeaderSpell['leader']): LeaderSpell => ({
+  node,
+  fromMs,
+  toMs,
+  leader,
+});
+
 Decisions('treat a node as dead if it is silent after the kill, even if it was slow before', () => {
-  const spell = (node: number, fromMs: number, toMs: number, leader: LeaderSpell['leader']): LeaderSpell => ({
-    node,
-    fromMs,
-    toMs,
-    leader,
-  });
   const spells = [
     spell(1, 0, 1_990, 3),
     spell(1, 1_990, 2_500, 'silent'),
@@ -204,12 +205,6 @@ Decisions('treat a node as dead if it is silent after the kill, even if it was s
 });
 
 Decisions("take a node's leader periods from its events where available, and from polling otherwise", () => {
-  const spell = (node: number, fromMs: number, toMs: number, leader: LeaderSpell['leader']): LeaderSpell => ({
-    node,
-    fromMs,
-    toMs,
-    leader,
-  });
   const asked = [
     spell(1, -90, 17, 3),
     spell(1, 17, 41, null),

@@ -353,44 +353,14 @@ Table('needs results', () => {
 });
 
 Table('takes its lower bound from the round trips to the leader and to its nearest majority', () => {
-  const rtts = new Map([
-    [
-      1,
-      new Map([
-        [2, 100],
-        [3, 154],
-      ]),
-    ],
-    [
-      2,
-      new Map([
-        [1, 100],
-        [3, 252],
-      ]),
-    ],
-    [
-      3,
-      new Map([
-        [1, 154],
-        [2, 252],
-      ]),
-    ],
-  ]);
+  const roundTrips = (from: number, ...ms: number[]) =>
+    [from, new Map([1, 2, 3].filter((to) => to !== from).map((to, i) => [to, ms[i]!]))] as const;
+  const rtts = new Map([roundTrips(1, 100, 154), roundTrips(2, 100, 252), roundTrips(3, 154, 252)]);
   assert.is(floorOf(rtts, 1, 1), 100);
   assert.is(floorOf(rtts, 2, 1), 100);
   assert.is(floorOf(rtts, 1, 3), 154);
-  assert.is(
-    floorOf(
-      new Map([
-        [1, new Map()],
-        [2, new Map()],
-        [3, new Map()],
-      ]),
-      1,
-      3,
-    ),
-    null,
-  );
+  const unmeasured = new Map([1, 2, 3].map((id) => [id, new Map()]));
+  assert.is(floorOf(unmeasured, 1, 3), null);
 });
 
 for (const each of [Pictures, Files, Table]) each.run();

@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { LogLevel } from '../../../scripts/node/config.ts';
 import { createLogger, type Logger, type LoggerOptions } from '../../../scripts/node/logger.ts';
 
 const Lines = suite('logger');
@@ -30,15 +29,7 @@ const linesIn = (text: string): Line[] =>
 
 const drained = (logger: Logger): Promise<void> => new Promise((resolve) => logger.drained(resolve));
 
-interface World {
-  readonly logger: Logger;
-  readonly folder: string;
-  readonly file: string;
-  readonly shown: () => Line[];
-  readonly written: (name?: string) => Line[];
-}
-
-function aLogger(options: Partial<LoggerOptions> & { readonly level?: LogLevel } = {}): World {
+function aLogger(options: Partial<LoggerOptions> = {}) {
   const folder = join(mkdtempSync(join(tmpdir(), 'logger-')), 'logs');
   const stdout: string[] = [];
   const logger = createLogger({

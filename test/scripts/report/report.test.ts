@@ -45,6 +45,7 @@ const messageOf = (work: () => unknown): string => {
   }
   return '';
 };
+const failsWith = (work: () => unknown, words: string | RegExp): void => assert.match(messageOf(work), words);
 
 // ------------------------------------------------------------------------------------------------------------- asking
 
@@ -133,9 +134,9 @@ Data('use the format that the text requests', () => {
   assert.is(written(12, 'g2'), '12');
   assert.is(written('2026-03-09T10:00:00.000Z', 'date'), '9 de marzo de 2026');
   assert.is(written('AMD_EPYC 50%', 'text'), 'AMD\\_EPYC 50\\%');
-  assert.throws(() => written(1, '9'), 'not a known number format');
-  assert.throws(() => written('x', '1'), 'not a number');
-  assert.throws(() => written('x', 'date'), 'not a date');
+  failsWith(() => written(1, '9'), 'not a known number format');
+  failsWith(() => written('x', '1'), 'not a number');
+  failsWith(() => written('x', 'date'), 'not a date');
 });
 
 Data("escape all of LaTeX's special characters", () => {
@@ -151,10 +152,7 @@ Data('become definitions keyed by name and format', () => {
 
 Data('from the docs are found by their surrounding text, and a page that no longer matches is named', () => {
   assert.type(factsOf(file).invariants, 'number');
-  assert.match(
-    messageOf(() => factsOf(() => 'nothing of the kind')),
-    'docs/testing.md no longer says',
-  );
+  failsWith(() => factsOf(() => 'nothing of the kind'), 'docs/testing.md no longer says');
 });
 
 /** The facts, given a saved benchmark result in which overload caused this many elections. */
@@ -179,10 +177,7 @@ Data('about speed come from the saved result, unless that is a trial run', () =>
 
 Data('about overload are given only if it caused no election', () => {
   assert.is(factsWith(0).overloadPercent, 89);
-  assert.match(
-    messageOf(() => factsWith(2)),
-    'overload causes no election, but docs/speed.json counts some',
-  );
+  failsWith(() => factsWith(2), 'overload causes no election, but docs/speed.json counts some');
 });
 
 Data('from a simulation campaign are written into the page, unless it found a violation', () => {
@@ -201,19 +196,13 @@ Data('from a simulation campaign are written into the page, unless it found a vi
     toldIn(page, campaign),
     /8 voter changes.* 9 stream writes, 10 consumer leases,\s11 archive chunks and 12 restores/,
   );
-  assert.match(
-    messageOf(() => campaignIn(JSON.stringify({ ...figures, ...more, leases: undefined, violation: null }))),
+  failsWith(
+    () => campaignIn(JSON.stringify({ ...figures, ...more, leases: undefined, violation: null })),
     'lacks leases: run another campaign',
   );
-  assert.match(
-    messageOf(() => toldIn('a', campaign)),
-    'has no place for the campaign',
-  );
+  failsWith(() => toldIn('a', campaign), 'has no place for the campaign');
   const broken = JSON.stringify({ ...figures, ...more, violation: { seed: '9' } });
-  assert.match(
-    messageOf(() => campaignIn(broken)),
-    'ended at a violation, seed 9',
-  );
+  failsWith(() => campaignIn(broken), 'ended at a violation, seed 9');
 });
 
 // ----------------------------------------------------------------------------------------------------------- excerpts
@@ -265,14 +254,8 @@ Excerpts('that are missing, ambiguous or not ASCII are errors', () => {
     () => excerptOf(source, 'two'),
     (error: unknown) => error instanceof ExcerptFault,
   );
-  assert.match(
-    messageOf(() => excerptOf(source, 'case')),
-    'begins lines 14, 18',
-  );
-  assert.match(
-    messageOf(() => excerptOf('const x = "ñ";', 'x')),
-    'has a "ñ"',
-  );
+  failsWith(() => excerptOf(source, 'case'), 'begins lines 14, 18');
+  failsWith(() => excerptOf('const x = "ñ";', 'x'), 'has a "ñ"');
 });
 
 // ---------------------------------------------------------------------------------------------------------------- log
@@ -322,10 +305,7 @@ Missing('results names every missing figure and the commands that produce them',
     'npm run experiment -- partition --wan\nnpm run experiment -- durability\nnpm run report -- --newest',
   );
   assert.equal(commandsFor([]), []);
-  assert.match(
-    messageOf(() => lookedUp(asked, sources, file, ['and LaTeX is missing'])),
-    /no run of[\s\S]*and LaTeX is missing/,
-  );
+  failsWith(() => lookedUp(asked, sources, file, ['and LaTeX is missing']), /no run of[\s\S]*and LaTeX is missing/);
 });
 
 Missing('the quoted code names the location, the file and what it searched for', () => {
