@@ -1,10 +1,11 @@
 /** Every call ends by its deadline or signal, and then reports its outcome. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OpenSocket, Socket } from '../../client/appendSocket.ts';
+import type { OpenSocket } from '../../client/appendSocket.ts';
 import { connect, LogError, type Tally } from '../../client/index.ts';
-import { connectWith } from './connectWith.ts';
+import { aSocket, connectWith } from './connectWith.ts';
 import { fakeNodes, never, raw, says, takes } from './falseNodes.ts';
+import { failureOf } from './outcomes.ts';
 
 const Ends = suite('client: calls that end early');
 
@@ -74,24 +75,13 @@ Ends('in the middle of a list', async () => {
 const socketThatAnswers =
   (n: number): OpenSocket =>
   () => {
-    let sent = 0;
-    const socket = {
-      readyState: 0,
-      bufferedAmount: 0,
-      onopen: () => {},
-      onmessage: (_: { readonly data: string }) => {},
-      onclose: () => {},
-      onerror: () => {},
-      send: () => {
-        if (++sent === n) socket.onmessage({ data: `{"n":${n},"first_id":1,"count":${n},"lamport_timestamp":9}\n` });
-      },
-      close: () => {},
-    };
+    const socket = aSocket((frame, { answer }) => frame === n && answer(n, n));
+    socket.readyState = 0;
     setImmediate(() => {
       socket.readyState = 1;
       socket.onopen();
     });
-    return socket satisfies Socket;
+    return socket;
   };
 
 Ends('during a stream: the outcome of unacknowledged frames is unknown', async () => {
@@ -99,13 +89,10 @@ Ends('during a stream: the outcome of unacknowledged frames is unknown', async (
   assert.is(await endOf(log.appendFrom(['1', '2', '3'], { session: 's', timeoutMs: 50 })), 'TIMEOUT unknown');
   const stop = new AbortController();
   const progress = (): void => void setImmediate(() => stop.abort());
-  try {
-    await log.appendFrom(['1', '2', '3'], { session: 's', signal: stop.signal, progress });
-    assert.unreachable('it ended well');
-  } catch (error) {
-    const { code, outcome, hint } = error as LogError;
-    assert.equal([code, outcome, hint], ['ABORTED', 'unknown', 'Resume with from: 3.']);
-  }
+  const { code, outcome, hint } = await failureOf(
+    log.appendFrom(['1', '2', '3'], { session: 's', signal: stop.signal, progress }),
+  );
+  assert.equal([code, outcome, hint], ['ABORTED', 'unknown', 'Resume with from: 3.']);
 });
 
 Ends('during a stream whose source has not yielded anything yet', async () => {

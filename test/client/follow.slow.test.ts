@@ -8,11 +8,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Message } from '../../client/node.ts';
 import { anHttpWorld, type HttpWorld, until } from '../support/httpWorld.ts';
+import { withServer } from '../support/loopbackServer.ts';
 import { atNodes } from '../support/nodeCalls.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { event, fakeNodes, never, raw, says } from './falseNodes.ts';
 import { all } from './outcomes.ts';
-import { withServer } from './proxy.ts';
 import { withClients } from './world.ts';
 
 const Follow = suite('client: follow');

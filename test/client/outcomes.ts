@@ -1,5 +1,6 @@
 /** Turns the client's loops and failures into values that a test can compare. */
-import type { LogError } from '../../client/node.ts';
+import { inspect } from 'node:util';
+import type { LogError, Message } from '../../client/node.ts';
 
 export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = [];
@@ -7,8 +8,11 @@ export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   return found;
 }
 
+export const idsOf = async (messages: AsyncIterable<Message<unknown>>): Promise<number[]> =>
+  (await all(messages)).map(({ id }) => id);
+
 export const failureOf = (call: Promise<unknown>): Promise<LogError> =>
   call.then(
-    () => Promise.reject(new Error('the call succeeded')),
+    (result) => Promise.reject(new Error(`the call resolved with ${inspect(result)}`)),
     (error) => error,
   );

@@ -1,19 +1,7 @@
-/** Small servers on loopback that stand between the client and a node. */
-import { once } from 'node:events';
-import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+/** A proxy that can rewrite a node's answers on their way to the client. */
+import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-
-export async function withServer(listener: RequestListener, use: (url: string) => Promise<void>): Promise<void> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  try {
-    await use(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  } finally {
-    server.closeAllConnections();
-    server.close();
-  }
-}
+import { withServer } from '../support/loopbackServer.ts';
 
 /** Returns the body to pass on, and may change the headers. */
 export type Rewrite = (body: string, headers: Headers) => string;

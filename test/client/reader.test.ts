@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { connect, json, type Log, LogError, type Message, type ReadOptions } from '../../client/index.ts';
 import { inWorld, until } from '../support/httpWorld.ts';
 import { breaks, event, fakeNodes, type Reply, raw, says } from './falseNodes.ts';
+import { failureOf, idsOf } from './outcomes.ts';
 
 const Readers = suite('client: readers');
 
@@ -41,11 +42,6 @@ const slow =
       (to) => to.close(),
     );
 
-async function idsOf(messages: AsyncIterable<Message<unknown>>): Promise<number[]> {
-  const ids: number[] = [];
-  for await (const { id } of messages) ids.push(id);
-  return ids;
-}
 const reading = (options: ReadOptions, ...replies: readonly Reply[]) => {
   const { fetch, asked } = fakeNodes(...replies);
   const log: Log<string> = connect(urls, { fetch });
@@ -99,8 +95,7 @@ Readers('try another node if one runs an older release, and fail if all do', asy
   assert.equal(await ids, [8]);
   assert.is.not(asked[0]?.host, asked[1]?.host);
   const none = reading({ last: 1 }, older);
-  const error = await none.ids.catch((reason: LogError) => reason);
-  assert.equal([(error as LogError).code, none.asked.length], ['UNKNOWN_PARAMETER', urls.length]);
+  assert.equal([(await failureOf(none.ids)).code, none.asked.length], ['UNKNOWN_PARAMETER', urls.length]);
 });
 
 Readers('back off between attempts even if a node is listed twice', async () => {

@@ -1,23 +1,14 @@
 /** Addresses that redirect or have the wrong scheme: no write is lost, and no token goes astray. */
-import type { RequestListener } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type Log, type LogError } from '../../client/node.ts';
+import { connect, type Log } from '../../client/node.ts';
 import { inWorld } from '../support/httpWorld.ts';
+import { redirecting, withServer } from '../support/loopbackServer.ts';
 import { fakeNodes, type Reply, says, takes } from './falseNodes.ts';
-import { withServer } from './proxy.ts';
+import { failureOf } from './outcomes.ts';
 
 const Redirects = suite('client: redirects');
 
-const redirecting =
-  (status: number, target: string): RequestListener =>
-  (req, res) =>
-    res.writeHead(status, { Location: `${target}${req.url}` }).end();
-const errorOf = (call: Promise<unknown>): Promise<LogError> =>
-  call.then(
-    (result) => assert.unreachable(`it resolved with ${JSON.stringify(result)}`),
-    (error) => error,
-  );
 const writes: readonly ((log: Log<string>) => Promise<unknown>)[] = [
   (log) => log.append('a'),
   (log) => log.appendBatch(['b', 'c']),
@@ -32,7 +23,7 @@ for (const status of [301, 302, 303]) {
       await withServer(redirecting(status, url), async (front) => {
         const log = connect(front);
         for (const write of writes) {
-          const { code, outcome, message } = await errorOf(write(log));
+          const { code, outcome, message } = await failureOf(write(log));
           assert.equal([code, outcome], ['REDIRECTED', 'not_done']);
           assert.match(message, `${url}/messages`);
         }
@@ -62,7 +53,7 @@ Redirects(
     node.fill(['first']);
     await withServer(redirecting(301, url), async (front) => {
       const log = connect(front, { timeoutMs: 300, fetch: (to, init) => fetch(to, { ...init, redirect: 'follow' }) });
-      assert.is((await errorOf(log.append('lost'))).outcome, 'unknown');
+      assert.is((await failureOf(log.append('lost'))).outcome, 'unknown');
     });
   }),
 );
@@ -75,7 +66,7 @@ const to =
 Redirects('keep the token within its origin, and say so when it is then missing', async () => {
   const refused = (): Response => says(401, { code: 'TOKEN_REQUIRED', error: 'Token required' });
   const { fetch, asked } = fakeNodes(to('/log/messages'), to('https://a.test/'), to('https://a.test/log'), refused);
-  const error = await errorOf(connect('http://a.test', { fetch, auth: 'secret' }).append('x'));
+  const error = await failureOf(connect('http://a.test', { fetch, auth: 'secret' }).append('x'));
   assert.equal(
     asked.map(({ headers }) => headers.get('authorization')),
     ['Bearer secret', 'Bearer secret', null, null],
@@ -93,7 +84,7 @@ Redirects('are not followed from https to http, in circles, or where a browser h
   ] as const) {
     for (const call of [(log: Log<string>) => log.append('x'), (log: Log<string>) => log.get(1)]) {
       const { fetch, asked } = fakeNodes(reply);
-      const { code } = await errorOf(call(connect('https://a.test', { fetch })));
+      const { code } = await failureOf(call(connect('https://a.test', { fetch })));
       assert.equal([code, asked.length], ['REDIRECTED', requests]);
     }
   }
@@ -108,7 +99,7 @@ Redirects('and other refusals of one address let the others be tried, and fail t
     const urls = ['http://a.test', 'https://b.test'];
     assert.is((await connect(urls, { fetch: fakeNodes(refusal, takes()).fetch }).append('x')).id, 1);
     const { fetch, asked } = fakeNodes(refusal);
-    const error = await errorOf(connect(urls, { fetch }).append('x'));
+    const error = await failureOf(connect(urls, { fetch }).append('x'));
     assert.equal([error.code, error.outcome, asked.length], [code, 'not_done', 2]);
   }
 });

@@ -8,14 +8,10 @@ import { WebSocketServer } from 'ws';
 import { connect, type Log, LogError } from '../../client/node.ts';
 import { inWorld } from '../support/httpWorld.ts';
 import { fakeNodes, raw, refuses, says } from './falseNodes.ts';
+import { failureOf } from './outcomes.ts';
 
 const Results = suite('client: results');
 
-const errorOf = (call: Promise<unknown>): Promise<LogError> =>
-  call.then(
-    (result) => assert.unreachable(`it resolved with ${JSON.stringify(result)}`),
-    (error) => error,
-  );
 const first = <T>(items: AsyncIterable<T>): Promise<unknown> => items[Symbol.asyncIterator]().next();
 const at = (id: unknown) => ({ id, lamport_timestamp: 9 });
 
@@ -32,7 +28,7 @@ for (const [name, [call, ...answers]] of Object.entries(invalidAnswers)) {
   Results(`${name} takes no answer that a node would not give`, async () => {
     for (const answer of answers) {
       const { fetch } = fakeNodes(() => says(200, answer, { 'Last-Id': '1' }), refuses);
-      const error = await errorOf(call(connect('http://a.test', { fetch, timeoutMs: 100 })));
+      const error = await failureOf(call(connect('http://a.test', { fetch, timeoutMs: 100 })));
       assert.instance(error, LogError);
       assert.is.not(error.outcome, 'done');
     }
@@ -49,7 +45,7 @@ Results('appendFrom takes no acknowledgement that does not match its frames', as
     const notFound = fakeNodes(() => new Response('', { status: 404 })).fetch;
     try {
       const log = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { fetch: notFound });
-      const { outcome, hint } = await errorOf(log.appendFrom(['1', '2'], { session: 's' }));
+      const { outcome, hint } = await failureOf(log.appendFrom(['1', '2'], { session: 's' }));
       assert.equal([outcome, hint], ['unknown', 'Resume with from: 1.'], line);
     } finally {
       for (const socket of server.clients) socket.terminate();
@@ -75,7 +71,7 @@ for (const [what, second, words] of [
         node.writeError = undefined;
         yield second();
       }
-      const error = await errorOf(connect(url, { notice: hasFailed }).appendFrom(source(), { session: 's' }));
+      const error = await failureOf(connect(url, { notice: hasFailed }).appendFrom(source(), { session: 's' }));
       assert.match(error.message, words);
     }),
   );
@@ -89,7 +85,7 @@ Results(
       const log = connect(url);
       for await (const { id } of log.read()) if (id === last) await log.close();
     };
-    assert.is((await errorOf(closingAt(2))).code, 'CLOSED');
+    assert.is((await failureOf(closingAt(2))).code, 'CLOSED');
     await closingAt(3);
   }),
 );
@@ -98,7 +94,7 @@ Results('numbers that are not numbers are refused', async () => {
   const log = connect('http://a.test', { fetch: fakeNodes(refuses).fetch, timeoutMs: 100 });
   assert.throws(() => log.read({ limit: Number.NaN }), /`limit` must be a number/);
   assert.match(
-    (await errorOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message,
+    (await failureOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message,
     'must be an integer',
   );
 });
@@ -114,7 +110,7 @@ Results(
       await log.appendBatch(['b', 'c']);
       await log.appendFrom(['d'], { session: 's' });
       assert.is(node.status().lastId, 4);
-      assert.is((await errorOf(log.get(1))).code, 'RIGHT_MISSING');
+      assert.is((await failureOf(log.get(1))).code, 'RIGHT_MISSING');
     },
     {
       tokenFor: 'all',

@@ -4,15 +4,11 @@ import * as assert from 'uvu/assert';
 import { connect, json, type LogError } from '../../client/index.ts';
 import { slow, someOf } from '../support/seeds.ts';
 import { breaks, fakeNodes, never, refuses, says, takes } from './falseNodes.ts';
+import { failureOf } from './outcomes.ts';
 
 const Writes = suite('client: writes');
 
 const [a, b] = ['http://a.test', 'http://b.test'];
-const errorOf = (promise: Promise<unknown>): Promise<LogError> =>
-  promise.then(
-    () => assert.unreachable('it succeeded'),
-    (error: LogError) => error,
-  ) as Promise<LogError>;
 const is = ({ code, outcome }: LogError, ...expected: readonly string[]): void =>
   assert.equal([code, ...(outcome === undefined ? [] : [outcome])], expected);
 
@@ -57,7 +53,7 @@ Writes('report their outcome when no node accepts them in time', async () => {
   await Promise.all(
     cases.map(async ([replies, ...expected]) =>
       is(
-        await errorOf(connect(a, { fetch: fakeNodes(...replies).fetch }).append('x', { timeoutMs: 400 })),
+        await failureOf(connect(a, { fetch: fakeNodes(...replies).fetch }).append('x', { timeoutMs: 400 })),
         ...expected,
       ),
     ),
@@ -69,12 +65,12 @@ slow(Writes)('are not_done without a leader, because no node is asked to wait lo
     await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
     return says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
   });
-  is(await errorOf(connect([a, b], { fetch }).append('x', { timeoutMs: 600 })), 'NO_LEADER', 'not_done');
+  is(await failureOf(connect([a, b], { fetch }).append('x', { timeoutMs: 600 })), 'NO_LEADER', 'not_done');
   assert.ok(asked.length >= 1);
 });
 
 Writes('fail with an error that lists each address and its reason', async () => {
-  const error = await errorOf(connect([a, b], { fetch: fakeNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));
+  const error = await failureOf(connect([a, b], { fetch: fakeNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));
   assert.match(error.message, /http:\/\/a\.test: refused/);
   assert.match(error.message, /http:\/\/b\.test: refused/);
 });
@@ -117,10 +113,10 @@ Writes('that no node would accept are rejected immediately, without affecting th
   const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch });
   const good = log.append('good');
-  is(await errorOf(log.append('x'.repeat(1024 * 1024 + 1))), 'MESSAGE_TOO_LARGE', 'not_done');
-  is(await errorOf(log.append('\ud800')), 'NOT_UTF8', 'not_done');
-  is(await errorOf(log.append(7 as unknown as string)), 'MESSAGE_NOT_TEXT', 'not_done');
-  assert.instance(await errorOf(connect(a, { fetch, codec: json() }).append(undefined)), TypeError);
+  is(await failureOf(log.append('x'.repeat(1024 * 1024 + 1))), 'MESSAGE_TOO_LARGE', 'not_done');
+  is(await failureOf(log.append('\ud800')), 'NOT_UTF8', 'not_done');
+  is(await failureOf(log.append(7 as unknown as string)), 'MESSAGE_NOT_TEXT', 'not_done');
+  assert.instance(await failureOf(connect(a, { fetch, codec: json() }).append(undefined)), TypeError);
   assert.is((await good).id, 1);
   assert.is(asked.length, 1);
 });
@@ -139,10 +135,10 @@ Writes('can be withdrawn until they are sent, without affecting the others', asy
   const late = log.append('3', { signal: queued.signal });
   sent.abort();
   queued.abort();
-  const aborted = await errorOf(together[0]);
+  const aborted = await failureOf(together[0]);
   is(aborted, 'ABORTED', 'unknown');
   assert.is(aborted.name, 'AbortError');
-  is(await errorOf(late), 'ABORTED', 'not_done');
+  is(await failureOf(late), 'ABORTED', 'not_done');
   answer();
   assert.is((await together[1]).id, 2);
   assert.is((await log.append('4')).id, 3);
@@ -150,10 +146,10 @@ Writes('can be withdrawn until they are sent, without affecting the others', asy
 
 Writes('are rejected with BUFFER_FULL instead of piling up when the log is too slow', async () => {
   const log = connect(a, { fetch: fakeNodes(never).fetch, bufferBytes: 100, timeoutMs: 50 });
-  const waiting = errorOf(log.append('x'.repeat(90)));
-  is(await errorOf(log.append('x'.repeat(90))), 'BUFFER_FULL', 'not_done');
+  const waiting = failureOf(log.append('x'.repeat(90)));
+  is(await failureOf(log.append('x'.repeat(90))), 'BUFFER_FULL', 'not_done');
   is(await waiting, 'TIMEOUT', 'unknown');
-  assert.is((await errorOf(log.append('x'.repeat(200)))).code, 'TIMEOUT', 'a single one always fits');
+  assert.is((await failureOf(log.append('x'.repeat(200)))).code, 'TIMEOUT', 'a single one always fits');
 });
 
 Writes('ask for a new token once if the old one is rejected', async () => {
@@ -166,10 +162,10 @@ Writes('ask for a new token once if the old one is rejected', async () => {
     asked.map(({ headers }) => headers.get('authorization')),
     ['Bearer token-1', 'Bearer token-2'],
   );
-  const error = await errorOf(log.append('x'));
+  const error = await failureOf(log.append('x'));
   is(error, 'TOKEN_REQUIRED', 'not_done');
   assert.not.match(JSON.stringify(error) + error.stack, /token-\d/);
-  is(await errorOf(connect(a, { fetch: fakeNodes(refused).fetch, auth: 'fixed' }).append('x')), 'TOKEN_REQUIRED', 'not_done'); // biome-ignore format: one line
+  is(await failureOf(connect(a, { fetch: fakeNodes(refused).fetch, auth: 'fixed' }).append('x')), 'TOKEN_REQUIRED', 'not_done'); // biome-ignore format: one line
 });
 
 Writes('finish before the client closes, and later ones are rejected', async () => {
@@ -178,9 +174,9 @@ Writes('finish before the client closes, and later ones are rejected', async () 
   const last = log.append('last');
   await log.close();
   assert.is((await last).id, 1);
-  is(await errorOf(log.append('late')), 'CLOSED', 'not_done');
+  is(await failureOf(log.append('late')), 'CLOSED', 'not_done');
   const stuck = connect(a, { fetch: fakeNodes(never).fetch });
-  const write = errorOf(stuck.append('x'));
+  const write = failureOf(stuck.append('x'));
   await stuck.close({ timeoutMs: 20 });
   is(await write, 'ABORTED', 'unknown');
 });
@@ -208,7 +204,7 @@ Sessions('send their position with each call, and share it as a bookmark', async
 Sessions('fail with LOG_REPLACED when the log has started over', async () => {
   const log = connect(a, { fetch: fakeNodes(takes(), () => says(200, {}, { 'Log-Id': 'log-2' })).fetch });
   await log.append('x');
-  assert.is((await errorOf(log.get(1))).code, 'LOG_REPLACED');
+  assert.is((await failureOf(log.get(1))).code, 'LOG_REPLACED');
 });
 
 Sessions('require valid node URLs', () => {
@@ -223,7 +219,7 @@ Sessions('require valid node URLs', () => {
 
 Sessions('reject a response from a server that is not a node', async () => {
   const page = (): Response => new Response('<h1>Welcome to the hotel</h1>', { status: 200 });
-  const error = await errorOf(connect(a, { fetch: fakeNodes(page).fetch }).append('x', { timeoutMs: 300 }));
+  const error = await failureOf(connect(a, { fetch: fakeNodes(page).fetch }).append('x', { timeoutMs: 300 }));
   assert.match(error.message, /not a log node/);
 });
 

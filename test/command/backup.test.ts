@@ -1,137 +1,108 @@
 /** Backups of logs that are trimmed, rescued or replaced. backupProperty.slow.test.ts mixes these cases at random. */
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inBackupWorld } from './backupWorld.ts';
+import { backupSuite } from './backupWorld.ts';
 import { withLocalNode } from './localNode.ts';
 import { run } from './running.ts';
 
-const Backup = suite('backup');
+const Backup = backupSuite('backup');
 
-Backup(
-  'continues after a trim has removed exactly what the file holds',
-  inBackupWorld(async (world) => {
-    await world.append(3);
-    await world.backup();
-    await world.append(2);
-    await world.node.change({ first_id: 4 });
-    assert.equal([await world.backup(), world.warnings], [undefined, '']);
-    assert.equal(await world.restored(), { messages: [...world.given], nextId: 6 });
-  }),
-);
-Backup(
-  'does not continue such a file with another log, or without its bookmark',
-  inBackupWorld(async (world) => {
-    await world.append(3);
-    await world.backup();
-    const saved = readFileSync(world.path, 'utf8');
-    await world.replace();
-    await world.append(5);
-    await world.node.change({ first_id: 4 });
-    assert.match(`${await world.backup()}`, 'it is from another log');
-    rmSync(`${world.path}.bookmark`);
-    assert.match(`${await world.backup()}`, 'nothing shows that this is the same log');
-    assert.is(readFileSync(world.path, 'utf8'), saved);
-  }),
-);
-Backup(
-  'fails when a trim overtakes it, and keeps what it has read',
-  inBackupWorld(async (world) => {
-    await world.append(9);
-    let requests = 0;
-    const failure = await world.backup({
-      linesBeforeBreak: () => 3,
-      beforeRequest: async () => ++requests === 2 && world.node.change({ first_id: 7 }),
-    });
-    assert.match(`${failure}`, 'ends with message 3, but the log now starts at id 7');
-    assert.equal((await world.restored()).messages, [...world.given].slice(0, 3));
-  }),
-);
-Backup(
-  'keeps the next id of a log that retention has emptied',
-  inBackupWorld(async (world) => {
-    await world.append(3);
-    await world.node.expireAll();
-    assert.is(await world.backup(), undefined);
-    assert.equal(await world.restored(), { messages: [], nextId: 4 });
-  }),
-);
-Backup(
-  'keeps the gap of a rescue that no message follows yet, and continues after it',
-  inBackupWorld(async (world) => {
-    await world.append(2);
-    const kept = [...world.given];
-    await world.rescue(() => world.append(2));
-    await world.backup();
-    assert.equal(await world.restored(), { messages: kept, nextId: 1_000_000_000 });
-    await world.append(1);
-    await world.node.change({ first_id: 1_000_000_000 });
-    assert.is(await world.backup(), undefined);
-    assert.equal((await world.restored()).messages, [...kept, [...world.given].at(-1)]);
-  }),
-);
-Backup(
-  'drops the trailer of a stale backup once a majority confirms the end',
-  inBackupWorld(async (world) => {
-    await world.append(2);
-    await world.backup({ isStale: true });
-    appendFileSync(world.path, '\r\n');
-    assert.is((await world.restored()).nextId, 1_000_000_000);
-    await world.backup();
-    assert.equal(await world.restored(), { messages: [...world.given], nextId: 3 });
-  }),
-);
-Backup(
-  'does not extend a file that restore would refuse',
-  inBackupWorld(async (world) => {
-    await world.append(3);
-    await world.backup();
-    writeFileSync(world.path, readFileSync(world.path, 'utf8').replace('"content":', '"content"'));
-    assert.match(`${await world.backup()}`, 'line 1: this is not JSON');
-  }),
-);
+Backup('continues after a trim has removed exactly what the file holds', async (world) => {
+  await world.append(3);
+  await world.backup();
+  await world.append(2);
+  await world.node.change({ first_id: 4 });
+  assert.equal([await world.backup(), world.warnings], [undefined, '']);
+  assert.equal(await world.restored(), { messages: [...world.given], nextId: 6 });
+});
+Backup('does not continue such a file with another log, or without its bookmark', async (world) => {
+  await world.append(3);
+  await world.backup();
+  const saved = readFileSync(world.path, 'utf8');
+  await world.replace();
+  await world.append(5);
+  await world.node.change({ first_id: 4 });
+  assert.match(`${await world.backup()}`, 'it is from another log');
+  rmSync(`${world.path}.bookmark`);
+  assert.match(`${await world.backup()}`, 'nothing shows that this is the same log');
+  assert.is(readFileSync(world.path, 'utf8'), saved);
+});
+Backup('fails when a trim overtakes it, and keeps what it has read', async (world) => {
+  await world.append(9);
+  let requests = 0;
+  const failure = await world.backup({
+    linesBeforeBreak: () => 3,
+    beforeRequest: async () => ++requests === 2 && world.node.change({ first_id: 7 }),
+  });
+  assert.match(`${failure}`, 'ends with message 3, but the log now starts at id 7');
+  assert.equal((await world.restored()).messages, [...world.given].slice(0, 3));
+});
+Backup('keeps the next id of a log that retention has emptied', async (world) => {
+  await world.append(3);
+  await world.node.expireAll();
+  assert.is(await world.backup(), undefined);
+  assert.equal(await world.restored(), { messages: [], nextId: 4 });
+});
+Backup('keeps the gap of a rescue that no message follows yet, and continues after it', async (world) => {
+  await world.append(2);
+  const kept = [...world.given];
+  await world.rescue(() => world.append(2));
+  await world.backup();
+  assert.equal(await world.restored(), { messages: kept, nextId: 1_000_000_000 });
+  await world.append(1);
+  await world.node.change({ first_id: 1_000_000_000 });
+  assert.is(await world.backup(), undefined);
+  assert.equal((await world.restored()).messages, [...kept, [...world.given].at(-1)]);
+});
+Backup('drops the trailer of a stale backup once a majority confirms the end', async (world) => {
+  await world.append(2);
+  await world.backup({ isStale: true });
+  appendFileSync(world.path, '\r\n');
+  assert.is((await world.restored()).nextId, 1_000_000_000);
+  await world.backup();
+  assert.equal(await world.restored(), { messages: [...world.given], nextId: 3 });
+});
+Backup('does not extend a file that restore would refuse', async (world) => {
+  await world.append(3);
+  await world.backup();
+  writeFileSync(world.path, readFileSync(world.path, 'utf8').replace('"content":', '"content"'));
+  assert.match(`${await world.backup()}`, 'line 1: this is not JSON');
+});
 Backup.run();
 
-const Restore = suite('restore');
+const Restore = backupSuite('restore');
 
-Restore(
-  'fails if another client writes after its last write',
-  inBackupWorld(async (world) => {
-    await world.append(3);
-    await world.backup();
-    await withLocalNode(async (node) => {
-      const beforeRequest = async (): Promise<unknown> =>
-        (await node.messages()).length === 3 && node.append(['other']);
-      assert.match(`${await world.restoreInto(node, { beforeRequest })}`, 'The restored log differs from the backup');
-    });
-  }),
-);
-Restore(
-  'writes nothing into a cluster that is not new, however little shows it',
-  inBackupWorld(async (world) => {
-    const { node } = world;
-    const refuses = async (...messages: readonly [number, string][]): Promise<void> => {
-      const before = await node.messages();
-      writeFileSync(world.path, messages.map(([id, content]) => `${JSON.stringify({ id, content })}\n`).join(''));
-      assert.match(`${await world.restoreInto(node)}`, 'the cluster is not new');
-      assert.equal(await node.messages(), before);
-    };
-    await node.append(['other', 'same']);
-    await refuses([1, 'ours'], [2, 'same']);
-    await refuses([2, 'same']);
-    await refuses([3, 'next']);
-    await refuses([5_000_000, 'far']);
-    await node.expireAll();
-    await refuses([1, 'ours']);
-  }),
-);
+Restore('fails if another client writes after its last write', async (world) => {
+  await world.append(3);
+  await world.backup();
+  await withLocalNode(async (node) => {
+    const beforeRequest = async (): Promise<unknown> => (await node.messages()).length === 3 && node.append(['other']);
+    assert.match(`${await world.restoreInto(node, { beforeRequest })}`, 'The restored log differs from the backup');
+  });
+});
+Restore('writes nothing into a cluster that is not new, however little shows it', async (world) => {
+  const { node } = world;
+  const refuses = async (...messages: readonly [number, string][]): Promise<void> => {
+    const before = await node.messages();
+    writeFileSync(world.path, messages.map(([id, content]) => `${JSON.stringify({ id, content })}\n`).join(''));
+    assert.match(`${await world.restoreInto(node)}`, 'the cluster is not new');
+    assert.equal(await node.messages(), before);
+  };
+  await node.append(['other', 'same']);
+  await refuses([1, 'ours'], [2, 'same']);
+  await refuses([2, 'same']);
+  await refuses([3, 'next']);
+  await refuses([5_000_000, 'far']);
+  await node.expireAll();
+  await refuses([1, 'ours']);
+});
 Restore.run();
 
-const Read = suite('read');
+const Read = backupSuite('read');
 
 Read(
   'exits with 1 if messages that were asked for are trimmed, and with 0 across the gap of a rescue',
-  inBackupWorld(async (world) => {
+  async (world) => {
     await world.node.append(['one', 'two', 'three']);
     await world.rescue(async () => {});
     await world.node.append(['four']);
@@ -143,6 +114,6 @@ Read(
     assert.equal(all, { code: 0, out: 'three\nfour\n', err: 'messages 4 to 999999999 are missing\n' });
     assert.equal([some.code, some.out], [1, all.out]);
     assert.match(some.err, /^message 2 is missing\n.*The output is incomplete/s);
-  }),
+  },
 );
 Read.run();

@@ -10,6 +10,7 @@ import { ExitError } from '../../scripts/command/exitError.ts';
 import type { RestoreJob } from '../../scripts/command/jobs.ts';
 import { Progress } from '../../scripts/command/progress.ts';
 import { restoreLog } from '../../scripts/command/restore.ts';
+import { worldSuite } from '../support/worldSuite.ts';
 import { LocalNode, rescued, withLocalNode } from './localNode.ts';
 
 const timeoutMs = 30_000;
@@ -121,3 +122,5 @@ export const inBackupWorld = (body: (world: BackupWorld) => Promise<void>) => as
   await world.start();
   await body(world).finally(() => world.end());
 };
+
+export const backupSuite = worldSuite(inBackupWorld);

@@ -1,58 +1,51 @@
 /** The exit codes of commands, and the messages that go with them. */
 import { existsSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { requestError } from '../support/faultyFacade.ts';
-import { inWorld } from '../support/httpWorld.ts';
+import { httpSuite, inWorld } from '../support/httpWorld.ts';
+import { withServer } from '../support/loopbackServer.ts';
 import { freePort } from '../support/ports.ts';
 import { slow } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { Call, type Ran, run } from './running.ts';
-import { asUser } from './user.ts';
+import { userSuite } from './user.ts';
 
-const Read = suite('distributed-log read');
+const Read = httpSuite('distributed-log read');
 
-Read(
-  'prints the requested range, unescaped when piped',
-  inWorld(async ({ node, url }) => {
-    node.fill(['one', 'two\x1b[2J', 'three']);
-    const out = async (...words: readonly string[]): Promise<string> => (await run([url], ['read', ...words])).out;
-    assert.is(await out(), 'one\ntwo\x1b[2J\nthree\n');
-    assert.is(await out('--after', '1', '--limit', '1', '--linearizable'), 'two\x1b[2J\n');
-    const list = await fetch(`${url}/messages?last=2`, { headers: { accept: 'application/x-ndjson' } });
-    assert.is(await out('--last', '2', '--json'), await list.text());
-  }),
-);
+Read('prints the requested range, unescaped when piped', async ({ node, url }) => {
+  node.fill(['one', 'two\x1b[2J', 'three']);
+  const out = async (...words: readonly string[]): Promise<string> => (await run([url], ['read', ...words])).out;
+  assert.is(await out(), 'one\ntwo\x1b[2J\nthree\n');
+  assert.is(await out('--after', '1', '--limit', '1', '--linearizable'), 'two\x1b[2J\n');
+  const list = await fetch(`${url}/messages?last=2`, { headers: { accept: 'application/x-ndjson' } });
+  assert.is(await out('--last', '2', '--json'), await list.text());
+});
 Read.run();
 
-const Write = suite('distributed-log append');
+const Write = httpSuite('distributed-log append');
 
-Write(
-  'waits for writes in flight after Ctrl-C, and says how to resume',
-  inWorld(async ({ node, url }) => {
-    for (const session of [[], ['--session', 's']]) {
-      const before = node.appends.length;
-      node.holding = true;
-      const writing = new Call([url], ['append', ...session]);
-      writing.stdin.write('one\n');
-      await untilTrue('the write', () => node.appends.length > before);
-      writing.ctrlC.abort();
-      node.release();
-      const { code, out, err } = await writing.ended;
-      assert.is(code, 130);
-      assert.match(out, session.length === 0 ? '1 message: 1\n' : '1 message\n');
-      const words = ['npx distributed-log append', ...session, '--from 2 (with the same input)\n'].join(' ');
-      assert.is(err, `To resume: ${words}`);
-    }
-  }),
-);
+Write('waits for writes in flight after Ctrl-C, and says how to resume', async ({ node, url }) => {
+  for (const session of [[], ['--session', 's']]) {
+    const before = node.appends.length;
+    node.holding = true;
+    const writing = new Call([url], ['append', ...session]);
+    writing.stdin.write('one\n');
+    await untilTrue('the write', () => node.appends.length > before);
+    writing.ctrlC.abort();
+    node.release();
+    const { code, out, err } = await writing.ended;
+    assert.is(code, 130);
+    assert.match(out, session.length === 0 ? '1 message: 1\n' : '1 message\n');
+    const words = ['npx distributed-log append', ...session, '--from 2 (with the same input)\n'].join(' ');
+    assert.is(err, `To resume: ${words}`);
+  }
+});
 slow(Write)(
   'exits with 4 and prints the command to resume if some messages may be in the log',
-  inWorld(async ({ node, url }) => {
+  async ({ node, url }) => {
     const again = `npx distributed-log append --ndjson --urls ${url.replace('http:', "'http:")}' --from`;
     const cases = [
       ['DISK_FULL', 'not_done', [`To resume: ${again} 2`]],
@@ -75,7 +68,7 @@ slow(Write)(
       assert.match(ended.out, /^1 message: \d+\n$/);
       for (const each of words) assert.ok(ended.err.includes(each), ended.err);
     }
-  }),
+  },
 );
 Write.run();
 
@@ -93,10 +86,10 @@ Failure('exits with 3 if no node answers, with a reason for each address and how
   assert.not.ok(existsSync(file), 'no file that looks like a backup');
 });
 Failure('recognizes an address where something other than a node answers', async () => {
-  const other = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1');
-  await untilTrue('a server', () => other.listening);
-  const { code, out } = await run([`http://127.0.0.1:${(other.address() as AddressInfo).port}`], ['status']);
-  other.close();
+  const { code, out } = await withServer(
+    (_, res) => res.end('hello'),
+    (url) => run([url], ['status']),
+  );
   assert.is(code, 3);
   assert.match(out, 'answers 200, but is not a distributed-log node');
 });
@@ -125,24 +118,18 @@ Failure(
 );
 Failure.run();
 
-const Token = suite('the token of a command');
-Token(
-  'comes from the environment or a file, and is never shown',
-  asUser(
-    async (user) => {
-      const { url } = user.node;
-      const file = user.file('token', '\ufeffsesame\r\n');
-      const envs = [{ API_TOKEN: 'sesame' }, { API_TOKEN_FILE: file }, { API_TOKEN: 'sesam-wrong' }];
-      const all = await Promise.all(envs.map((env) => run([url], ['append'], { input: 'x\n', env })));
-      assert.equal(
-        all.map(({ code }) => code),
-        [0, 0, 1],
-      );
-      const refused = all[2] as Ran;
-      assert.match(refused.err, /^Token required/);
-      assert.not.match(refused.out + refused.err, /sesam/);
-    },
-    { http: { apiToken: 'sesame' } },
-  ),
-);
+const Token = userSuite('the token of a command');
+Token('comes from the environment or a file, and is never shown', { http: { apiToken: 'sesame' } }, async (user) => {
+  const { url } = user.node;
+  const file = user.file('token', '\ufeffsesame\r\n');
+  const envs = [{ API_TOKEN: 'sesame' }, { API_TOKEN_FILE: file }, { API_TOKEN: 'sesam-wrong' }];
+  const all = await Promise.all(envs.map((env) => run([url], ['append'], { input: 'x\n', env })));
+  assert.equal(
+    all.map(({ code }) => code),
+    [0, 0, 1],
+  );
+  const refused = all[2] as Ran;
+  assert.match(refused.err, /^Token required/);
+  assert.not.match(refused.out + refused.err, /sesam/);
+});
 Token.run();

@@ -3,78 +3,74 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestNode } from '../../testing/cluster.ts';
 import { largeSegments } from './localNode.ts';
 import { Call, type Ran, run } from './running.ts';
-import { asUser } from './user.ts';
+import { asUser, userSuite } from './user.ts';
 
 const three = { ...largeSegments, nodes: 3 };
 
-const Failover = suite('commands, when nodes die,');
+const Failover = userSuite('commands, when nodes die,');
 
-Failover(
-  'work with a majority, and say what is wrong without one',
-  asUser(async ({ node, urls, folder }) => {
-    const { cluster } = node;
-    const log = Array.from({ length: 6000 }, (_, i) => `line ${i}`);
-    await node.append(log);
-    await cluster.node(3).kill();
-    await cluster.settle();
-    const two = await run(urls, ['status']);
-    assert.is(two.code, 0);
-    assert.match(
-      two.out,
-      new RegExp(
-        `^1 +${urls[0]} .*follows 2\\n2 +${urls[1]} .*leads\\n\\? +${urls[2]} .*down: connection refused\\n$`,
-        'm',
-      ),
-    );
-    assert.match(two.err, `Restart the nodes that are down: ${urls[2]}`);
+Failover('work with a majority, and say what is wrong without one', three, async ({ node, urls, folder }) => {
+  const { cluster } = node;
+  const log = Array.from({ length: 6000 }, (_, i) => `line ${i}`);
+  await node.append(log);
+  await cluster.node(3).kill();
+  await cluster.settle();
+  const two = await run(urls, ['status']);
+  assert.is(two.code, 0);
+  assert.match(
+    two.out,
+    new RegExp(
+      `^1 +${urls[0]} .*follows 2\\n2 +${urls[1]} .*leads\\n\\? +${urls[2]} .*down: connection refused\\n$`,
+      'm',
+    ),
+  );
+  assert.match(two.err, `Restart the nodes that are down: ${urls[2]}`);
 
-    const file = join(folder, 'log.ndjson');
-    assert.match((await run(urls, ['backup', file])).out, /^6000 messages, \d+ KB: 6000 new\n$/);
-    assert.ok(readFileSync(file).equals(await node.list()));
-    const waiting = new Call(urls, ['append', '--json', '--timeout', '60']);
-    waiting.stdin.write('x\n');
-    await waiting.says(/"first_id":6001/);
-    await cluster.node(2).kill();
-    await cluster.advance(1_000);
-    waiting.stdin.write('y\n');
-    const [alone, late] = await Promise.all([
-      run(urls, ['status', '--json']),
-      run(urls, ['append', '--timeout', '0.5'], { input: 'x\n' }),
-    ]);
-    assert.equal([alone.code, JSON.parse(alone.out).leader_id], [3, null]);
-    assert.is(late.code, 3, late.err);
-    assert.match(late.err, 'There is no leader: a majority of the voters must be running');
-    // No node can answer, so it gives up a few seconds after Ctrl-C. Whether a write was in flight then depends on timing.
-    waiting.ctrlC.abort();
-    const { code, err } = await waiting.ended;
-    assert.is(code, 130);
-    assert.match(err, /^(?:Message 2 of the input may be in the log, or may still arrive\.|To resume: .*--from 2)/);
+  const file = join(folder, 'log.ndjson');
+  assert.match((await run(urls, ['backup', file])).out, /^6000 messages, \d+ KB: 6000 new\n$/);
+  assert.ok(readFileSync(file).equals(await node.list()));
+  const waiting = new Call(urls, ['append', '--json', '--timeout', '60']);
+  waiting.stdin.write('x\n');
+  await waiting.says(/"first_id":6001/);
+  await cluster.node(2).kill();
+  await cluster.advance(1_000);
+  waiting.stdin.write('y\n');
+  const [alone, late] = await Promise.all([
+    run(urls, ['status', '--json']),
+    run(urls, ['append', '--timeout', '0.5'], { input: 'x\n' }),
+  ]);
+  assert.equal([alone.code, JSON.parse(alone.out).leader_id], [3, null]);
+  assert.is(late.code, 3, late.err);
+  assert.match(late.err, 'There is no leader: a majority of the voters must be running');
+  // No node can answer, so it gives up a few seconds after Ctrl-C. Whether a write was in flight then depends on timing.
+  waiting.ctrlC.abort();
+  const { code, err } = await waiting.ended;
+  assert.is(code, 130);
+  assert.match(err, /^(?:Message 2 of the input may be in the log, or may still arrive\.|To resume: .*--from 2)/);
 
-    await asUser(async (another) => {
-      assert.equal(await run(another.urls, ['restore', file]), {
-        code: 0,
-        out: '6000 messages restored\n',
-        err: '',
-      });
-      assert.equal(await another.node.texts(), log);
+  await asUser(async (another) => {
+    assert.equal(await run(another.urls, ['restore', file]), {
+      code: 0,
+      out: '6000 messages restored\n',
+      err: '',
+    });
+    assert.equal(await another.node.texts(), log);
 
-      const bench = await run(another.urls, ['bench', '--json', '--clients', '3', '--write', '20']);
-      assert.is(bench.code, 0, bench.err);
-      assert.match(bench.err, 'writing 20 messages of 100 bytes: they will stay in the log');
-      const { rows } = JSON.parse(bench.out) as {
-        readonly rows: readonly { readonly what: string; readonly count: number }[];
-      };
-      assert.equal(rows.at(-1)?.what, 'write');
-      assert.ok(rows.every(({ count }) => count > 0) && rows.at(-1)?.count === 20, bench.out);
-      assert.is((await another.node.messages()).length, 6020);
-    })();
-  }, three),
-);
+    const bench = await run(another.urls, ['bench', '--json', '--clients', '3', '--write', '20']);
+    assert.is(bench.code, 0, bench.err);
+    assert.match(bench.err, 'writing 20 messages of 100 bytes: they will stay in the log');
+    const { rows } = JSON.parse(bench.out) as {
+      readonly rows: readonly { readonly what: string; readonly count: number }[];
+    };
+    assert.equal(rows.at(-1)?.what, 'write');
+    assert.ok(rows.every(({ count }) => count > 0) && rows.at(-1)?.count === 20, bench.out);
+    assert.is((await another.node.messages()).length, 6020);
+  })();
+});
 
 /**
  * Runs a command behind a proxy that speaks HTTP/1.0 to the node, as nginx does by default. A list then has no framing, and
@@ -101,7 +97,8 @@ async function killedMidway(node: TestNode, command: (proxyUrl: string) => Promi
 
 Failover(
   'never take a cut list for a whole one, and backup --stale saves a node that has no majority',
-  asUser(async ({ node, urls, folder }) => {
+  three,
+  async ({ node, urls, folder }) => {
     const { cluster } = node;
     const first = cluster.node(1);
     const texts = Array.from({ length: 2_000 }, (_, i) => `${i} ${'x'.repeat(500)}`);
@@ -143,7 +140,7 @@ Failover(
       assert.ok(found.length > 0 && found.every((text, i) => text === texts[i]));
       assert.is(await restored.node.append(['next']), 1_000_000_000, 'the id of "last" is not given again');
     }, largeSegments)();
-  }, three),
+  },
 );
 
 Failover.run();

@@ -1,6 +1,5 @@
 /** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
 import { join } from 'node:path';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Lease } from '../../client/groupCalls.ts';
 import type { GroupStatus } from '../../client/node.ts';
@@ -9,11 +8,9 @@ import { pause, untilTrue } from '../support/waiting.ts';
 import { advanceUntil } from './localNode.ts';
 import { behindProxy } from './proxy.ts';
 import { Call, run } from './running.ts';
-import { asUser, type User } from './user.ts';
+import { type User, userSuite } from './user.ts';
 
-const Groups = suite('commands for consumer groups');
-const test = (name: string, body: (user: User) => Promise<void>): void => Groups(name, asUser(body));
-const slowTest: typeof test = (name, body) => slow(Groups)(name, asUser(body));
+const Groups = userSuite('commands for consumer groups');
 
 const look = ({ node }: User): Promise<GroupStatus> => node.json('GET', '/v1/groups/jobs');
 
@@ -22,7 +19,7 @@ async function aGroup({ node }: User, values: readonly string[], settings = {}):
   await node.call('PUT', '/v1/groups/jobs', { streams: 'jobs', backoff_ms: 0, ...settings });
 }
 
-test('backup and restore name the groups that are not saved, even if there is no stream', async (user) => {
+Groups('backup and restore name the groups that are not saved, even if there is no stream', async (user) => {
   await user.node.call('PUT', '/v1/groups/early', { streams: 'early/*' });
   for (const word of ['backup', 'restore'])
     assert.match(
@@ -33,7 +30,7 @@ test('backup and restore name the groups that are not saved, even if there is no
   assert.is((await user.exits(0, ['backup', join(user.folder, 'backup')])).err, '');
 });
 
-test('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
+Groups('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
   assert.match(
     (await user.exits(1, 'group billing --tries 2')).err,
     /There is no group billing. To create it, add --streams/,
@@ -87,7 +84,7 @@ orders/1    2         1  w1      no\\x1bgood
   assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
 });
 
-test('invalid arguments are reported together', async (user) => {
+Groups('invalid arguments are reported together', async (user) => {
   const faultsOf = async (line: string) => (await user.exits(2, line)).err.match(/(?<=^ {2})[^\s:]+/gm);
   assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 1'), [
     'NAME',
@@ -100,7 +97,7 @@ test('invalid arguments are reported together', async (user) => {
   assert.equal(await faultsOf('read --group .. --stream s --last 1'), ['--group', '--group', '--group']);
 });
 
-test('read --group prints values as stored, and acknowledges no more than --limit', async (user) => {
+Groups('read --group prints values as stored, and acknowledges no more than --limit', async (user) => {
   await user.node.call('PUT', '/v1/stream/exact/json', '[12345678901234567890123,{\n  "a": 1.0},"text"]');
   await user.call('PUT', 'exact/bytes', { 'Content-Type': 'text/plain' }, 'a line\n');
   await user.node.call('PUT', '/v1/groups/exact', { streams: 'exact/*' });
@@ -109,7 +106,7 @@ test('read --group prints values as stored, and acknowledges no more than --limi
   assert.equal(await user.exits(0, 'read --group exact'), { code: 0, out: 'a line\n{"a": 1.0}\ntext\n', err: '' });
 });
 
-test('read --group exits with 4 if its lease ran out while it was printing', async (user) => {
+Groups('read --group exits with 4 if its lease ran out while it was printing', async (user) => {
   await aGroup(user, ['a', 'b', 'c']);
   const reader = new Call(user.urls, ['read', '--group', 'jobs']);
   reader.takeOutput = () =>
@@ -119,7 +116,7 @@ test('read --group exits with 4 if its lease ran out while it was printing', asy
   assert.equal([code, (await look(user)).lag], [4, 3]);
 });
 
-test('read --group --follow waits while a proxy refuses its calls', async (user) => {
+Groups('read --group --follow waits while a proxy refuses its calls', async (user) => {
   await aGroup(user, ['a']);
   let claims = 0;
   const ran = await behindProxy(
@@ -130,7 +127,7 @@ test('read --group --follow waits while a proxy refuses its calls', async (user)
   assert.equal([ran, claims], [{ code: 0, out: 'a\n', err: '' }, 2]);
 });
 
-test('a refused token is named by the variable that holds it', async (user) => {
+Groups('a refused token is named by the variable that holds it', async (user) => {
   await user.node.cluster.node(1).kill();
   await user.node.cluster.node(1).start({ http: { apiToken: 'secret', tokenFor: 'all' } });
   await user.node.cluster.settle();
@@ -138,7 +135,7 @@ test('a refused token is named by the variable that holds it', async (user) => {
     await user.fails(line, /^the node needs a token. Set API_TOKEN/);
 });
 
-slowTest('read --group keeps its lease for a reader that is slower than the lease', async (user) => {
+slow(Groups)('read --group keeps its lease for a reader that is slower than the lease', async (user) => {
   await aGroup(user, ['a', 'b', 'c'], { lease_ms: 1_000 });
   let renewals = 0;
   const ran = await behindProxy(
@@ -158,7 +155,7 @@ slowTest('read --group keeps its lease for a reader that is slower than the leas
   assert.equal([ran, (await look(user)).lag], [{ code: 0, out: 'a\nb\nc\n', err: '' }, 0]);
 });
 
-slowTest('read --group --follow outlasts an outage that is longer than --timeout', async (user) => {
+slow(Groups)('read --group --follow outlasts an outage that is longer than --timeout', async (user) => {
   await aGroup(user, []);
   const follower = new Call(user.urls, ['read', '--group', 'jobs', '--follow', '--timeout', '1']);
   const arrives = async (value: string): Promise<void> => {

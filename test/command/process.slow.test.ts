@@ -11,52 +11,43 @@ import { untilTrue } from '../support/waiting.ts';
 import { largeSegments } from './localNode.ts';
 import { behindProxy } from './proxy.ts';
 import { installedCommand, installedRestoreExample, Running } from './running.ts';
-import { asUser, type User } from './user.ts';
+import { asUser, type User, userSuite } from './user.ts';
 
-const Signals = suite('signals and pipes');
+const Signals = userSuite('signals and pipes');
 
-Signals(
-  'read exits silently with 141 when its output pipe is closed',
-  asUser(async ({ node, urls }) => {
-    for (let i = 0; i < 4; i++) await node.append(Array.from({ length: 1_000 }, () => 'x'.repeat(500)));
-    const reading = new Running(urls, ['read']);
-    await once(reading.child.stdout, 'data');
-    reading.child.stdout.destroy();
-    const { code, err } = await reading.ended;
-    assert.equal([code, err], [141, '']);
-  }),
-);
-Signals(
-  'read follows the log until Ctrl-C, then exits with 130',
-  asUser(async ({ node, urls }) => {
-    await node.append(['old', 'last']);
-    const reading = new Running(urls, ['read', '--follow', '--last', '1']);
-    await reading.says(/last\n/);
-    await node.append(['new']);
-    await reading.says(/new\n/);
-    reading.child.kill('SIGINT');
-    assert.equal(await reading.ended, { code: 130, out: 'last\nnew\n', err: '' });
-  }),
-);
-Signals(
-  'append still waits for its write when npx repeats the SIGINT of a Ctrl-C',
-  asUser(async ({ node }) => {
-    let writing: Running;
-    const { code, out } = await behindProxy(
-      node.url,
-      ({ method }) => method === 'POST' && writing.child.kill('SIGINT') && writing.child.kill('SIGINT'),
-      (url) => {
-        writing = new Running([url], ['append']);
-        writing.child.stdin.write('one\n');
-        return writing.ended;
-      },
-    );
-    assert.equal([code, out], [130, '1 message: 1\n']);
-  }),
-);
+Signals('read exits silently with 141 when its output pipe is closed', async ({ node, urls }) => {
+  for (let i = 0; i < 4; i++) await node.append(Array.from({ length: 1_000 }, () => 'x'.repeat(500)));
+  const reading = new Running(urls, ['read']);
+  await once(reading.child.stdout, 'data');
+  reading.child.stdout.destroy();
+  const { code, err } = await reading.ended;
+  assert.equal([code, err], [141, '']);
+});
+Signals('read follows the log until Ctrl-C, then exits with 130', async ({ node, urls }) => {
+  await node.append(['old', 'last']);
+  const reading = new Running(urls, ['read', '--follow', '--last', '1']);
+  await reading.says(/last\n/);
+  await node.append(['new']);
+  await reading.says(/new\n/);
+  reading.child.kill('SIGINT');
+  assert.equal(await reading.ended, { code: 130, out: 'last\nnew\n', err: '' });
+});
+Signals('append still waits for its write when npx repeats the SIGINT of a Ctrl-C', async ({ node }) => {
+  let writing: Running;
+  const { code, out } = await behindProxy(
+    node.url,
+    ({ method }) => method === 'POST' && writing.child.kill('SIGINT') && writing.child.kill('SIGINT'),
+    (url) => {
+      writing = new Running([url], ['append']);
+      writing.child.stdin.write('one\n');
+      return writing.ended;
+    },
+  );
+  assert.equal([code, out], [130, '1 message: 1\n']);
+});
 Signals(
   'read --group acknowledges only what it has written before the pipe closes, or before Ctrl-C',
-  asUser(async ({ node, urls }) => {
+  async ({ node, urls }) => {
     const look = (name: string) => node.json<GroupStatus>('GET', `/v1/groups/${name}`);
     /** Starts a reader whose output is not read. The first message fits into the pipe, and the second does not. */
     const stall = async (name: string): Promise<Running> => {
@@ -78,21 +69,18 @@ Signals(
     assert.is((await stopped.ended).code, 130);
     for (const stream of ['closed', 'stopped'])
       assert.equal((await look(stream)).behind, [{ stream, lag: 2, worker: null, failures: 0 }]);
-  }),
+  },
 );
-Signals(
-  'token fails if it cannot print the token',
-  asUser(async ({ urls }) => {
-    const running = new Running(urls, ['token', 'anna', '--may', 'read']);
-    running.child.stdout.destroy();
-    const { code, err } = await running.ended;
-    assert.is(code, 1);
-    assert.match(err, /^The token could not be shown/);
-  }),
-);
+Signals('token fails if it cannot print the token', async ({ urls }) => {
+  const running = new Running(urls, ['token', 'anna', '--may', 'read']);
+  running.child.stdout.destroy();
+  const { code, err } = await running.ended;
+  assert.is(code, 1);
+  assert.match(err, /^The token could not be shown/);
+});
 Signals.run();
 
-const FullDisk = suite('on a full disk');
+const FullDisk = userSuite('on a full disk');
 
 /** Runs a shell command in which `"$@"` is our command and files cannot grow beyond 2 KiB. Returns its exit code. */
 async function withLittleRoom({ node, folder }: User, script: string): Promise<number> {
@@ -102,7 +90,7 @@ async function withLittleRoom({ node, folder }: User, script: string): Promise<n
 
 FullDisk(
   'read fails even if only its last write is short, and backup leaves the earlier backup intact',
-  asUser(async (user) => {
+  async (user) => {
     await user.node.append(['small']);
     assert.is(await withLittleRoom(user, '"$@" backup full.ndjson'), 0);
     const saved = readFileSync(join(user.folder, 'full.ndjson'), 'utf8');
@@ -110,16 +98,13 @@ FullDisk(
     assert.is(await withLittleRoom(user, '"$@" read > full.txt'), 1);
     assert.is(await withLittleRoom(user, '"$@" backup full.ndjson'), 1);
     assert.is(readFileSync(join(user.folder, 'full.ndjson'), 'utf8'), saved);
-  }),
+  },
 );
-FullDisk(
-  'append exits with 4, not 1, if it has written its messages but cannot report that',
-  asUser(async (user) => {
-    user.file('report.txt', 'x'.repeat(2048));
-    assert.is(await withLittleRoom(user, 'echo one | "$@" append >> report.txt'), 4);
-    assert.equal(await user.node.texts(), ['one']);
-  }),
-);
+FullDisk('append exits with 4, not 1, if it has written its messages but cannot report that', async (user) => {
+  user.file('report.txt', 'x'.repeat(2048));
+  assert.is(await withLittleRoom(user, 'echo one | "$@" append >> report.txt'), 4);
+  assert.equal(await user.node.texts(), ['one']);
+});
 FullDisk.run();
 
 const Examples = suite('the examples in docs/');

@@ -1,16 +1,15 @@
 /** Backups of many or large streams. */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathOf } from '../../client/streamCalls.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { largeSegments } from './localNode.ts';
 import { behindProxy } from './proxy.ts';
 import { run } from './running.ts';
-import { asUser, json, runWith, type User } from './user.ts';
+import { asUser, json, runWith, type User, userSuite } from './user.ts';
 
-const Streams = suite('backup and restore of named streams');
+const Streams = userSuite('backup and restore of named streams');
 
 /** The settings and bytes of all streams. */
 async function contentsOf(user: User): Promise<unknown[]> {
@@ -26,7 +25,8 @@ async function contentsOf(user: User): Promise<unknown[]> {
 
 Streams(
   'restore brings back every setting and byte, resumes, and refuses what is damaged or foreign',
-  asUser(async (user) => {
+  largeSegments,
+  async (user) => {
     await user.succeeds(['append'], 'tea\ncake\n');
     await user.call(
       'PUT',
@@ -91,12 +91,12 @@ Streams(
       await other.fails(['backup', file], /backup\.streams cannot be replaced: it is from another log/);
       assert.ok(readFileSync(`${file}.streams`, 'utf8') === saved);
     }, largeSegments)();
-  }, largeSegments),
+  },
 );
 
 Streams(
   'backup has each append to several streams whole or not at all, in a listing of over 1,000 streams',
-  asUser(async (user) => {
+  async (user) => {
     const append = (names: readonly string[]) =>
       user.call(
         'POST',
@@ -116,37 +116,35 @@ Streams(
     assert.is(countOf('0-first'), countOf('z-last'));
     const listed = async (query: string) => `${await user.call('GET', `/v1/streams${query}`)}`.split('\n').length - 1;
     assert.equal([await listed(''), await listed('?limit=1001')], [1_000, 1_001]);
-  }),
+  },
 );
 
 Streams(
   'restore survives the loss of the leader, and backup --stale saves streams without a majority',
-  asUser(
-    async (user) => {
-      const { cluster } = user.node;
-      const file = join(user.folder, 'backup');
-      const streams = Array.from({ length: 70 }, (_, i) => [
-        { stream: `s/${i}`, content_type: 'application/json', keep: false, closed: i % 2 === 0 },
-        { offset: offsetText(i + 1), value: i },
-      ]);
-      const lines = [{ log_id: 'other', up_to: offsetText(70) }, ...streams.flat(), { streams: 70, messages: 70 }];
-      writeFileSync(file, '');
-      writeFileSync(`${file}.streams`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
-      let appends = 0;
-      const { out, err } = await behindProxy(
-        user.node.url,
-        ({ method }) => method === 'POST' && ++appends === 50 && cluster.leader.kill(),
-        (url) => run([url], ['restore', file, '--json', '--timeout', '60']),
-      );
-      assert.is(out, '{"count":0,"streams":{"streams":70,"messages":70}}\n', err);
-      assert.not.ok(cluster.node(3).isRunning);
-      await cluster.node(2).kill();
-      const stale = await user.run(['backup', '--stale', join(user.folder, 'stale'), '--timeout', '3']);
-      assert.match(stale.out, /70 streams with 70 messages/, stale.err);
-      assert.match(stale.err, /Writes to streams after the offset \S+ may be missing/);
-    },
-    { nodes: 3 },
-  ),
+  { nodes: 3 },
+  async (user) => {
+    const { cluster } = user.node;
+    const file = join(user.folder, 'backup');
+    const streams = Array.from({ length: 70 }, (_, i) => [
+      { stream: `s/${i}`, content_type: 'application/json', keep: false, closed: i % 2 === 0 },
+      { offset: offsetText(i + 1), value: i },
+    ]);
+    const lines = [{ log_id: 'other', up_to: offsetText(70) }, ...streams.flat(), { streams: 70, messages: 70 }];
+    writeFileSync(file, '');
+    writeFileSync(`${file}.streams`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    let appends = 0;
+    const { out, err } = await behindProxy(
+      user.node.url,
+      ({ method }) => method === 'POST' && ++appends === 50 && cluster.leader.kill(),
+      (url) => run([url], ['restore', file, '--json', '--timeout', '60']),
+    );
+    assert.is(out, '{"count":0,"streams":{"streams":70,"messages":70}}\n', err);
+    assert.not.ok(cluster.node(3).isRunning);
+    await cluster.node(2).kill();
+    const stale = await user.run(['backup', '--stale', join(user.folder, 'stale'), '--timeout', '3']);
+    assert.match(stale.out, /70 streams with 70 messages/, stale.err);
+    assert.match(stale.err, /Writes to streams after the offset \S+ may be missing/);
+  },
 );
 
 Streams.run();

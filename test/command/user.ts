@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { pathOf } from '../../client/streamCalls.ts';
 import type { TestClusterOptions } from '../../testing/cluster.ts';
+import { worldSuite } from '../support/worldSuite.ts';
 import { type LocalNode, withLocalNode } from './localNode.ts';
 import { behindProxy } from './proxy.ts';
 import { type Ran, run } from './running.ts';
@@ -57,6 +58,9 @@ export const asUser = (test: (user: User) => Promise<void>, options?: TestCluste
     const user = new User(node);
     return test(user).finally(() => rmSync(user.folder, { recursive: true }));
   }, options);
+
+/** A suite in which each test gets a user of its own. */
+export const userSuite = worldSuite(asUser);
 
 /** Runs a command through a proxy, which awaits `before` for each request. */
 export const runWith = ({ node }: User, before: (path: string) => Promise<unknown>, words: readonly string[]) =>

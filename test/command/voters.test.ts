@@ -1,9 +1,8 @@
 /** Runs the admin commands against a node whose cluster view the test controls. */
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
 import type { FaultyFacade } from '../support/faultyFacade.ts';
-import { inWorld } from '../support/httpWorld.ts';
+import { httpSuite } from '../support/httpWorld.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { Call, run } from './running.ts';
 
@@ -28,28 +27,25 @@ function become(node: FaultyFacade, nodes: readonly ClusterNode[], agreed = 2): 
   node.orderOutcome ??= { kind: 'done', revision: 7 };
 }
 
-const Commands = suite('commands that change the cluster');
+const Commands = httpSuite('commands that change the cluster');
 
-Commands(
-  'status shows the members and suggests the next command',
-  inWorld(async ({ node, url }) => {
-    become(node, [member(8001), member(8002), lost, copying]);
-    const [{ code, out, err }, inJson] = await Promise.all([run([url], ['status']), run([url], ['status', '--json'])]);
-    assert.is(code, 0, err);
-    assert.match(out, /^8001 +http:\S+ +12 s +leads$/m);
-    assert.match(
-      out,
-      /\n\n(node .*\n)8001 +leads +up +0\.4\.0 +0\n8002 .*\n8003 +votes +down\n8004 +copies +up +0\.4\.0 +50000\n/,
-    );
-    assert.match(err, /If the data folder of 8003 is gone for good: .*distributed-log voters 8001,8002,8004\n/);
-    const json = JSON.parse(inJson.out) as Record<string, unknown>;
-    assert.equal(Object.keys(json), ['leader_id', 'nodes', 'advice', 'cluster']);
-  }),
-);
+Commands('status shows the members and suggests the next command', async ({ node, url }) => {
+  become(node, [member(8001), member(8002), lost, copying]);
+  const [{ code, out, err }, inJson] = await Promise.all([run([url], ['status']), run([url], ['status', '--json'])]);
+  assert.is(code, 0, err);
+  assert.match(out, /^8001 +http:\S+ +12 s +leads$/m);
+  assert.match(
+    out,
+    /\n\n(node .*\n)8001 +leads +up +0\.4\.0 +0\n8002 .*\n8003 +votes +down\n8004 +copies +up +0\.4\.0 +50000\n/,
+  );
+  assert.match(err, /If the data folder of 8003 is gone for good: .*distributed-log voters 8001,8002,8004\n/);
+  const json = JSON.parse(inJson.out) as Record<string, unknown>;
+  assert.equal(Object.keys(json), ['leader_id', 'nodes', 'advice', 'cluster']);
+});
 
 Commands(
   'voters waits for the new node to catch up, then requests exactly the change that it showed',
-  inWorld(async ({ node, url }) => {
+  async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
     const running = new Call([url], ['voters', '8001,8002,8004', '--yes']);
     await running.says(/8004 will become a voter after it has caught up \(50000 entries behind\)/);
@@ -62,12 +58,12 @@ Commands(
     assert.equal([code, out], [0, 'The voters are now 8001, 8002 and 8004.\n'], err);
     const voters = [{ id: 8001 }, { id: 8002 }, { id: 8004, disk: 'disk8004' }];
     assert.equal(node.orders.at(-1), { revision: 5, change: { voters } });
-  }),
+  },
 );
 
 Commands(
   'voters changes nothing after Ctrl-C during catch-up, without confirmation, or when refused',
-  inWorld(async ({ node, url }) => {
+  async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
     const running = new Call([url], ['voters', '8001,8002,8004', '--yes']);
     await running.says(/Voters after the change/);
@@ -86,53 +82,47 @@ Commands(
     node.orderOutcome = { kind: 'unknown' };
     const unsure = await run([url], ['voters', '8001', '--yes']);
     assert.equal([unsure.code, /may or may not take effect/.test(unsure.err)], [4, true]);
-  }),
+  },
 );
 
-Commands(
-  'upgrade explains the consequences, and upgrades only once',
-  inWorld(async ({ node, url }) => {
-    const nodes = [member(8001, { format: 2 }), member(8002, { format: 2 }), lost];
-    become(node, nodes, 1);
-    const first = await run([url], ['voters', '8001', '--yes']);
-    assert.equal([first.code, /first: .*distributed-log upgrade/.test(first.err)], [1, true]);
-    assert.equal(node.orders, []);
-    const { code, out, err } = await run([url], ['upgrade', '--yes']);
-    assert.equal([code, out], [0, 'The log has format 2 now.\n'], err);
-    assert.match(err, /older releases cannot join or rejoin.*\n8003 must come back with this release/);
-    assert.equal(node.orders, [{ revision: 5, change: { format: 2 } }]);
-    become(node, nodes);
-    assert.is((await run([url], ['upgrade', '--json'])).out, '{"format":2}\n');
-    assert.is(node.orders.length, 1);
-  }),
-);
+Commands('upgrade explains the consequences, and upgrades only once', async ({ node, url }) => {
+  const nodes = [member(8001, { format: 2 }), member(8002, { format: 2 }), lost];
+  become(node, nodes, 1);
+  const first = await run([url], ['voters', '8001', '--yes']);
+  assert.equal([first.code, /first: .*distributed-log upgrade/.test(first.err)], [1, true]);
+  assert.equal(node.orders, []);
+  const { code, out, err } = await run([url], ['upgrade', '--yes']);
+  assert.equal([code, out], [0, 'The log has format 2 now.\n'], err);
+  assert.match(err, /older releases cannot join or rejoin.*\n8003 must come back with this release/);
+  assert.equal(node.orders, [{ revision: 5, change: { format: 2 } }]);
+  become(node, nodes);
+  assert.is((await run([url], ['upgrade', '--json'])).out, '{"format":2}\n');
+  assert.is(node.orders.length, 1);
+});
 
-Commands(
-  'trim and keep say what will be deleted, ask for confirmation, and make the change',
-  inWorld(async ({ node, url }) => {
-    become(node, [member(8001), member(8002), member(8003)]);
-    const [unasked, wrong, none] = await Promise.all([
-      run([url], ['trim', '100']),
-      run([url], ['trim', 'all']),
-      run([url], ['keep']),
-    ]);
-    assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
-    assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
-    assert.equal(node.orders, []);
-    assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
-    assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
-    const kept = await run([url], ['keep', '--days', '7', '--gb', '50', '--yes']);
-    assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
-    assert.not.match(kept.err, 'disk');
-    const tooMuch = await run([url], ['keep', '--gb', '50', '--yes']);
-    assert.match(
-      tooMuch.err,
-      /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log keep --gb 40\n/,
-    );
-    assert.equal(
-      node.orders.map(({ change }) => change),
-      [{ first_id: 100 }, { keep: { bytes: 50e9, seconds: 604_800 } }, { keep: { bytes: 50e9, seconds: 0 } }],
-    );
-  }),
-);
+Commands('trim and keep say what will be deleted, ask for confirmation, and make the change', async ({ node, url }) => {
+  become(node, [member(8001), member(8002), member(8003)]);
+  const [unasked, wrong, none] = await Promise.all([
+    run([url], ['trim', '100']),
+    run([url], ['trim', 'all']),
+    run([url], ['keep']),
+  ]);
+  assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
+  assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
+  assert.equal(node.orders, []);
+  assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
+  assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
+  const kept = await run([url], ['keep', '--days', '7', '--gb', '50', '--yes']);
+  assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
+  assert.not.match(kept.err, 'disk');
+  const tooMuch = await run([url], ['keep', '--gb', '50', '--yes']);
+  assert.match(
+    tooMuch.err,
+    /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log keep --gb 40\n/,
+  );
+  assert.equal(
+    node.orders.map(({ change }) => change),
+    [{ first_id: 100 }, { keep: { bytes: 50e9, seconds: 604_800 } }, { keep: { bytes: 50e9, seconds: 0 } }],
+  );
+});
 Commands.run();

@@ -6,6 +6,7 @@ import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { HttpOptions, HttpServer } from '../../http/server.ts';
 import { TestCluster } from '../../testing/cluster.ts';
 import { type FaultyFacade, injectFaults } from './faultyFacade.ts';
+import { worldSuite } from './worldSuite.ts';
 
 export interface LoggedLine {
   readonly level: string;
@@ -109,6 +110,9 @@ export const inWorld =
     }
   };
 
+/** A suite in which each test gets a world of its own. */
+export const httpSuite = worldSuite(inWorld);
+
 /** This timeout only detects hangs. It is generous because the machine may be busy. */
 const patienceMs = 30_000;
 
@@ -182,5 +186,8 @@ export const asJson = (value: unknown, headers: Record<string, string> = {}): Re
   body: JSON.stringify(value),
   headers: { 'content-type': 'application/json', ...headers },
 });
+/** The metrics in the Prometheus text format. */
+export const metricsAt = async (url: string): Promise<string> =>
+  (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
 export type Json = Record<string, unknown>;
 export const jsonOf = async (answer: Response): Promise<Json> => (await answer.json()) as Json;

@@ -7,7 +7,7 @@ import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLo
 import { Access } from '../../../http/auth/access.ts';
 import { createGuard } from '../../../http/auth/guards.ts';
 import { requestError } from '../../support/faultyFacade.ts';
-import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, inWorld, RawClient } from '../../support/httpWorld.ts';
 
 /** Like fetch, but with whatever headers the test wants to forge. */
 const ask = (
@@ -120,29 +120,23 @@ Origins('are checked by host name only on loopback, and any name is accepted els
 });
 Origins.run();
 
-const Tokens = suite('http tokens');
+const Tokens = httpSuite('http tokens');
 
-Tokens(
-  'are required for every write, but for no read',
-  inWorld(
-    async (world) => {
-      const { node } = world;
-      for (const authorization of ['', 'Bearer wrong', 'Bearer', 'Basic s3cret', 's3cret', 'Bearer s3cret2']) {
-        for (const path of ['/', '/messages', '/kill', '/metrics/reset']) {
-          const answer = await ask(world, 'POST', path, authorization === '' ? {} : { authorization }, 'a');
-          assert.equal([answer.status, answer.code], [401, 'TOKEN_REQUIRED'], `${path} ${authorization}`);
-          assert.is(answer.headers['www-authenticate'], 'Bearer realm="distributed-log"');
-        }
-      }
-      assert.is(node.appends.length, 0);
-      assert.is(node.metrics().leaderElections, 1, 'the metrics were not reset');
-      assert.is((await ask(world, 'POST', '/', { authorization: 'bearer s3cret' }, 'a')).status, 200);
-      for (const path of ['/messages', '/health', '/metrics']) assert.is((await ask(world, 'GET', path)).status, 200);
-      assert.not.match(JSON.stringify(world.lines), /s3cret/, 'and stay out of the log');
-    },
-    { apiToken: 's3cret', kill: () => {} },
-  ),
-);
+Tokens('are required for every write, but for no read', { apiToken: 's3cret', kill: () => {} }, async (world) => {
+  const { node } = world;
+  for (const authorization of ['', 'Bearer wrong', 'Bearer', 'Basic s3cret', 's3cret', 'Bearer s3cret2']) {
+    for (const path of ['/', '/messages', '/kill', '/metrics/reset']) {
+      const answer = await ask(world, 'POST', path, authorization === '' ? {} : { authorization }, 'a');
+      assert.equal([answer.status, answer.code], [401, 'TOKEN_REQUIRED'], `${path} ${authorization}`);
+      assert.is(answer.headers['www-authenticate'], 'Bearer realm="distributed-log"');
+    }
+  }
+  assert.is(node.appends.length, 0);
+  assert.is(node.metrics().leaderElections, 1, 'the metrics were not reset');
+  assert.is((await ask(world, 'POST', '/', { authorization: 'bearer s3cret' }, 'a')).status, 200);
+  for (const path of ['/messages', '/health', '/metrics']) assert.is((await ask(world, 'GET', path)).status, 200);
+  assert.not.match(JSON.stringify(world.lines), /s3cret/, 'and stay out of the log');
+});
 Tokens.run();
 
 const Calls = suite('http calls');

@@ -7,7 +7,7 @@ import type { NamedToken } from '../../../http/auth/access.ts';
 import { type Right, rights } from '../../../http/auth/rights.ts';
 import { makeToken, rightsIn, tokensIn } from '../../../http/auth/tokenFile.ts';
 import { call, type HttpAnswer } from '../../support/httpCall.ts';
-import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, inWorld, RawClient } from '../../support/httpWorld.ts';
 
 const made = new Map(rights.map((right) => [right, makeToken(`may-${right}`, [right])]));
 const tokens = tokensIn([...made.values()].map(({ line }) => line).join('\n'));
@@ -17,7 +17,7 @@ const bearer = (right: Right): { readonly Authorization: string } => ({
 const without = (right: Right): readonly NamedToken[] => tokens.filter(({ may }) => !may.includes(right));
 const closed = { tokens, tokenFor: 'all', kill: () => {} } as const;
 
-const Rights = suite('token rights');
+const Rights = httpSuite('token rights');
 
 /** Each call, with the initials of the rights that allow it: `metrics`, `read`, `write` and `admin`. */
 const table = [
@@ -48,90 +48,76 @@ const table = [
   ['GET /nothing', 'mrwa'],
 ] as const;
 
-Rights(
-  'allow the calls that they cover, and no others',
-  inWorld(async ({ port, node }) => {
-    node.fill(['one', 'two']);
-    for (const [asked, who] of table) {
-      const [method = '', path = ''] = asked.split(' ');
-      assert.is(
-        (await call(port, path, { method })).status === 401,
-        !/health|session$/.test(path) || method === 'POST',
-      );
-      for (const right of rights) {
-        const { status, body } = await call(port, path, { method, headers: bearer(right) });
-        assert.is(status !== 403 && status !== 401, who.includes(right.slice(0, 1)), `${asked} by ${right}: ${status}`);
-        if (status === 403 && method !== 'HEAD') assert.match(String(body), '"code":"RIGHT_MISSING"');
-      }
+Rights('allow the calls that they cover, and no others', closed, async ({ port, node }) => {
+  node.fill(['one', 'two']);
+  for (const [asked, who] of table) {
+    const [method = '', path = ''] = asked.split(' ');
+    assert.is((await call(port, path, { method })).status === 401, !/health|session$/.test(path) || method === 'POST');
+    for (const right of rights) {
+      const { status, body } = await call(port, path, { method, headers: bearer(right) });
+      assert.is(status !== 403 && status !== 401, who.includes(right.slice(0, 1)), `${asked} by ${right}: ${status}`);
+      if (status === 403 && method !== 'HEAD') assert.match(String(body), '"code":"RIGHT_MISSING"');
     }
-  }, closed),
-);
+  }
+});
 
-Rights(
-  'that are missing are named in the error',
-  inWorld(async ({ port }) => {
-    const { status, json } = await call(port, '/', { headers: bearer('read'), body: '{"message":"a"}' });
-    assert.equal([status, json.detail], [403, 'this needs write; may-read only has read']);
-    assert.match(String(json.hint), 'distributed-log token');
-    const cluster = await call(port, '/cluster', { headers: bearer('write') });
-    assert.is(cluster.json.detail, 'this needs read or admin; may-write only has write');
-  }, closed),
-);
+Rights('that are missing are named in the error', closed, async ({ port }) => {
+  const { status, json } = await call(port, '/', { headers: bearer('read'), body: '{"message":"a"}' });
+  assert.equal([status, json.detail], [403, 'this needs write; may-read only has read']);
+  assert.match(String(json.hint), 'distributed-log token');
+  const cluster = await call(port, '/cluster', { headers: bearer('write') });
+  assert.is(cluster.json.detail, 'this needs read or admin; may-write only has write');
+});
 
 Rights(
   'are not required for reads if tokens are configured for writes only',
-  inWorld(
-    async ({ port }) => {
-      for (const headers of [{}, bearer('write')]) assert.is((await call(port, '/messages', { headers })).status, 200);
-      assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('read') })).status, 403);
-      assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('write') })).status, 200);
-    },
-    { ...closed, tokenFor: 'writes' },
-  ),
+  { ...closed, tokenFor: 'writes' },
+  async ({ port }) => {
+    for (const headers of [{}, bearer('write')]) assert.is((await call(port, '/messages', { headers })).status, 200);
+    assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('read') })).status, 403);
+    assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('write') })).status, 200);
+  },
 );
 
 Rights(
   'are all granted to the API token, even alongside named tokens',
-  inWorld(
-    async ({ port }) => {
-      const headers = { Authorization: 'Bearer of-old' };
-      for (const [method, path] of [
-        ['GET', '/messages'],
-        ['POST', '/?message=a'],
-        ['POST', '/metrics/reset'],
-      ] as const)
-        assert.is((await call(port, path, { method, headers })).status, 200);
-    },
-    { ...closed, apiToken: 'of-old' },
-  ),
+  { ...closed, apiToken: 'of-old' },
+  async ({ port }) => {
+    const headers = { Authorization: 'Bearer of-old' };
+    for (const [method, path] of [
+      ['GET', '/messages'],
+      ['POST', '/?message=a'],
+      ['POST', '/metrics/reset'],
+    ] as const)
+      assert.is((await call(port, path, { method, headers })).status, 200);
+  },
 );
 
 const billing = makeToken('billing', ['read:orders/']);
 Rights(
   'let a token with a prefix sign in and out, and its cookie opens nothing else',
-  inWorld(
-    async ({ port }) => {
-      const begun = await call(port, '/session', {
-        method: 'POST',
-        headers: { Authorization: `Bearer ${billing.token}` },
-      });
-      const headers = { Cookie: String(begun.headers['set-cookie']).split(';')[0] ?? '' };
-      const others = ['GET /v1/streams', 'GET /v1/stream/secrets', 'GET /docs', 'GET /incidents'];
-      for (const asked of [...table.map(([one]) => one), ...others].filter(
-        (one) => !/session|health|dashboard|nothing/.test(one),
-      )) {
-        const [method = '', path = ''] = asked.split(' ');
-        assert.is((await call(port, path, { method, headers })).status, 403, asked);
-      }
-      assert.is((await call(port, '/session/end', { method: 'POST', headers })).status, 200);
-    },
-    { ...closed, tokens: tokensIn(billing.line) },
-  ),
+  { ...closed, tokens: tokensIn(billing.line) },
+  async ({ port }) => {
+    const begun = await call(port, '/session', {
+      method: 'POST',
+      headers: { Authorization: `Bearer ${billing.token}` },
+    });
+    const headers = { Cookie: String(begun.headers['set-cookie']).split(';')[0] ?? '' };
+    const others = ['GET /v1/streams', 'GET /v1/stream/secrets', 'GET /docs', 'GET /incidents'];
+    for (const asked of [...table.map(([one]) => one), ...others].filter(
+      (one) => !/session|health|dashboard|nothing/.test(one),
+    )) {
+      const [method = '', path = ''] = asked.split(' ');
+      assert.is((await call(port, path, { method, headers })).status, 403, asked);
+    }
+    assert.is((await call(port, '/session/end', { method: 'POST', headers })).status, 200);
+  },
 );
 
 Rights(
   'are explained to a browser by a page that leads to the sign-in, and to programs in JSON',
-  inWorld(async ({ port }) => {
+  closed,
+  async ({ port }) => {
     const browser = { Accept: 'text/html,*/*;q=0.8', 'Upgrade-Insecure-Requests': '1', 'Accept-Language': 'es-MX' };
     for (const path of ['/docs', '/docs?lang=en', '/metrics', '/messages/1', '/v1/stream/a/b?offset=-1&x="<b>']) {
       const { status, headers, body } = await call(port, path, { headers: browser });
@@ -146,11 +132,11 @@ Rights(
     assert.is((await call(port, '/messages', { headers: java })).json.code, 'TOKEN_REQUIRED');
     const lacking = await call(port, '/docs', { headers: { ...browser, ...bearer('write') } });
     assert.equal([lacking.status, lacking.headers['content-type']], [403, 'text/html; charset=utf-8']);
-  }, closed),
+  },
 );
 Rights.run();
 
-const Ends = suite('revoking a token');
+const Ends = httpSuite('revoking a token');
 
 const signIn = async ({ port }: HttpWorld, right: Right): Promise<HttpAnswer & { readonly cookie: string }> => {
   const answer = await call(port, '/session', { method: 'POST', headers: bearer(right) });
@@ -159,60 +145,55 @@ const signIn = async ({ port }: HttpWorld, right: Right): Promise<HttpAnswer & {
 
 Ends(
   "invalidates its cookies, which have only the token's rights",
-  inWorld(
-    async (world) => {
-      const { port, http } = world;
-      const Cookie = (await signIn(world, 'read')).cookie;
-      const statusOf = async (path: string, method = 'GET'): Promise<number> =>
-        (await call(port, path, { method, headers: { Cookie } })).status;
-      assert.equal([await statusOf('/messages'), await statusOf('/?message=a', 'POST')], [200, 403]);
-      const session = await call(port, '/session', { headers: { Cookie } });
-      assert.equal(session.json, { token_for: 'all', signed_in: true, name: 'may-read', may: ['read'] });
-      // The cookie works at another node only if that has the same secret, so the token file alone is not enough to forge one.
-      const at = (sessionSecret: string): (() => Promise<void>) =>
-        inWorld(
-          async (other) => {
-            const { status } = await call(other.port, '/messages', { headers: { Cookie } });
-            assert.is(status, sessionSecret === 'of the nodes' ? 200 : 401);
-          },
-          { ...closed, sessionSecret },
-        );
-      await at('of the nodes')();
-      await at('of others')();
-      http.useTokens(without('read'));
-      assert.is(await statusOf('/messages'), 401);
-    },
-    { ...closed, sessionSecret: 'of the nodes' },
-  ),
+  { ...closed, sessionSecret: 'of the nodes' },
+  async (world) => {
+    const { port, http } = world;
+    const Cookie = (await signIn(world, 'read')).cookie;
+    const statusOf = async (path: string, method = 'GET'): Promise<number> =>
+      (await call(port, path, { method, headers: { Cookie } })).status;
+    assert.equal([await statusOf('/messages'), await statusOf('/?message=a', 'POST')], [200, 403]);
+    const session = await call(port, '/session', { headers: { Cookie } });
+    assert.equal(session.json, { token_for: 'all', signed_in: true, name: 'may-read', may: ['read'] });
+    // The cookie works at another node only if that has the same secret, so the token file alone is not enough to forge one.
+    const at = (sessionSecret: string): (() => Promise<void>) =>
+      inWorld(
+        async (other) => {
+          const { status } = await call(other.port, '/messages', { headers: { Cookie } });
+          assert.is(status, sessionSecret === 'of the nodes' ? 200 : 401);
+        },
+        { ...closed, sessionSecret },
+      );
+    await at('of the nodes')();
+    await at('of others')();
+    http.useTokens(without('read'));
+    assert.is(await statusOf('/messages'), 401);
+  },
 );
 
-Ends(
-  'closes its live tails and WebSockets, and no others',
-  inWorld(async ({ port, http }) => {
-    const open = async (path: string, right: Right): Promise<WebSocket> => {
-      const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { headers: bearer(right) });
-      socket.on('error', () => {});
-      await once(socket, 'open');
-      return socket;
-    };
-    const tail = new RawClient(port).say(
-      `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\nAuthorization: ${bearer('read').Authorization}\r\n\r\n`,
-    );
-    await tail.hears(/200 OK/);
-    const viewer = await open('/live', 'read');
-    const writer = await open('/append', 'write');
-    const viewerEnds = once(viewer, 'close');
-    assert.is(http.useTokens(without('read')), 2);
-    await tail.ends();
-    await viewerEnds;
-    writer.send('still here');
-    assert.match(String((await once(writer, 'message'))[0]), '"n":1');
-    // A token can also lose a right without being removed.
-    const writerEnds = once(writer, 'close');
-    assert.is(http.useTokens(tokens.map((token) => ({ ...token, may: ['metrics'] }))), 1);
-    await writerEnds;
-  }, closed),
-);
+Ends('closes its live tails and WebSockets, and no others', closed, async ({ port, http }) => {
+  const open = async (path: string, right: Right): Promise<WebSocket> => {
+    const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { headers: bearer(right) });
+    socket.on('error', () => {});
+    await once(socket, 'open');
+    return socket;
+  };
+  const tail = new RawClient(port).say(
+    `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\nAuthorization: ${bearer('read').Authorization}\r\n\r\n`,
+  );
+  await tail.hears(/200 OK/);
+  const viewer = await open('/live', 'read');
+  const writer = await open('/append', 'write');
+  const viewerEnds = once(viewer, 'close');
+  assert.is(http.useTokens(without('read')), 2);
+  await tail.ends();
+  await viewerEnds;
+  writer.send('still here');
+  assert.match(String((await once(writer, 'message'))[0]), '"n":1');
+  // A token can also lose a right without being removed.
+  const writerEnds = once(writer, 'close');
+  assert.is(http.useTokens(tokens.map((token) => ({ ...token, may: ['metrics'] }))), 1);
+  await writerEnds;
+});
 Ends.run();
 
 const File = suite('the token file');

@@ -12,7 +12,7 @@ import { eventOfLogLine } from '../../../http/incidents/logTap.ts';
 import type { NodePast, PastEvent } from '../../../http/incidents/view.ts';
 import { sentence } from '../../../http/incidents/words.ts';
 import { call } from '../../support/httpCall.ts';
-import { inWorld, jsonOf, until } from '../../support/httpWorld.ts';
+import { inWorld, jsonOf, metricsAt, until } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 
 const Archive = suite('http: the state of the archive');
@@ -71,7 +71,7 @@ Archive(
       assert.match(problem?.hint ?? '', hint);
       const lag = progress?.lagSeconds ?? undefined;
       assert.is((await jsonOf(await fetch(`${url}/health`))).archive_lag_seconds, lag);
-      const metrics = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
+      const metrics = await metricsAt(url);
       assert.is(/^dlog_archive_lag_seconds (.+)$/m.exec(metrics)?.[1], lag?.toString());
       assert.match(metrics, `\ndlog_archive_url_missing ${progress ? 0 : 1}\n`);
     }

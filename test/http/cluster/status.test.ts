@@ -7,9 +7,9 @@ import type { HealthProblem } from '../../../http/cluster/problems.ts';
 import { exposition } from '../../../http/metrics/prometheus.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
 import { requestError } from '../../support/faultyFacade.ts';
-import { type HttpWorld, inWorld } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, inWorld, metricsAt } from '../../support/httpWorld.ts';
 
-const Status = suite('http status');
+const Status = httpSuite('http status');
 
 const disconnected = { link: 'down', up: false, rttMs: null, lastRttMs: null, pingsAnswered: 0 } as const;
 
@@ -18,132 +18,107 @@ async function killNode3({ cluster }: HttpWorld): Promise<void> {
   await cluster.settle();
 }
 
-Status(
-  'is healthy when the node serves and knows a leader',
-  inWorld(
-    async ({ url, node }) => {
-      node.fill(['a']);
-      node.statusPatch = { lamportTime: 1, uptimeSeconds: 12.5 };
-      const answer = await fetch(`${url}/health`);
-      assert.is(answer.status, 200);
-      const expected = { node_id: 1, leader_id: 3, is_leader: false, lamport_time: 1, uptime: 12.5 };
-      assert.equal(await answer.json(), { status: 'healthy', ...expected });
-    },
-    { nodes: 3 },
-  ),
-);
-Status(
-  'is unhealthy without a leader, during startup, and when its identity is in doubt',
-  inWorld(async ({ url, node }) => {
-    const health = async (): Promise<unknown[]> => {
-      const answer = await fetch(`${url}/health`);
-      const { status, reason, trouble, hint } = (await answer.json()) as Record<string, unknown>;
-      return [answer.status, status, reason, trouble, typeof hint];
-    };
-    node.statusPatch = { leaderId: null };
-    assert.equal(await health(), [503, 'unhealthy', 'no_leader', undefined, 'undefined']);
-    node.statusPatch = { serving: false };
-    assert.equal(await health(), [503, 'unhealthy', 'no_leader', undefined, 'undefined']);
-    for (const identityTrouble of ['TWO_PROCESSES', 'IDENTITY_LOST', 'CONFIG_MISMATCH', 'DAMAGED'] as const) {
-      node.statusPatch = { identityTrouble, doubles: [{ node: 1, first: 'here', second: 'there' }] };
-      assert.equal(await health(), [503, 'unhealthy', 'no_id', identityTrouble, 'string']);
-    }
-  }),
-);
-Status(
-  'names the command that makes a learner a voter',
-  inWorld(
-    async ({ url, node }) => {
-      const hint = async (): Promise<string> =>
-        String(((await (await fetch(`${url}/health`)).json()) as { hint: string }).hint);
-      const { nodes } = node.cluster();
-      const [one, two, three] = nodes.map((each) => ({ ...each, release: '0.3.0' }));
-      assert.ok(one && two && three);
-      const copying = { ...one, disk: 'new', role: 'copies' as const };
-      const format = { agreed: 2, known: 2 };
-      node.statusPatch = { identityTrouble: 'IDENTITY_LOST' };
-      node.clusterPatch = { format, nodes: [{ ...one, isUp: false }, copying, two, three] };
-      assert.match(await hint(), /gone for good: distributed-log voters 1,2,3 --new-disk 1\.$/);
-      node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
-      node.clusterPatch = { format, nodes: [two, three, { ...one, id: 4 }, copying] };
-      assert.match(
-        await hint(),
-        'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters',
-      );
-    },
-    { nodes: 3 },
-  ),
-);
-Status(
-  'lists the nodes that it is waiting for before the cluster has formed',
-  inWorld(async ({ url, node }) => {
-    node.statusPatch = { leaderId: null, clusterId: null, voters: [1, 2, 3] };
+Status('is healthy when the node serves and knows a leader', { nodes: 3 }, async ({ url, node }) => {
+  node.fill(['a']);
+  node.statusPatch = { lamportTime: 1, uptimeSeconds: 12.5 };
+  const answer = await fetch(`${url}/health`);
+  assert.is(answer.status, 200);
+  const expected = { node_id: 1, leader_id: 3, is_leader: false, lamport_time: 1, uptime: 12.5 };
+  assert.equal(await answer.json(), { status: 'healthy', ...expected });
+});
+Status('is unhealthy without a leader, during startup, and when its identity is in doubt', async ({ url, node }) => {
+  const health = async (): Promise<unknown[]> => {
     const answer = await fetch(`${url}/health`);
-    const { reason, hint } = (await answer.json()) as Record<string, unknown>;
-    assert.equal([answer.status, reason], [503, 'no_leader']);
-    assert.match(String(hint), 'The cluster forms once all of 1, 2, 3 are connected');
-  }),
-);
+    const { status, reason, trouble, hint } = (await answer.json()) as Record<string, unknown>;
+    return [answer.status, status, reason, trouble, typeof hint];
+  };
+  node.statusPatch = { leaderId: null };
+  assert.equal(await health(), [503, 'unhealthy', 'no_leader', undefined, 'undefined']);
+  node.statusPatch = { serving: false };
+  assert.equal(await health(), [503, 'unhealthy', 'no_leader', undefined, 'undefined']);
+  for (const identityTrouble of ['TWO_PROCESSES', 'IDENTITY_LOST', 'CONFIG_MISMATCH', 'DAMAGED'] as const) {
+    node.statusPatch = { identityTrouble, doubles: [{ node: 1, first: 'here', second: 'there' }] };
+    assert.equal(await health(), [503, 'unhealthy', 'no_id', identityTrouble, 'string']);
+  }
+});
+Status('names the command that makes a learner a voter', { nodes: 3 }, async ({ url, node }) => {
+  const hint = async (): Promise<string> =>
+    String(((await (await fetch(`${url}/health`)).json()) as { hint: string }).hint);
+  const { nodes } = node.cluster();
+  const [one, two, three] = nodes.map((each) => ({ ...each, release: '0.3.0' }));
+  assert.ok(one && two && three);
+  const copying = { ...one, disk: 'new', role: 'copies' as const };
+  const format = { agreed: 2, known: 2 };
+  node.statusPatch = { identityTrouble: 'IDENTITY_LOST' };
+  node.clusterPatch = { format, nodes: [{ ...one, isUp: false }, copying, two, three] };
+  assert.match(await hint(), /gone for good: distributed-log voters 1,2,3 --new-disk 1\.$/);
+  node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
+  node.clusterPatch = { format, nodes: [two, three, { ...one, id: 4 }, copying] };
+  assert.match(await hint(), 'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters');
+});
+Status('lists the nodes that it is waiting for before the cluster has formed', async ({ url, node }) => {
+  node.statusPatch = { leaderId: null, clusterId: null, voters: [1, 2, 3] };
+  const answer = await fetch(`${url}/health`);
+  const { reason, hint } = (await answer.json()) as Record<string, unknown>;
+  assert.equal([answer.status, reason], [503, 'no_leader']);
+  assert.match(String(hint), 'The cluster forms once all of 1, 2, 3 are connected');
+});
 Status(
   'lists disconnected peers with a different secret, and gives a hint if it has no leader',
-  inWorld(
-    async (world) => {
-      const { url, node } = world;
-      await killNode3(world);
-      const health = async (): Promise<unknown[]> => {
-        const answer = await fetch(`${url}/health`);
-        const { wrong_secret, hint } = (await answer.json()) as Record<string, unknown>;
-        return [answer.status, wrong_secret, /CLUSTER_SECRET/.test(String(hint))];
-      };
-      assert.equal(await health(), [200, [3], false]);
-      node.statusPatch = { leaderId: null };
-      assert.equal(await health(), [503, [3], true]);
-    },
-    { nodes: 3, wrongSecretWith: () => [2, 3] }, // 2 is connected.
-  ),
+  { nodes: 3, wrongSecretWith: () => [2, 3] }, // Node 2 is connected.
+  async (world) => {
+    const { url, node } = world;
+    await killNode3(world);
+    const health = async (): Promise<unknown[]> => {
+      const answer = await fetch(`${url}/health`);
+      const { wrong_secret, hint } = (await answer.json()) as Record<string, unknown>;
+      return [answer.status, wrong_secret, /CLUSTER_SECRET/.test(String(hint))];
+    };
+    assert.equal(await health(), [200, [3], false]);
+    node.statusPatch = { leaderId: null };
+    assert.equal(await health(), [503, [3], true]);
+  },
 );
 Status(
   'lists its own problems and those of its peers, with hints, whether or not it is healthy',
-  inWorld(
-    async ({ url, node }) => {
-      const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
-      assert.is((await health()).troubles, undefined);
-      const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 3 }));
-      for (const leaderId of [3, null]) {
-        node.statusPatch = { leaderId, peers, diskFull: true };
-        const { status, disk_full, troubles, hint } = await health();
-        const [full, ...more] = troubles as readonly Record<string, unknown>[];
-        assert.equal([disk_full, full?.code, full?.nodes, more], [true, 'DISK_FULL', [1, 3], []]);
-        assert.match(String(full?.hint), 'disk of nodes 1 and 3. To remove old messages: distributed-log trim');
-        assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
-      }
-      node.statusPatch = { diskUsed: 0.93 };
-      const [early] = (await health()).troubles as readonly Record<string, unknown>[];
-      assert.is(early?.code, 'DISK_NEARLY_FULL');
-      assert.match(String(early?.hint), '93 % full');
-      const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 1e9, free: 9e9 } }));
-      node.clusterPatch = { nodes, keep: { bytes: 9.5e9, seconds: 0 } };
-      node.statusPatch = {};
-      const [small] = (await health()).troubles as readonly Record<string, unknown>[];
-      assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [1, 2, 3]]);
-      assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
-      node.clusterPatch = {};
-      const doubles = [{ node: 2, first: 'here', second: 'there' }];
-      node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
-      const codes = ((await health()).troubles as readonly { readonly code: string }[]).map(({ code }) => code);
-      assert.equal(codes, ['TWO_PROCESSES', 'DAMAGED', 'DISK_FULL']);
-      node.statusPatch = {
-        leaderId: null,
-        peers: peers.filter(({ id }) => id === 3).map((one) => ({ ...one, ...disconnected, diskFull: false })),
-      };
-      assert.match(String((await health()).hint), 'No other node is connecting to this one');
-    },
-    { nodes: 3 },
-  ),
+  { nodes: 3 },
+  async ({ url, node }) => {
+    const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
+    assert.is((await health()).troubles, undefined);
+    const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 3 }));
+    for (const leaderId of [3, null]) {
+      node.statusPatch = { leaderId, peers, diskFull: true };
+      const { status, disk_full, troubles, hint } = await health();
+      const [full, ...more] = troubles as readonly Record<string, unknown>[];
+      assert.equal([disk_full, full?.code, full?.nodes, more], [true, 'DISK_FULL', [1, 3], []]);
+      assert.match(String(full?.hint), 'disk of nodes 1 and 3. To remove old messages: distributed-log trim');
+      assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
+    }
+    node.statusPatch = { diskUsed: 0.93 };
+    const [early] = (await health()).troubles as readonly Record<string, unknown>[];
+    assert.is(early?.code, 'DISK_NEARLY_FULL');
+    assert.match(String(early?.hint), '93 % full');
+    const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 1e9, free: 9e9 } }));
+    node.clusterPatch = { nodes, keep: { bytes: 9.5e9, seconds: 0 } };
+    node.statusPatch = {};
+    const [small] = (await health()).troubles as readonly Record<string, unknown>[];
+    assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [1, 2, 3]]);
+    assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
+    node.clusterPatch = {};
+    const doubles = [{ node: 2, first: 'here', second: 'there' }];
+    node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
+    const codes = ((await health()).troubles as readonly { readonly code: string }[]).map(({ code }) => code);
+    assert.equal(codes, ['TWO_PROCESSES', 'DAMAGED', 'DISK_FULL']);
+    node.statusPatch = {
+      leaderId: null,
+      peers: peers.filter(({ id }) => id === 3).map((one) => ({ ...one, ...disconnected, diskFull: false })),
+    };
+    assert.match(String((await health()).hint), 'No other node is connecting to this one');
+  },
 );
 Status(
   'names a step that can work for each kind of damage, and both limits where it suggests keep',
-  inWorld(async ({ url, node }) => {
+  async ({ url, node }) => {
     const hintFor = async (patch: Partial<NodeStatus>): Promise<string> => {
       node.statusPatch = patch;
       const { troubles = [] } = (await (await fetch(`${url}/health`)).json()) as { troubles?: HealthProblem[] };
@@ -158,39 +133,34 @@ Status(
     assert.match(await hintFor({ diskFull: true }), /keep --days N --gb N.*need distributed-log upgrade first/);
     node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
-  }),
+  },
 );
 Status(
   'names a voter that is down, and suggests no rescue while voters only have another secret',
-  inWorld(
-    async (world) => {
-      const { url, node } = world;
-      await killNode3(world);
-      node.statusPatch = { uptimeSeconds: 12.5 };
-      const codesWithout = async (...down: readonly number[]): Promise<unknown> => {
-        node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, isUp: !down.includes(one.id) })) };
-        const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthProblem[] };
-        return troubles.map(({ code, nodes }) => `${code} ${nodes}`);
-      };
-      assert.equal(await codesWithout(2), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
-      node.statusPatch = { uptimeSeconds: 12.5, leaderId: null };
-      assert.equal(await codesWithout(2, 3), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
-    },
-    { nodes: 3, wrongSecretWith: () => [3] },
-  ),
+  { nodes: 3, wrongSecretWith: () => [3] },
+  async (world) => {
+    const { url, node } = world;
+    await killNode3(world);
+    node.statusPatch = { uptimeSeconds: 12.5 };
+    const codesWithout = async (...down: readonly number[]): Promise<unknown> => {
+      node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, isUp: !down.includes(one.id) })) };
+      const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthProblem[] };
+      return troubles.map(({ code, nodes }) => `${code} ${nodes}`);
+    };
+    assert.equal(await codesWithout(2), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
+    node.statusPatch = { uptimeSeconds: 12.5, leaderId: null };
+    assert.equal(await codesWithout(2, 3), ['WRONG_SECRET 3', 'VOTER_DOWN 2']);
+  },
 );
-Status(
-  'is live while it can serve committed reads, with or without a leader',
-  inWorld(async ({ url, node }) => {
-    node.statusPatch = { leaderId: null };
-    assert.is((await fetch(`${url}/health/live`)).status, 200);
-    node.statusPatch = { serving: false };
-    assert.is((await fetch(`${url}/health/live`)).status, 503);
-  }),
-);
+Status('is live while it can serve committed reads, with or without a leader', async ({ url, node }) => {
+  node.statusPatch = { leaderId: null };
+  assert.is((await fetch(`${url}/health/live`)).status, 200);
+  node.statusPatch = { serving: false };
+  assert.is((await fetch(`${url}/health/live`)).status, 503);
+});
 Status(
   'becomes ready once it has caught up and votes, and then stays ready without a leader',
-  inWorld(async ({ url, node }) => {
+  async ({ url, node }) => {
     const probe = async (): Promise<string> => {
       const answer = await fetch(`${url}/health/ready`);
       const { status, reason } = (await answer.json()) as { status: string; reason?: string };
@@ -217,22 +187,19 @@ Status(
     node.statusPatch = { leaderId: null };
     node.readError = requestError('NO_LEADER');
     assert.is(await probe(), '200 ready');
-  }),
+  },
 );
-Status(
-  'returns the leader as a number or null, and the state as text',
-  inWorld(async ({ url, node, timeOf }) => {
-    node.fill(['a', 'b']);
-    assert.is(await (await fetch(`${url}/leader`)).json(), 1);
-    assert.is(await (await fetch(`${url}/state`)).text(), '1 1\n');
-    assert.equal(await (await fetch(`${url}/lamport_time`)).json(), { time: timeOf(2) });
-    node.statusPatch = { leaderId: null };
-    assert.is(await (await fetch(`${url}/leader`)).json(), null);
-    const state = await fetch(`${url}/state`);
-    assert.is(await state.text(), '1 none\n');
-    assert.is(state.headers.get('content-type'), 'text/plain; charset=utf-8');
-  }),
-);
+Status('returns the leader as a number or null, and the state as text', async ({ url, node, timeOf }) => {
+  node.fill(['a', 'b']);
+  assert.is(await (await fetch(`${url}/leader`)).json(), 1);
+  assert.is(await (await fetch(`${url}/state`)).text(), '1 1\n');
+  assert.equal(await (await fetch(`${url}/lamport_time`)).json(), { time: timeOf(2) });
+  node.statusPatch = { leaderId: null };
+  assert.is(await (await fetch(`${url}/leader`)).json(), null);
+  const state = await fetch(`${url}/state`);
+  assert.is(await state.text(), '1 none\n');
+  assert.is(state.headers.get('content-type'), 'text/plain; charset=utf-8');
+});
 Status.run();
 
 const Metrics = suite('http metrics');
@@ -267,7 +234,7 @@ Metrics(
   inWorld(async ({ url, lines }) => {
     const answer = await fetch(`${url}/messages`, { method: 'OPTIONS' });
     assert.equal([answer.status, answer.headers.get('allow'), await answer.text()], [200, 'POST, HEAD, GET', '']);
-    const text = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
+    const text = await metricsAt(url);
     assert.match(text, /http_requests_total\{method="OPTIONS",route="other",status="2xx"\} 1\n/);
     assert.equal(lines, []);
   }),

@@ -3,10 +3,9 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aCertificate } from '../../support/certificate.ts';
-import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, RawClient, until } from '../../support/httpWorld.ts';
 
 const host = 'Host: localhost\r\n';
 const post = (path: string, body: string, more = ''): string =>
@@ -14,7 +13,7 @@ const post = (path: string, body: string, more = ''): string =>
 const message = '{"message":"a"}';
 const statusesIn = (answers: string): readonly string[] => answers.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [];
 
-const HalfClosed = suite('a client that closes its sending side');
+const HalfClosed = httpSuite('a client that closes its sending side');
 const certificate = aCertificate();
 
 /** Sends the requests and a FIN. The node commits the writes only after it has seen the FIN. */
@@ -30,42 +29,37 @@ async function answersTo({ http, node }: HttpWorld, open: () => Socket, event: s
 for (const isTls of [false, true]) {
   HalfClosed(
     `gets the answers to its writes over ${isTls ? 'HTTPS' : 'HTTP'}, and then the connection ends`,
-    inWorld(
-      async (world) => {
-        const address = { host: '127.0.0.1', port: world.port, allowHalfOpen: true };
-        const open = (): Socket => (isTls ? connectTls({ ...address, ca: certificate.cert }) : connect(address));
-        const ask = (requests: string) => answersTo(world, open, isTls ? 'secureConnection' : 'connection', requests);
-        assert.equal(await ask(post('/', message)), ['200']);
-        assert.equal(await ask(post('/?timeout=1000', message)), ['200']);
-        assert.equal(await ask(post('/messages', '["a"]')), ['200']);
-        assert.equal(await ask(post('/', message) + post('/', message)), ['200', '200']);
-        assert.is(world.node.appends.length, 5);
-        assert.equal(await ask(post('/', message).slice(0, -1)), ['400']);
-        assert.is(world.node.appends.length, 5, 'a body that was cut off is not written');
-      },
-      { certificate: isTls ? certificate : undefined },
-    ),
+    { certificate: isTls ? certificate : undefined },
+    async (world) => {
+      const address = { host: '127.0.0.1', port: world.port, allowHalfOpen: true };
+      const open = (): Socket => (isTls ? connectTls({ ...address, ca: certificate.cert }) : connect(address));
+      const ask = (requests: string) => answersTo(world, open, isTls ? 'secureConnection' : 'connection', requests);
+      assert.equal(await ask(post('/', message)), ['200']);
+      assert.equal(await ask(post('/?timeout=1000', message)), ['200']);
+      assert.equal(await ask(post('/messages', '["a"]')), ['200']);
+      assert.equal(await ask(post('/', message) + post('/', message)), ['200', '200']);
+      assert.is(world.node.appends.length, 5);
+      assert.equal(await ask(post('/', message).slice(0, -1)), ['400']);
+      assert.is(world.node.appends.length, 5, 'a body that was cut off is not written');
+    },
   );
 }
 
-HalfClosed(
-  'ends its live tail',
-  inWorld(async ({ port }) => {
-    const client = new RawClient(port).say(`GET /messages HTTP/1.1\r\n${host}Accept: text/event-stream\r\n\r\n`);
-    await client.hears(/^HTTP\/1.1 200/);
-    client.socket.end();
-    await client.ends();
-  }),
-);
+HalfClosed('ends its live tail', async ({ port }) => {
+  const client = new RawClient(port).say(`GET /messages HTTP/1.1\r\n${host}Accept: text/event-stream\r\n\r\n`);
+  await client.hears(/^HTTP\/1.1 200/);
+  client.socket.end();
+  await client.ends();
+});
 HalfClosed.run();
 
-const Offer = suite('a client that offers an upgrade to h2c');
+const Offer = httpSuite('a client that offers an upgrade to h2c');
 const h2c = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n';
 const offers = [`GET /leader HTTP/1.1\r\n${host}${h2c}\r\n`, post('/', '{"message":"offer"}', h2c)];
 
 Offer(
   'is told by Connection: close that the requests it pipelined after the offer were not processed',
-  inWorld(async ({ port, node }) => {
+  async ({ port, node }) => {
     for (const offer of offers) {
       const client = new RawClient(port).say(offer + post('/', message));
       assert.match(await client.hears(/\r\n\r\n/), /^HTTP\/1.1 200 .*Connection: close\r\n/s);
@@ -75,56 +69,46 @@ Offer(
       node.appends.map(({ contents }) => `${contents}`),
       ['offer'],
     );
-  }),
+  },
 );
 
-Offer(
-  'never takes the answer to a later request for the answer to a pipelined one',
-  inWorld(async ({ port, node, http }) => {
-    const append = node.append.bind(node);
-    const client = new RawClient(port).say(offers[1] + post('/', '{"message":"pipelined"}'));
-    node.append = async (write) => {
-      node.append = append;
-      client.say(post('/', '{"message":"later"}'));
+Offer('never takes the answer to a later request for the answer to a pipelined one', async ({ port, node, http }) => {
+  const append = node.append.bind(node);
+  const client = new RawClient(port).say(offers[1] + post('/', '{"message":"pipelined"}'));
+  node.append = async (write) => {
+    node.append = append;
+    client.say(post('/', '{"message":"later"}'));
+    await once(http.server, 'request');
+    return append(write);
+  };
+  assert.equal(statusesIn(await client.ends()), ['200']);
+  assert.equal(
+    node.appends.map(({ contents }) => `${contents}`),
+    ['offer'],
+  );
+});
+
+Offer('is told the same when the pipelined request is exactly as long as the offer', async ({ port, node, http }) => {
+  const append = node.append.bind(node);
+  const client = new RawClient(port).say(post('/', message) + offers[1]);
+  node.append = async (write) => {
+    if (`${write.contents}` === 'offer') {
+      await until(() => client.received !== '', 'the first answer');
+      client.say(offers[1] ?? '');
       await once(http.server, 'request');
-      return append(write);
-    };
-    assert.equal(statusesIn(await client.ends()), ['200']);
-    assert.equal(
-      node.appends.map(({ contents }) => `${contents}`),
-      ['offer'],
-    );
-  }),
-);
-
-Offer(
-  'is told the same when the pipelined request is exactly as long as the offer',
-  inWorld(async ({ port, node, http }) => {
-    const append = node.append.bind(node);
-    const client = new RawClient(port).say(post('/', message) + offers[1]);
-    node.append = async (write) => {
-      if (`${write.contents}` === 'offer') {
-        await until(() => client.received !== '', 'the first answer');
-        client.say(offers[1] ?? '');
-        await once(http.server, 'request');
-      }
-      return append(write);
-    };
-    assert.equal(statusesIn(await client.ends()), ['200', '200']);
-    assert.is(node.appends.length, 2);
-  }),
-);
-
-Offer(
-  'keeps its connection while it waits for each answer',
-  inWorld(async ({ port }) => {
-    const client = new RawClient(port);
-    for (const [index, request] of [post('/messages', '["a"]'), ...offers, ...offers].entries()) {
-      client.say(request);
-      await until(() => statusesIn(client.received).length > index, 'the answer');
     }
-    assert.not.match(client.received, 'Connection: close');
-    client.hangUp();
-  }),
-);
+    return append(write);
+  };
+  assert.equal(statusesIn(await client.ends()), ['200', '200']);
+  assert.is(node.appends.length, 2);
+});
+
+Offer('keeps its connection while it waits for each answer', async ({ port }) => {
+  const client = new RawClient(port);
+  for (const [index, request] of [post('/messages', '["a"]'), ...offers, ...offers].entries()) {
+    client.say(request);
+    await until(() => statusesIn(client.received).length > index, 'the answer');
+  }
+  assert.not.match(client.received, 'Connection: close');
+});
 Offer.run();

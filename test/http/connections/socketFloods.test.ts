@@ -1,7 +1,6 @@
 /** Misbehaving clients on each WebSocket route. The socket is closed with a reason, and other clients are still served. */
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, RawClient } from '../../support/httpWorld.ts';
 import { frameOf, handshake } from '../../support/streamClient.ts';
 
 const paths = ['/append', '/append?format=ndjson', '/live', '/inspect'] as const;
@@ -29,49 +28,39 @@ async function servesOn({ url, lines }: HttpWorld): Promise<void> {
   assert.is(bug, undefined, bug?.message);
 }
 
-const Floods = suite('floods on a WebSocket');
+const Floods = httpSuite('floods on a WebSocket');
 
 for (const path of paths) {
-  Floods(
-    `on ${path}: a message with too many fragments closes the connection`,
-    inWorld(
-      async (world) => {
-        const client = await opened(world.port, path);
-        const more = frameOf('x', { opcode: 0, final: false });
-        client.say(frameOf('x', { final: false }));
-        for (let i = 0; i < 20 && !client.closed; i++) {
-          client.say(Buffer.concat(Array.from({ length: 1_000 }, () => more)));
-          await new Promise((resolve) => setImmediate(resolve));
-        }
-        assert.ok([1002, 1008, 1009].includes(closeCodeIn(await client.ends()) ?? 0), client.received.slice(-200));
-        assert.is(world.node.appends.length, 0);
-        await servesOn(world);
-      },
-      { inspect },
-    ),
-  );
+  Floods(`on ${path}: a message with too many fragments closes the connection`, { inspect }, async (world) => {
+    const client = await opened(world.port, path);
+    const more = frameOf('x', { opcode: 0, final: false });
+    client.say(frameOf('x', { final: false }));
+    for (let i = 0; i < 20 && !client.closed; i++) {
+      client.say(Buffer.concat(Array.from({ length: 1_000 }, () => more)));
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    assert.ok([1002, 1008, 1009].includes(closeCodeIn(await client.ends()) ?? 0), client.received.slice(-200));
+    assert.is(world.node.appends.length, 0);
+    await servesOn(world);
+  });
   Floods(
     `on ${path}: a frame that announces an excessive length is refused before its payload arrives`,
-    inWorld(
-      async (world) => {
-        const client = await opened(world.port, path);
-        const head = Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0x10, 0, 0, 0, 0, 0, 0, 0]); // 256 MiB.
-        assert.is(closeCodeIn(await client.say(head).ends()), 1009);
-        await servesOn(world);
-      },
-      { inspect },
-    ),
+    { inspect },
+    async (world) => {
+      const client = await opened(world.port, path);
+      const head = Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0x10, 0, 0, 0, 0, 0, 0, 0]); // 256 MiB.
+      assert.is(closeCodeIn(await client.say(head).ends()), 1009);
+      await servesOn(world);
+    },
   );
   Floods(
     `on ${path}: a client that stays silent after the handshake is disconnected`,
-    inWorld(
-      async (world) => {
-        const client = await opened(world.port, path); // This client answers no pings.
-        await client.ends();
-        await servesOn(world);
-      },
-      { inspect, limits: { heartbeatMs: 30, stallMs: 100 } },
-    ),
+    { inspect, limits: { heartbeatMs: 30, stallMs: 100 } },
+    async (world) => {
+      const client = await opened(world.port, path); // This client answers no pings.
+      await client.ends();
+      await servesOn(world);
+    },
   );
 }
 Floods.run();

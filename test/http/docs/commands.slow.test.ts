@@ -1,8 +1,8 @@
 /** The commands on the /docs page send the described requests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, RequestListener } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,6 +11,7 @@ import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import { form, languages } from '../../../http/docs/openapi/vocabulary.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { inWorld } from '../../support/httpWorld.ts';
+import { withServer } from '../../support/loopbackServer.ts';
 import { needs } from '../../support/needs.ts';
 import { commandsOn } from './pageText.ts';
 
@@ -18,29 +19,6 @@ const root = fileURLToPath(new URL('../../../../', import.meta.url));
 const base = 'http://127.0.0.1:8001';
 
 const Commands = suite('docs commands');
-
-interface Recorded {
-  readonly method: string | undefined;
-  readonly url: string | undefined;
-  readonly type: string | undefined;
-  readonly headers: NodeJS.Dict<string | string[]>;
-  readonly body: string;
-}
-
-/** A server that records the requests it receives. */
-async function aRecorder(): Promise<{ url: string; requests: Recorded[]; stop(): void }> {
-  const requests: Recorded[] = [];
-  const server = createServer(async (req, res) => {
-    let body = '';
-    for await (const chunk of req.setEncoding('utf8')) body += String(chunk);
-    const { method, url, headers } = req;
-    requests.push({ method, url, type: headers['content-type'], headers, body });
-    res.end();
-  });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, stop: () => server.close() };
-}
 
 /** Runs a command and returns its standard output. */
 async function shell(command: string): Promise<string> {
@@ -64,24 +42,26 @@ Commands('appear on the page, one per example, in order', () => {
 const withCurl = needs('curl') ? Commands : Commands.skip;
 
 withCurl('that use curl send the described requests', async () => {
-  const recorder = await aRecorder();
-  try {
-    const page = pageOf('en', { chaos: true, base: recorder.url });
+  const requests: { readonly req: IncomingMessage; readonly body: string }[] = [];
+  const record: RequestListener = async (req, res) => {
+    requests.push({ req, body: await text(req) });
+    res.end();
+  };
+  await withServer(record, async (url) => {
+    const page = pageOf('en', { chaos: true, base: url });
     for (const command of commandsOn(page).filter((one) => one.startsWith('curl '))) await shell(command);
-    const described = operationsOf(true).flatMap(({ method, examples }) =>
-      examples.map(({ path, body, headers = {} }) => ({ method, path, body, headers })),
-    );
-    assert.is(recorder.requests.length, described.length);
-    for (const [place, { method, path, body, headers }] of described.entries()) {
-      const sent = recorder.requests[place] as Recorded;
-      // curl must send Content-Length even without a body, because some load balancers refuse a POST that lacks it.
-      const type = body?.type ?? (method === 'POST' ? form : undefined);
-      assert.equal([sent.method, sent.url, sent.type, sent.body], [method, path, type, body?.text ?? '']);
-      if (method === 'POST') assert.is(sent.headers['content-length'], `${Buffer.byteLength(sent.body)}`);
-      for (const [name, value] of Object.entries(headers)) assert.is(sent.headers[name.toLowerCase()], value, path);
-    }
-  } finally {
-    recorder.stop();
+  });
+  const described = operationsOf(true).flatMap(({ method, examples }) =>
+    examples.map(({ path, body, headers = {} }) => ({ method, path, body, headers })),
+  );
+  assert.is(requests.length, described.length);
+  for (const [place, { method, path, body, headers }] of described.entries()) {
+    const { req, body: sent } = requests[place] as (typeof requests)[number];
+    // curl must send Content-Length even without a body, because some load balancers refuse a POST that lacks it.
+    const type = body?.type ?? (method === 'POST' ? form : undefined);
+    assert.equal([req.method, req.url, req.headers['content-type'], sent], [method, path, type, body?.text ?? '']);
+    if (method === 'POST') assert.is(req.headers['content-length'], `${Buffer.byteLength(sent)}`);
+    for (const [name, value] of Object.entries(headers)) assert.is(req.headers[name.toLowerCase()], value, path);
   }
 });
 

@@ -14,7 +14,7 @@ import { defaultLimits, type Edge } from '../../../http/edge.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { requestError } from '../../support/faultyFacade.ts';
 import { call, type HttpCall } from '../../support/httpCall.ts';
-import { anHttpWorld, type HttpWorld, inWorld } from '../../support/httpWorld.ts';
+import { anHttpWorld, type HttpWorld, httpSuite, inWorld } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 
 const base = 'http://127.0.0.1:8001';
@@ -193,48 +193,39 @@ Routes.run();
 
 // -------------------------------------------------------------------------------------------------- what is served
 
-const Served = suite('openapi served');
+const Served = httpSuite('openapi served');
 
-Served(
-  "is this node's own document, cacheable by ETag",
-  inWorld(async ({ url, port }) => {
-    const answer = await fetch(`${url}/openapi.json`);
-    const text = await answer.text();
-    assert.equal(
-      JSON.parse(text),
-      JSON.parse(JSON.stringify(openApiOf({ chaos: false, base: `http://127.0.0.1:${port}` }))),
-    );
-    assert.not.match(text, /"\/kill"|x-chaos/);
-    assert.is(answer.headers.get('content-type'), 'application/json; charset=utf-8');
-    const etag = answer.headers.get('etag') ?? '';
-    const again = await call(port, '/openapi.json', { headers: { 'If-None-Match': etag } });
-    assert.equal([again.status, again.body.length, again.headers.etag], [304, 0, etag]);
-    const other = await call(port, '/openapi.json', { headers: { 'If-None-Match': '"other"' } });
-    assert.is(other.status, 200);
-    const head = await fetch(`${url}/openapi.json`, { method: 'HEAD' });
-    assert.equal([head.status, head.headers.get('content-length')], [200, String(Buffer.byteLength(text))]);
-  }),
-);
-Served(
-  'includes and marks the chaos routes when chaos is on',
-  inWorld(
-    async ({ url }) => {
-      const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
-        paths: Record<string, { post?: object }>;
-      };
-      const marked = Object.entries(paths).filter(([, { post }]) => post && 'x-chaos' in post);
-      assert.equal(marked.map(([path]) => path).sort(), [
-        '/chaos/cut',
-        '/chaos/heal',
-        '/chaos/pause',
-        '/chaos/revive',
-        '/kill',
-        '/metrics/reset',
-      ]);
-    },
-    { kill: () => {} },
-  ),
-);
+Served("is this node's own document, cacheable by ETag", async ({ url, port }) => {
+  const answer = await fetch(`${url}/openapi.json`);
+  const text = await answer.text();
+  assert.equal(
+    JSON.parse(text),
+    JSON.parse(JSON.stringify(openApiOf({ chaos: false, base: `http://127.0.0.1:${port}` }))),
+  );
+  assert.not.match(text, /"\/kill"|x-chaos/);
+  assert.is(answer.headers.get('content-type'), 'application/json; charset=utf-8');
+  const etag = answer.headers.get('etag') ?? '';
+  const again = await call(port, '/openapi.json', { headers: { 'If-None-Match': etag } });
+  assert.equal([again.status, again.body.length, again.headers.etag], [304, 0, etag]);
+  const other = await call(port, '/openapi.json', { headers: { 'If-None-Match': '"other"' } });
+  assert.is(other.status, 200);
+  const head = await fetch(`${url}/openapi.json`, { method: 'HEAD' });
+  assert.equal([head.status, head.headers.get('content-length')], [200, String(Buffer.byteLength(text))]);
+});
+Served('includes and marks the chaos routes when chaos is on', { kill: () => {} }, async ({ url }) => {
+  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
+    paths: Record<string, { post?: object }>;
+  };
+  const marked = Object.entries(paths).filter(([, { post }]) => post && 'x-chaos' in post);
+  assert.equal(marked.map(([path]) => path).sort(), [
+    '/chaos/cut',
+    '/chaos/heal',
+    '/chaos/pause',
+    '/chaos/revive',
+    '/kill',
+    '/metrics/reset',
+  ]);
+});
 Served.run();
 
 // ------------------------------------------------------------------------------------------------------ responses

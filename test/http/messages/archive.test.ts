@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';
 import { requestError } from '../../support/faultyFacade.ts';
-import { type HttpWorld, inWorld, jsonOf, RawClient, until } from '../../support/httpWorld.ts';
+import { type HttpWorld, inWorld, jsonOf, metricsAt, RawClient, until } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 
 const Outage = suite('http: messages during an outage of the archive');
@@ -96,7 +96,7 @@ Outage(
     let answer: ((failure: undefined) => void) | undefined;
     node.bucket = () => new Promise((resolve) => (answer = resolve));
     const gauge = async (name: string): Promise<number> => {
-      const text = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
+      const text = await metricsAt(url);
       return Number(new RegExp(`^dlog_http_open_${name} (\\d+)`, 'm').exec(text)?.[1]);
     };
     const client = new RawClient(port).say(

@@ -1,10 +1,9 @@
 /** Missing messages: the gap after a rescue, and those before the start of a trimmed or restored log. */
-import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';
-import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
+import { type HttpWorld, httpSuite, RawClient } from '../../support/httpWorld.ts';
 
-const Gone = suite('missing messages');
+const Gone = httpSuite('missing messages');
 
 const ndjson = 'application/x-ndjson';
 const idsOf = (text: string): string => [...text.matchAll(/"id":(\d+)/g)].map(([, id]) => id).join();
@@ -26,7 +25,7 @@ const lose = async ({ node }: HttpWorld): Promise<void> => {
 
 Gone(
   'are reported with the id to continue at, while a list that starts before them shows the others',
-  inWorld(async (world) => {
+  async (world) => {
     await lose(world);
     for (const after of [3, 4, 1999999])
       assert.equal(await list(world, `?after=${after}`), [410, 'MESSAGE_GONE 2000001']);
@@ -44,101 +43,82 @@ Gone(
     const { detail, last_id } = gone;
     assert.is(last_id, 3);
     assert.match(String(detail), /^messages 4 to 2000000 cannot be read: anything acknowledged there was lost/);
-  }),
+  },
 );
 
-Gone(
-  'do not hide earlier messages, even if nothing has been written since',
-  inWorld(async (world) => {
-    world.node.fill(['1', '2', '3']);
-    await world.node.change({ next_id: 2000001 });
-    assert.equal([await list(world), await list(world, '?last=2')], [[200, '1,2,3'], [200, '2,3']]); // biome-ignore format: one line
-    assert.equal([await list(world, '?after=3'), await list(world, '?after=2000000')], [[410, 'MESSAGE_GONE 2000001'], [200, '']]); // biome-ignore format: one line
-    assert.equal(await list(world, '?last=0'), [200, '']);
-  }),
-);
+Gone('do not hide earlier messages, even if nothing has been written since', async (world) => {
+  world.node.fill(['1', '2', '3']);
+  await world.node.change({ next_id: 2000001 });
+  assert.equal([await list(world), await list(world, '?last=2')], [[200, '1,2,3'], [200, '2,3']]); // biome-ignore format: one line
+  assert.equal([await list(world, '?after=3'), await list(world, '?after=2000000')], [[410, 'MESSAGE_GONE 2000001'], [200, '']]); // biome-ignore format: one line
+  assert.equal(await list(world, '?last=0'), [200, '']);
+});
 
-Gone(
-  'end a live tail and are reported on reconnect, and a browser continues after them by itself',
-  inWorld(async (world) => {
-    await lose(world);
-    const tail = (from: string, more = ''): RawClient =>
-      new RawClient(world.port).say(
-        `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${from}${more}\r\n`,
-      );
-    const text = await tail('').hears(/\r\n0\r\n\r\n$/);
-    assert.is(idsOf(text), '1,2,3');
-    assert.match(
-      await tail('Last-Event-ID: 3\r\n', 'Connection: close\r\n').ends(),
-      /^HTTP\/1.1 410 .*"first_id":2000001/s,
+Gone('end a live tail and are reported on reconnect, and a browser continues after them by itself', async (world) => {
+  await lose(world);
+  const tail = (from: string, more = ''): RawClient =>
+    new RawClient(world.port).say(
+      `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${from}${more}\r\n`,
     );
-    const browser = tail(`Last-Event-ID: 3@${world.node.logId()}\r\n`, 'Cache-Control: no-cache\r\n');
-    const heard = await browser.hears(/id: 2000002\n/);
-    assert.match(
-      heard,
-      /event: gone\nid: 2000000\ndata: {"error":"Message gone",.*"first_id":2000001,"last_id":3}\n\n/,
-    );
-    assert.is(idsOf(heard), '2000001,2000002');
-    browser.hangUp();
-  }),
-);
+  const text = await tail('').hears(/\r\n0\r\n\r\n$/);
+  assert.is(idsOf(text), '1,2,3');
+  assert.match(
+    await tail('Last-Event-ID: 3\r\n', 'Connection: close\r\n').ends(),
+    /^HTTP\/1.1 410 .*"first_id":2000001/s,
+  );
+  const browser = tail(`Last-Event-ID: 3@${world.node.logId()}\r\n`, 'Cache-Control: no-cache\r\n');
+  const heard = await browser.hears(/id: 2000002\n/);
+  assert.match(heard, /event: gone\nid: 2000000\ndata: {"error":"Message gone",.*"first_id":2000001,"last_id":3}\n\n/);
+  assert.is(idsOf(heard), '2000001,2000002');
+});
 
-Gone(
-  'before the start of the log are no error for a reader that asks for everything',
-  inWorld(async (world) => {
-    const { node } = world;
-    await node.change({ next_id: 500 });
-    assert.equal(await list(world), [200, '']);
-    assert.equal(await list(world, '?after=0'), [410, 'MESSAGE_GONE 500']);
-    node.fill(['500', '501']);
-    assert.equal(await list(world), [200, '500,501']);
-    assert.equal(await list(world, '?last=5'), [200, '500,501']);
-    assert.equal(await list(world, '?limit=1'), [200, '500']);
-    const [browser, other] = ['Cache-Control: no-cache\r\n', ''].map((more) =>
-      new RawClient(world.port).say(
-        `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${more}\r\n`,
-      ),
-    );
-    for (const client of [browser, other]) {
-      const heard = await client?.hears(/id: 501\n/);
-      assert.not.match(heard ?? '', 'gone');
-      client?.hangUp();
-    }
-  }),
-);
+Gone('before the start of the log are no error for a reader that asks for everything', async (world) => {
+  const { node } = world;
+  await node.change({ next_id: 500 });
+  assert.equal(await list(world), [200, '']);
+  assert.equal(await list(world, '?after=0'), [410, 'MESSAGE_GONE 500']);
+  node.fill(['500', '501']);
+  assert.equal(await list(world), [200, '500,501']);
+  assert.equal(await list(world, '?last=5'), [200, '500,501']);
+  assert.equal(await list(world, '?limit=1'), [200, '500']);
+  const [browser, other] = ['Cache-Control: no-cache\r\n', ''].map((more) =>
+    new RawClient(world.port).say(
+      `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${more}\r\n`,
+    ),
+  );
+  for (const client of [browser, other]) {
+    const heard = await client?.hears(/id: 501\n/);
+    assert.not.match(heard ?? '', 'gone');
+    client?.hangUp();
+  }
+});
 
-Gone(
-  'are gone as soon as they are trimmed, even if they are still on disk',
-  inWorld(async (world) => {
-    for (const text of ['1', '2', '3', '4', '5']) world.node.fill([text]);
-    await world.node.change({ first_id: 4 });
-    assert.equal([await list(world), await list(world, '?last=9')], [[200, '4,5'], [200, '4,5']]); // biome-ignore format: one line
-    for (const path of ['/3', '/4/relation/3', '?after=2'])
-      assert.equal(await list(world, path), [410, 'MESSAGE_GONE 4']);
-    assert.equal(await list(world, '/4'), [200, '4']);
-  }),
-);
+Gone('are gone as soon as they are trimmed, even if they are still on disk', async (world) => {
+  for (const text of ['1', '2', '3', '4', '5']) world.node.fill([text]);
+  await world.node.change({ first_id: 4 });
+  assert.equal([await list(world), await list(world, '?last=9')], [[200, '4,5'], [200, '4,5']]); // biome-ignore format: one line
+  for (const path of ['/3', '/4/relation/3', '?after=2'])
+    assert.equal(await list(world, path), [410, 'MESSAGE_GONE 4']);
+  assert.equal(await list(world, '/4'), [200, '4']);
+});
 
-Gone(
-  'stop a reader of the client library with an error that says where to continue',
-  inWorld(async (world) => {
-    await lose(world);
-    const log = connect(world.url);
-    for (const read of [() => log.read(), () => log.follow()]) {
-      const seen: number[] = [];
-      const error = await (async (): Promise<LogError | undefined> => {
-        try {
-          for await (const { id } of read()) seen.push(id);
-        } catch (reason) {
-          return reason as LogError;
-        }
-        return undefined;
-      })();
-      assert.equal([seen, error?.code, error?.firstId], [[1, 2, 3], 'MESSAGE_GONE', 2000001]);
-    }
-    for await (const { id } of log.follow({ after: 2000000, limit: 1 })) assert.is(id, 2000001);
-    await log.close();
-  }),
-);
+Gone('stop a reader of the client library with an error that says where to continue', async (world) => {
+  await lose(world);
+  const log = connect(world.url);
+  for (const read of [() => log.read(), () => log.follow()]) {
+    const seen: number[] = [];
+    const error = await (async (): Promise<LogError | undefined> => {
+      try {
+        for await (const { id } of read()) seen.push(id);
+      } catch (reason) {
+        return reason as LogError;
+      }
+      return undefined;
+    })();
+    assert.equal([seen, error?.code, error?.firstId], [[1, 2, 3], 'MESSAGE_GONE', 2000001]);
+  }
+  for await (const { id } of log.follow({ after: 2000000, limit: 1 })) assert.is(id, 2000001);
+  await log.close();
+});
 
 Gone.run();

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { EventLoop } from '../../../http/metrics/eventLoop.ts';
 import { counterHelps } from '../../../http/metrics/metrics.ts';
 import { type ParsedFamily, parseExposition } from '../../support/expositionParser.ts';
-import { inWorld } from '../../support/httpWorld.ts';
+import { inWorld, metricsAt } from '../../support/httpWorld.ts';
 import {
   alertNames,
   dashboard,
@@ -27,7 +27,7 @@ const inExposition = (use: (text: string, families: Map<string, ParsedFamily>) =
     async ({ node, url }) => {
       node.metricsPatch = { counters: {} };
       await fetch(url, { method: 'POST', body: 'one' });
-      const text = await (await fetch(`${url}/metrics`, { headers: { accept: 'text/plain' } })).text();
+      const text = await metricsAt(url);
       use(text, parseExposition(text, false));
     },
     { nodes: 3 },
