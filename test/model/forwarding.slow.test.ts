@@ -1,13 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { check, describe } from './checker.ts';
 import { brokenForwardings } from './forwarding/cases.ts';
-import { type ForwardingRule, type ForwardingWorld, forwardingRules } from './forwarding/rules.ts';
+import { type ForwardingWorld, forwardingRules } from './forwarding/rules.ts';
 import { ForwardingModel } from './forwarding.ts';
+import { assertHolds, assertViolates, without } from './smallWorlds.ts';
 
 const statesMax = 300_000;
-const without = (broken: readonly ForwardingRule[]): Partial<Record<ForwardingRule, boolean>> =>
-  Object.fromEntries(broken.map((rule) => [rule, false]));
 
 const Whole = suite('forwarding with all its rules');
 
@@ -20,21 +18,16 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<ForwardingWo
   ['a write is retried, early or late', { epochs: 1, writes: 2, repeats: true, others: 1, otherKeys: 1, waits: 1 }],
 ];
 for (const [name, world] of wholeWorlds)
-  Whole(`reports correct outcomes in all states of a small world: ${name}`, () => {
-    const outcome = check(new ForwardingModel(world), { states: statesMax });
-    assert.is(outcome.kind, 'exhausted', describe(outcome));
-    assert.ok(outcome.statistics.states > 1000, 'there is something to look at');
-  });
+  Whole(`reports correct outcomes in all states of a small world: ${name}`, () =>
+    assertHolds(new ForwardingModel(world), statesMax),
+  );
 
 const Broken = suite('forwarding without a rule');
 
 for (const { broken, world, violates, steps } of brokenForwardings)
-  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
-    const outcome = check(new ForwardingModel(world, without(broken)), { states: statesMax });
-    if (outcome.kind !== 'violated') throw new Error(`${broken.join(', ')} is not missed: ${describe(outcome)}`);
-    assert.match(outcome.violation, violates);
-    assert.is(outcome.steps.length, steps, describe(outcome));
-  });
+  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () =>
+    assertViolates(new ForwardingModel(world, without(broken)), statesMax, violates, steps),
+  );
 
 Broken('covers every rule', () => {
   const tried = new Set(brokenForwardings.flatMap(({ broken }) => broken));

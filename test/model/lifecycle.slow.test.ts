@@ -1,13 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { check, describe } from './checker.ts';
 import { brokenLifecycles } from './lifecycle/cases.ts';
-import { type LifecycleRule, type LifecycleWorld, lifecycleRules } from './lifecycle/rules.ts';
+import { type LifecycleWorld, lifecycleRules } from './lifecycle/rules.ts';
 import { LifecycleModel } from './lifecycle.ts';
+import { assertHolds, assertViolates, without } from './smallWorlds.ts';
 
 const statesMax = 100_000;
-const without = (broken: readonly LifecycleRule[]): Partial<Record<LifecycleRule, boolean>> =>
-  Object.fromEntries(broken.map((rule) => [rule, false]));
 
 const Whole = suite('lifecycle with all its rules');
 
@@ -24,21 +22,16 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<LifecycleWor
   ['two releases run side by side', { change: 123, upgrades: true, returns: 1 }],
 ];
 for (const [name, world] of wholeWorlds)
-  Whole(`violates nothing in all states of a small world: ${name}`, () => {
-    const outcome = check(new LifecycleModel(world), { states: statesMax });
-    assert.is(outcome.kind, 'exhausted', describe(outcome));
-    assert.ok(outcome.statistics.states > 1000, 'there is something to look at');
-  });
+  Whole(`violates nothing in all states of a small world: ${name}`, () =>
+    assertHolds(new LifecycleModel(world), statesMax),
+  );
 
 const Broken = suite('lifecycle without a rule');
 
 for (const { broken, world, violates, steps } of brokenLifecycles)
-  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
-    const outcome = check(new LifecycleModel(world, without(broken)), { states: statesMax });
-    if (outcome.kind !== 'violated') throw new Error(`${broken.join(', ')} is not missed: ${describe(outcome)}`);
-    assert.match(outcome.violation, violates);
-    assert.is(outcome.steps.length, steps, describe(outcome));
-  });
+  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () =>
+    assertViolates(new LifecycleModel(world, without(broken)), statesMax, violates, steps),
+  );
 
 Broken('covers every rule', () => {
   const tried = new Set(brokenLifecycles.flatMap(({ broken }) => broken));

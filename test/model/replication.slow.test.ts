@@ -5,12 +5,11 @@ import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { ReadRounds } from '../../actors/replication/leader/readRounds.ts';
 import { check, describe } from './checker.ts';
 import { brokenReplications } from './replication/cases.ts';
-import { type ReplicationRule, type ReplicationWorld, replicationRules } from './replication/rules.ts';
+import { type ReplicationWorld, replicationRules } from './replication/rules.ts';
 import { ReplicationModel } from './replication.ts';
+import { assertHolds, assertViolates, without } from './smallWorlds.ts';
 
 const statesMax = 500_000;
-const without = (broken: readonly ReplicationRule[]): Partial<Record<ReplicationRule, boolean>> =>
-  Object.fromEntries(broken.map((rule) => [rule, false]));
 
 const Whole = suite('replication with all its rules');
 
@@ -25,22 +24,16 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<ReplicationW
   ['a rotten promise slot', { rounds: 1, elections: 2, slowPromise: true, rots: 1 }],
 ];
 for (const [name, world] of wholeWorlds)
-  Whole(`violates nothing in all states of a small world: ${name}`, () => {
-    const outcome = check(new ReplicationModel(world), { states: statesMax });
-    assert.is(outcome.kind, 'exhausted', describe(outcome));
-    assert.ok(outcome.statistics.states > 1000, 'there is something to look at');
-  });
+  Whole(`violates nothing in all states of a small world: ${name}`, () =>
+    assertHolds(new ReplicationModel(world), statesMax),
+  );
 
 const Broken = suite('replication without a rule');
 
 for (const { broken, world, violates, steps } of brokenReplications)
-  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
-    const model = new ReplicationModel({ crashes: 0, ...world }, without(broken));
-    const outcome = check(model, { states: statesMax });
-    if (outcome.kind !== 'violated') throw new Error(`${broken.join(', ')} is not missed: ${describe(outcome)}`);
-    assert.match(outcome.violation, violates);
-    assert.is(outcome.steps.length, steps, describe(outcome));
-  });
+  Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () =>
+    assertViolates(new ReplicationModel({ crashes: 0, ...world }, without(broken)), statesMax, violates, steps),
+  );
 
 Broken('covers every rule', () => {
   const tried = new Set(brokenReplications.flatMap(({ broken }) => broken));

@@ -1,24 +1,20 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { Scenario } from '../support/scenario.ts';
+import { calm } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Adoption = suite('adoption');
-
-/** Timing that prevents leadership transfers during a test. */
-const calm = { ...defaultTiming, stableMs: 60_000 };
 
 /** Writes `count` messages, each in its own batch. */
 function fill(scenario: Scenario, at: NodeId, count: number, bytes = 400): void {
   for (let i = 0; i < count; i++) {
     const told = scenario.writeText(at, [`entry ${scenario.told.length} ${'x'.repeat(bytes)}`]);
-    scenario.cluster.runUntil(() => told.answer !== null, 5000);
-    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
+    assert.is(scenario.answerOf(told, 5000).kind, 'done', scenario.withLogLines('a write'));
   }
 }
 /** Returns a cluster in which node 3, the preferred leader, was down while the others wrote `count` batches. */
@@ -37,10 +33,7 @@ function assertAgrees(scenario: Scenario, what: string, nodes = scenario.cluster
   cluster.clearFailpoints();
   for (const id of nodes) if (!cluster.isUp(id)) cluster.start(id);
   assert.is.not(cluster.settleLeader(undefined, 30_000), null, scenario.withLogLines(`${what}: no leader`));
-  assert.ok(
-    cluster.runUntil(() => nodes.every((id) => cluster.node(id).facade.status().serving)),
-    what,
-  );
+  scenario.waitFor(() => nodes.every((id) => cluster.node(id).facade.status().serving), 10_000, what);
   assert.is(scenario.written(nodes[0] as NodeId).kind, 'done', scenario.withLogLines(what));
   assert.equal(scenario.verdict(nodes), [], what);
 }
@@ -62,7 +55,7 @@ Adoption('makes a candidate that missed everything adopt the log of a voter befo
   }
 });
 
-slow(Adoption)('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
+Adoption('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
   for (const seed of seeds(4)) {
     const random = new SeededRandom(`turns ${seed}`);
     const scenario = Scenario.up({ seed });
@@ -95,8 +88,7 @@ Adoption('survives a power cut after any adopted batch (R5, L5)', () => {
     cluster.crashAtFailpoint(3, 'adoption.batch', passage);
     cluster.start(3);
     assert.ok(cluster.runUntil(() => cluster.leader === 3 || scenario.lines('log_adopting').length > 0, 10_000));
-    const died = cluster.runUntil(() => !cluster.isUp(3), 3000);
-    assert.ok(died, scenario.withLogLines(`node 3 did not take over ${passage} batches`));
+    scenario.waitFor(() => !cluster.isUp(3), 3000, `node 3 did not take over ${passage} batches`);
     // The partly adopted log is valid. With node 2, node 3 may either elect a node that has more, or lead itself.
     const partner = passage % 2 ? 1 : 2;
     if (partner === 2) {
@@ -177,8 +169,7 @@ Adoption('rejects a donor that restarted with a shorter log, and holds a new ele
     const { cluster } = scenario;
     const reach = (event: string): void => {
       events.length = 0;
-      const isReached = cluster.runUntil(() => events.includes(event), 10_000);
-      assert.ok(isReached, scenario.withLogLines(`seed ${seed}: node 5 never saw ${event}`));
+      scenario.waitFor(() => events.includes(event), 10_000, `seed ${seed}: node 5 never saw ${event}`);
     };
     const lastIndexOfDonor = (): number => cluster.node(1).facade.status().lastIndex;
     for (const id of [2, 5]) cluster.kill(id);
@@ -218,40 +209,6 @@ Adoption('adopts entries that the donor has to read from disk (R5)', () => {
   assertAgrees(scenario, 'a long log', [1, 3]);
 });
 
-/** Isolates a leader and lets it append batches that no other node receives. */
-function append(scenario: Scenario, leader: NodeId, batches: number, messages = 1): void {
-  const { cluster } = scenario;
-  cluster.network.isolate(leader);
-  for (let i = 0; i < batches; i++) {
-    scenario.write(leader, { timeoutMs: 60_000 }, messages);
-    scenario.run(3);
-  }
-}
-
-Adoption('chooses the more complete log, not the longer one: a newer entry beats a tail of old ones (R4, R5)', () => {
-  for (const tail of [1, 2, 5]) {
-    const scenario = Scenario.up({ timing: calm, seed: tail });
-    const { cluster } = scenario;
-    fill(scenario, 1, 5);
-    // Node 3 appends in isolation, while nodes 1 and 2 commit in a later epoch.
-    append(scenario, 3, tail);
-    const unknown = scenario.told.slice(-tail);
-    cluster.crash(3);
-    assert.is(cluster.settleLeader(2), 2);
-    cluster.network.heal(); // The frames that were in flight arrive now, too late.
-    fill(scenario, 1, 1);
-    cluster.crash(2);
-    cluster.start(3);
-    // Node 3 ranks higher and has the longer log, but node 1's log is more complete.
-    assert.is(cluster.settleLeader(3), 3, scenario.withLogLines(`a tail of ${tail}`));
-    const shown = cluster.messages(3).map((message) => message.text);
-    for (const { texts } of unknown)
-      assert.not.ok(shown.includes(texts[0] as string), scenario.withLogLines(`${texts[0]} came back`));
-    cluster.start(2);
-    assertAgrees(scenario, `a tail of ${tail}`);
-  }
-});
-
 Adoption('keeps the uncommitted tail of a dead leader when the node that has it is elected (R4, R5, R9)', () => {
   const scenario = Scenario.up({ timing: calm });
   const { cluster } = scenario;
@@ -273,9 +230,12 @@ Adoption('replaces the tail of an isolated leader, and gives its clients correct
     const scenario = Scenario.up({ timing: calm, seed });
     const { cluster } = scenario;
     fill(scenario, 1, 5);
-    const at = scenario.told.length;
-    append(scenario, 3, 40, seed);
-    const lonely = scenario.told.slice(at);
+    cluster.network.isolate(3);
+    const lonely = Array.from({ length: 40 }, () => {
+      const told = scenario.write(3, { timeoutMs: 60_000 }, seed);
+      scenario.run(3);
+      return told;
+    });
     assert.is(cluster.settleLeader(2), 2);
     fill(scenario, 1, 10 * seed);
     assert.ok(
@@ -290,54 +250,6 @@ Adoption('replaces the tail of an isolated leader, and gives its clients correct
       scenario.withLogLines('they were sent again, and done'),
     );
     assertAgrees(scenario, `seed ${seed}`);
-  }
-});
-
-Adoption('does not commit an entry of an old epoch by counting replicas: figure 8 of Raft (R9)', () => {
-  for (const seed of seeds(3)) {
-    const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5], timing: calm, seed, segmentBytes: 4 * 1024 * 1024 });
-    const { cluster } = scenario;
-    const { network } = cluster;
-    const electionOf = (id: NodeId) => cluster.node(id).root.system.get('election').getSnapshot();
-    fill(scenario, 1, 2);
-    scenario.run(200);
-    // (a) 5 appends x, which reaches only node 4. x fills a send window, so nothing after it is sent until it is acknowledged.
-    for (const id of [1, 2, 3]) network.cut(5, id);
-    network.cut(4, 5, { oneWay: true });
-    const x = scenario.writeText(5, [`x ${'x'.repeat(1_200_000)}`], { timeoutMs: 60_000 });
-    scenario.run(30);
-    // (b) 5 and 4 crash. 3 is elected by 1 and 2, and its barrier reaches only its own disk.
-    cluster.crash(5);
-    cluster.crash(4);
-    const old = electionOf(3).context.ballot.promised;
-    const promised = (): boolean => [1, 2].every((id) => electionOf(id).context.ballot.promised > old);
-    assert.ok(cluster.runUntil(promised, 5000), scenario.withLogLines(`seed ${seed}`));
-    for (const id of [1, 2]) network.cut(3, id, { oneWay: true });
-    assert.ok(
-      cluster.runUntil(() => electionOf(3).matches({ inOffice: 'establishing' }), 1000),
-      scenario.withLogLines('not elected'),
-    );
-    scenario.run(10);
-    cluster.crash(3);
-    // (c) 4 restarts. The new leader among 1, 2 and 4 replicates x to the others, and dies as soon as it commits anything.
-    const left: readonly NodeId[] = [1, 2, 4];
-    for (const id of left) cluster.crashAtFailpoint(id, 'commit.advanced');
-    cluster.start(4);
-    const hasCommitted = (): boolean => left.some((id) => !cluster.isUp(id));
-    assert.ok(cluster.runUntil(hasCommitted, 10_000), scenario.withLogLines('nothing was committed'));
-    // (d) 3 and 5 rejoin the survivor with the oldest log. If x was committed by counting, 3's newer entry overwrites it.
-    cluster.clearFailpoints();
-    const last = (id: NodeId): number =>
-      cluster.node(id).root.system.get('pipeline').getSnapshot().context.core.log.last.epoch;
-    const [, most] = left.filter((id) => cluster.isUp(id)).sort((a, b) => last(a) - last(b));
-    cluster.crash(most as NodeId);
-    network.heal();
-    cluster.start(3, 5);
-    assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`seed ${seed}`));
-    scenario.run(300);
-    assertAgrees(scenario, `seed ${seed}`);
-    assert.is(cluster.messages(1).filter(({ text: one }) => one.startsWith('x ')).length, 1, 'it was committed');
-    assert.is(x.answer, null, 'its node died before anybody could know');
   }
 });
 

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { FrameReceived } from '../../actors/runtime/events.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Catchup = suite('catch-up');
@@ -25,8 +25,7 @@ function fill(scenario: Scenario, at: NodeId, messages: number): void {
   for (let left = messages; left > 0; left -= 20) {
     const texts = Array.from({ length: 20 }, (_, i) => `${scenario.told.length} ${i} ${'x'.repeat(1000)}`);
     const told = scenario.writeText(at, texts);
-    scenario.cluster.runUntil(() => told.answer !== null, 5000);
-    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
+    assert.is(scenario.answerOf(told, 5000).kind, 'done', scenario.withLogLines('a write'));
   }
 }
 const endOf = (scenario: Scenario, id: NodeId): number => scenario.cluster.node(id).facade.status().commitIndex;
@@ -41,8 +40,8 @@ function catchesUp(scenario: Scenario, id: NodeId, ms: number): number {
   return scenario.now - since;
 }
 
-slow(Catchup)("sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)", () => {
-  for (const away of someOf([1, 2])) {
+Catchup("sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)", () => {
+  for (const away of [1, 2]) {
     const scenario = Scenario.up({ ...small, seed: away });
     const { cluster } = scenario;
     cluster.kill(away);
@@ -91,8 +90,8 @@ Catchup('does not slow writes down while a follower is paused, and sends it the 
   assert.equal(scenario.lines('election_started', at), []);
 });
 
-slow(Catchup)('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
-  for (const why of someOf(['its link', 'its disk'] as const)) {
+Catchup('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
+  for (const why of ['its link', 'its disk'] as const) {
     const scenario = Scenario.up({ ...small });
     const { cluster } = scenario;
     cluster.kill(1);
@@ -101,7 +100,7 @@ slow(Catchup)('does not depose a leader with one follower dead and the other one
     else cluster.disk(1).faults.slowFsyncMs = 60;
     cluster.start(1);
     const follows = (): boolean => cluster.node(1).facade.status().leaderId === 3;
-    assert.ok(cluster.runUntil(follows, 5000), scenario.withLogLines(`${why}: node 1 does not follow`));
+    scenario.waitFor(follows, 5000, `${why}: node 1 does not follow`);
     scenario.run(200);
     // From now on, nothing commits until node 1 has caught up. A majority keeps answering node 3's pings throughout.
     cluster.crash(2);
@@ -109,7 +108,7 @@ slow(Catchup)('does not depose a leader with one follower dead and the other one
     const told = scenario.write(3, { timeoutMs: 60_000 });
     const at = scenario.now;
     const isAnswered = (): boolean => told.answer !== null;
-    assert.ok(cluster.runUntil(isAnswered, 60_000), scenario.withLogLines(`${why}: it never commits`));
+    scenario.waitFor(isAnswered, 60_000, `${why}: it never commits`);
     assert.is(told.answer?.kind, 'done', scenario.withLogLines(`${why}: the write`));
     assert.ok(scenario.now - at > 2000, `${why}: it took ${scenario.now - at} ms: too fast to show anything`);
     assert.equal(
@@ -125,35 +124,28 @@ slow(Catchup)('does not depose a leader with one follower dead and the other one
   }
 });
 
-slow(Catchup)(
-  'does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)',
-  () => {
-    for (const bytesPerSecond of someOf([150_000, 2_000_000, 10_000_000])) {
-      const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
-      const { cluster } = scenario;
-      cluster.kill(1);
-      fill(scenario, 3, 1000);
-      for (const [a, b] of [
-        [3, 1],
-        [1, 3],
-      ] as const)
-        cluster.network.shape(a, b, { bytesPerSecond });
-      scenario.writeAlways(20);
-      const at = scenario.now;
-      cluster.start(1);
-      scenario.run(20);
-      catchesUp(scenario, 1, 30_000);
-      scenario.run(500);
-      assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${bytesPerSecond} bytes a second`));
-      // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
-      if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
-      assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
-      assert.equal(scenario.verdict(), []);
-    }
-  },
-);
+Catchup('does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)', () => {
+  for (const bytesPerSecond of [150_000, 2_000_000, 10_000_000]) {
+    const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
+    const { cluster } = scenario;
+    cluster.kill(1);
+    fill(scenario, 3, 1000);
+    cluster.network.shapeLink(3, 1, { bytesPerSecond });
+    scenario.writeAlways(20);
+    const at = scenario.now;
+    cluster.start(1);
+    scenario.run(20);
+    catchesUp(scenario, 1, 30_000);
+    scenario.run(500);
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${bytesPerSecond} bytes a second`));
+    // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
+    if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
+    assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
+    assert.equal(scenario.verdict(), []);
+  }
+});
 
-slow(Catchup)('continues when acknowledgements arrive seconds late, in the middle of a disk read', () => {
+Catchup('continues when acknowledgements arrive seconds late, in the middle of a disk read', () => {
   for (const seed of seeds(6)) {
     const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, seed });
     const { cluster } = scenario;
@@ -169,7 +161,7 @@ slow(Catchup)('continues when acknowledgements arrive seconds late, in the middl
   }
 });
 
-slow(Catchup)('resumes where it left off when the connection breaks (R7, R9)', () => {
+Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;
@@ -190,7 +182,7 @@ slow(Catchup)('resumes where it left off when the connection breaks (R7, R9)', (
   }
 });
 
-slow(Catchup)('sends a learner each message about once, despite repeated disconnects and crashes', () => {
+Catchup('sends a learner each message about once, despite repeated disconnects and crashes', () => {
   let copied = 0;
   const watch: ClusterWatch = {
     event: (id, target, event) => {
@@ -208,7 +200,7 @@ slow(Catchup)('sends a learner each message about once, despite repeated disconn
   for (const trouble of ['cut', 'reset', 'crash', 'cut', 'crash']) {
     const before = copied;
     const isUnderWay = (): boolean => copied > before + 300;
-    assert.ok(cluster.runUntil(isUnderWay, 10_000), scenario.withLogLines(`it copies before ${trouble}`));
+    scenario.waitFor(isUnderWay, 10_000, `it copies before ${trouble}`);
     if (trouble === 'reset') cluster.network.reset(3, 4);
     else if (trouble === 'cut') cluster.network.cut(3, 4);
     else cluster.crash(4);
@@ -223,7 +215,7 @@ slow(Catchup)('sends a learner each message about once, despite repeated disconn
   assert.equal(scenario.verdict([1, 2, 3, 4]), []);
 });
 
-slow(Catchup)("continues from the new leader's disk when the leader dies during catch-up (R5, R7)", () => {
+Catchup("continues from the new leader's disk when the leader dies during catch-up (R5, R7)", () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;

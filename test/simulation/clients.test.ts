@@ -1,7 +1,7 @@
 /** Tests the outcome of client writes when nodes or connections fail (R10, PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
+import type { Appended, AppendRequest } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
@@ -100,7 +100,7 @@ Clients('get one message and the same id for a key sent to several nodes while t
       // Retry much later, at every node.
       for (const at of three) {
         const more = { key: { key: `key ${k}`, bodyHash: hash(k) } };
-        const again = doneOf(scenario.writeText(at, [`keyed ${k}`], more).answer ?? waited(scenario));
+        const again = doneOf(scenario.answerOf(scenario.writeText(at, [`keyed ${k}`], more), 15_000));
         assert.ok(again.repeated || done.length === 0);
         if (done[0]) assert.is(again.firstId, done[0].firstId);
       }
@@ -108,11 +108,6 @@ Clients('get one message and the same id for a key sent to several nodes while t
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
 });
-function waited(scenario: Scenario): Appended | RequestError | null {
-  const told = scenario.told[scenario.told.length - 1] as RecordedWrite;
-  scenario.cluster.runUntil(() => told.answer !== null, 15_000);
-  return told.answer;
-}
 
 Clients('get KEY_REUSED at every node for a key with a different body, in flight or committed (§8)', () => {
   const scenario = Scenario.up();
@@ -136,7 +131,7 @@ Clients('get no duplicate for a key, however much other clients write in the mea
   const more = { key: { key: 'k', bodyHash: hash(1) } };
   const first = doneOf(scenario.written(1, more));
   for (let i = 0; i < 12; i++) scenario.written(2, {}, 10_000);
-  const again = doneOf(scenario.writeText(2, ['k'], more).answer ?? waited(scenario));
+  const again = doneOf(scenario.answerOf(scenario.writeText(2, ['k'], more), 15_000));
   assert.equal([again.repeated, again.firstId], [true, first.firstId]);
 });
 
@@ -178,13 +173,13 @@ Clients('get KEY_EXPIRED for an evicted key if they send the time of their first
   const key = { key: 'k', bodyHash: hash(1) };
   const keySince = doneOf(scenario.written(1)).firstLamport;
   const first = doneOf(scenario.written(1, { key, keySince }));
-  assert.is(doneOf(scenario.writeText(3, ['k'], { key, keySince }).answer ?? waited(scenario)).firstId, first.firstId);
+  assert.is(doneOf(scenario.answerOf(scenario.writeText(3, ['k'], { key, keySince }), 15_000)).firstId, first.firstId);
   for (let i = 0; i < 100; i++) writeOther(scenario, 2);
   for (const id of three) cluster.kill(id);
   restart(scenario);
   for (const at of three) {
-    const late = scenario.writeText(at, ['k'], { key, keySince }).answer ?? waited(scenario);
-    assert.equal([codeOf(late), late?.kind === 'trouble' && late.outcome], ['KEY_EXPIRED', 'unknown'], `node ${at}`);
+    const late = scenario.answerOf(scenario.writeText(at, ['k'], { key, keySince }), 15_000);
+    assert.equal([codeOf(late), late.kind === 'trouble' && late.outcome], ['KEY_EXPIRED', 'unknown'], `node ${at}`);
   }
   // Without `keySince` the write is appended again. A recent `keySince` is trusted.
   const anew = writeKey(scenario, 2, { key });

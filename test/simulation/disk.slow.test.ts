@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, three } from '../support/scenes.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 const Disks = suite('disk');
 
-slow(Disks)('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
+Disks('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
   for (const seed of seeds(3)) {
     const scenario = busyDisks({ seed });
     const { cluster } = scenario;
@@ -17,11 +17,7 @@ slow(Disks)('deposes a leader whose disk stalls for seconds, and restores it lat
     assert.is(cluster.leader, 2, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(at) < 2500, `${scenario.longestPauseMs(at)} ms without a write`);
     scenario.settled(4000, [2]);
-    assert.equal(
-      scenario.leaderships(at).map(({ id }) => id),
-      [2],
-      'a grey node is not handed the lead',
-    );
+    assert.equal(scenario.leaders(at), [2], 'a grey node is not handed the lead');
     cluster.disk(3).faults.slowFsyncMs = 0;
     scenario.settled(40_000, [3]);
     assertAgrees(scenario, `seed ${seed}`);
@@ -29,7 +25,7 @@ slow(Disks)('deposes a leader whose disk stalls for seconds, and restores it lat
 });
 
 Disks('continues with a quorum and without an election when one follower has a slow disk (R8, R9)', () => {
-  for (const slow of someOf([1, 2])) {
+  for (const slow of [1, 2]) {
     const scenario = busyDisks({ seed: slow });
     const { cluster } = scenario;
     cluster.disk(slow).faults.slowFsyncMs = 900;
@@ -42,7 +38,7 @@ Disks('continues with a quorum and without an election when one follower has a s
 });
 
 Disks('elects a leader promptly even if all disks are as slow as spinning disks (R1, R15)', () => {
-  for (const slowFsyncMs of someOf([15, 30, 80, 150])) {
+  for (const slowFsyncMs of [15, 30, 80, 150]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     for (const id of three) cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
@@ -58,29 +54,27 @@ Disks('elects a leader promptly even if all disks are as slow as spinning disks 
 });
 
 Disks('elects a leader even if the only other voter has a much slower disk (R15)', () => {
-  for (const slowFsyncMs of someOf([40, 150, 400])) {
+  for (const slowFsyncMs of [40, 150, 400]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     cluster.disk(1).faults.slowFsyncMs = slowFsyncMs;
     cluster.kill(3);
-    assert.ok(
-      cluster.runUntil(() => cluster.leader === 2, 1000 + 20 * slowFsyncMs),
-      scenario.withLogLines(`nobody leads when a write of node 1 takes ${slowFsyncMs} ms`),
+    scenario.waitFor(
+      () => cluster.leader === 2,
+      1000 + 20 * slowFsyncMs,
+      `nobody leads when a write of node 1 takes ${slowFsyncMs} ms`,
     );
     assertAgrees(scenario, `${slowFsyncMs} ms`);
   }
 });
 
 Disks('stops a node at the first failed fsync, and never acknowledges that write (R-D2)', () => {
-  for (const broken of someOf(three))
+  for (const broken of three)
     for (const seed of seeds(2)) {
       const scenario = busyDisks({ seed });
       const { cluster } = scenario;
       cluster.disk(broken).faults.failingFsync = true;
-      assert.ok(
-        cluster.runUntil(() => !cluster.isUp(broken), 2000),
-        `node ${broken} goes on`,
-      );
+      scenario.waitFor(() => !cluster.isUp(broken), 2000, `node ${broken} goes on`);
       assert.match(cluster.failures[0]?.reason ?? '', /EIO/);
       scenario.settled(4000, broken === 3 ? [2] : [3]);
       cluster.failures.length = 0;
@@ -130,10 +124,7 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
       return ids.map((id) => [...new Set(answers.flatMap((one) => (one.at === id ? codeOf(one.answer) : [])))].join());
     };
     for (const id of full) cluster.disk(id).faults.freeBytes = 0;
-    assert.ok(
-      cluster.runUntil(() => full.every(isFull), 60_000),
-      scenario.withLogLines('the disks never got full'),
-    );
+    scenario.waitFor(() => full.every(isFull), 60_000, 'the disks never got full');
     const isRefused = (id: NodeId): boolean => full.length > 1 || full.includes(id);
     assert.equal(
       told(...three),
@@ -162,8 +153,7 @@ Disks("transfers leadership and accepts writes elsewhere when only the leader's 
   const { cluster } = scenario;
   cluster.disk(3).faults.freeBytes = 0;
   const at = scenario.now;
-  const hasChanged = cluster.runUntil(() => scenario.leaderships(at).length > 0, 60_000);
-  assert.ok(hasChanged, scenario.withLogLines('node 3 leads on'));
+  scenario.waitFor(() => scenario.leaderships(at).length > 0, 60_000, 'node 3 leads on');
   const full = scenario.now;
   scenario.settled(5000, [1, 2]);
   assert.ok(scenario.longestPauseMs(full) < 1000, `${scenario.longestPauseMs(full)} ms without a write`);

@@ -4,14 +4,14 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 const Doubles = suite('duplicate nodes');
 
 const doublesOf = (scenario: Scenario, id: NodeId): readonly unknown[] =>
   scenario.cluster.node(id).facade.status().doubles;
 
-for (const doubled of someOf([3, 2]))
+for (const doubled of [3, 2])
   Doubles(`node ${doubled}: the original keeps its place, the duplicate cannot vote, and all nodes report it`, () => {
     const spoken: string[] = [];
     const scenario: Scenario = busy({
@@ -52,7 +52,7 @@ Doubles('a node that joined later also learns of the duplicate', () => {
   assert.equal(doublesOf(scenario, 4), [{ node: 2, first: 'host 2', second: `host ${copy}` }]);
 });
 
-slow(Doubles)('the second one also disconnects from a voter that is not among its PEERS', () => {
+Doubles('the second one also disconnects from a voter that is not among its PEERS', () => {
   const scenario = busy();
   const { cluster } = scenario;
   cluster.join(4);
@@ -80,7 +80,7 @@ slow(Doubles)('the second one also disconnects from a voter that is not among it
 });
 
 Doubles('a node that restarts elsewhere is not a duplicate, even if its crash went unnoticed', () => {
-  for (const downMs of someOf([50, 500, 3000])) {
+  for (const downMs of [50, 500, 3000]) {
     const scenario = busy();
     const { cluster } = scenario;
     cluster.crash(3, { silent: true });
@@ -95,7 +95,7 @@ Doubles('a node that restarts elsewhere is not a duplicate, even if its crash we
           .peers.some((p) => p.id === 3 && p.up),
       );
     // It must be accepted about a second after the old process fell silent, at the latest.
-    assert.ok(cluster.runUntil(isIn, Math.max(300, 1500 - downMs)), scenario.withLogLines(`down for ${downMs} ms`));
+    scenario.waitFor(isIn, Math.max(300, 1500 - downMs), `down for ${downMs} ms`);
     assert.equal(scenario.lines('two_processes'), []);
     assert.is(cluster.node(moved).facade.status().identityTrouble, null);
   }
@@ -126,7 +126,7 @@ Doubles('the duplicate stays out while the original is down, and replaces it onl
     cluster.kill(copy);
     cluster.start(copy);
     const hasVoice = (): boolean => troubleIn(copy) === null && cluster.node(copy).facade.status().leaderId === 3;
-    assert.ok(cluster.runUntil(hasVoice, 20_000), scenario.withLogLines(`seed ${seed}: it never leads`));
+    scenario.waitFor(hasVoice, 20_000, `seed ${seed}: it never leads`);
     cluster.kill(copy);
     assertAgrees(scenario, `seed ${seed}`);
   }

@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 /** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */
 const Election = suite('election');
@@ -14,11 +14,7 @@ Election('elects the highest node first, with no other leader before it (R14, R1
     const scenario = new Scenario({ voters: five, seed });
     scenario.cluster.start();
     scenario.run(1500);
-    assert.equal(
-      scenario.leaderships().map(({ id }) => id),
-      [5],
-      scenario.withLogLines(`seed ${seed}`),
-    );
+    assert.equal(scenario.leaders(), [5], scenario.withLogLines(`seed ${seed}`));
   }
 });
 
@@ -53,7 +49,7 @@ Election('recovers within a second when the leader falls silent (R12, R16)', () 
   assertHeals(scenario);
 });
 
-slow(Election)('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)', () => {
+Election('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     for (const ms of [100, 600, 3000]) {
@@ -69,7 +65,7 @@ slow(Election)('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)',
   }
 });
 
-slow(Election)('is not disturbed by followers that pause (R12, R13, R20)', () => {
+Election('is not disturbed by followers that pause (R12, R13, R20)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -86,7 +82,7 @@ slow(Election)('is not disturbed by followers that pause (R12, R13, R20)', () =>
   assertHeals(scenario);
 });
 
-slow(Election)('has few leader changes when the highest node flaps 30 times (R17)', () => {
+Election('has few leader changes when the highest node flaps 30 times (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -105,7 +101,7 @@ slow(Election)('has few leader changes when the highest node flaps 30 times (R17
   assertHeals(scenario);
 });
 
-slow(Election)('has few leader changes when the highest node is killed every few seconds (R17)', () => {
+Election('has few leader changes when the highest node is killed every few seconds (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -120,17 +116,14 @@ slow(Election)('has few leader changes when the highest node is killed every few
   assertHeals(scenario);
 });
 
-slow(Election)('recovers from a promise made to a candidate that died (R18)', () => {
+Election('recovers from a promise made to a candidate that died (R18)', () => {
   for (const seed of seeds(6)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
     // Node 2 campaigns while the leader is isolated, and dies at a point where node 1 may already have promised.
     cluster.network.isolate(3);
     cluster.crashAtFailpoint(2, seed % 2 ? 'barrier.appended' : 'promise.persisted');
-    assert.ok(
-      cluster.runUntil(() => !cluster.isUp(2), 3000),
-      scenario.withLogLines('node 2 never campaigned'),
-    );
+    scenario.waitFor(() => !cluster.isUp(2), 3000, 'node 2 never campaigned');
     cluster.network.heal();
     const at = scenario.now;
     scenario.settled(6000, [3]);
@@ -139,38 +132,7 @@ slow(Election)('recovers from a promise made to a candidate that died (R18)', ()
   }
 });
 
-slow(Election)(
-  "renews the leader's epoch, without stepping down, if a follower promised a dead candidate a higher one (R18)",
-  () => {
-    const scenario = busy();
-    const { cluster } = scenario;
-    // Forge a PREPARE from candidate 2 that only node 1 receives.
-    const { root } = cluster.node(1);
-    const election = root.system.get('election');
-    const { promised } = election.getSnapshot().context.ballot;
-    const epoch = promised + 65_536 - (promised % 65_536) + 2;
-    cluster.kill(2);
-    election.getSnapshot().context.ballot.loseLeader(scenario.now);
-    election.send({
-      type: 'prepare.received',
-      peer: 2,
-      connection: 0,
-      frame: { kind: 'prepare', epoch, handover: null },
-    });
-    assert.is(election.getSnapshot().context.ballot.promised, epoch);
-    const at = scenario.now;
-    scenario.settled(4000, [3]);
-    assert.equal(
-      scenario.leaderships(at).map(({ id }) => id),
-      [3],
-      scenario.withLogLines('one renewal'),
-    );
-    assert.ok(scenario.longestPauseMs(at) < 700, `${scenario.longestPauseMs(at)} ms without a write`);
-    assertHeals(scenario);
-  },
-);
-
-slow(Election)('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
+Election('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
   const scenario = busy();
   const { cluster, told } = scenario;
   const random = new SeededRandom('stalls');
@@ -188,7 +150,7 @@ slow(Election)('keeps its leader when both followers stall together (check quoru
   assertHeals(scenario);
 });
 
-slow(Election)('recovers from a restart of all nodes, three first and the rest later (R21, R15)', () => {
+Election('recovers from a restart of all nodes, three first and the rest later (R21, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -205,7 +167,7 @@ slow(Election)('recovers from a restart of all nodes, three first and the rest l
   }
 });
 
-slow(Election)('ranks by priority before id, in the first election and when a node returns (R14, R15, R17)', () => {
+Election('ranks by priority before id, in the first election and when a node returns (R14, R15, R17)', () => {
   const scenario = new Scenario({
     priorities: new Map([
       [1, 10],
@@ -232,7 +194,7 @@ slow(Election)('ranks by priority before id, in the first election and when a no
   assert.equal(scenario.verdict(), []);
 });
 
-slow(Election)('resolves duelling candidates even if most disks are slow (R15)', () => {
+Election('resolves duelling candidates even if most disks are slow (R15)', () => {
   const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5, 6, 7] });
   const { cluster } = scenario;
   for (const id of [1, 2, 3, 4]) cluster.disk(id).faults.slowFsyncMs = 600;

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
 
 const Formation = suite('formation');
@@ -20,7 +20,7 @@ function assertFormed(scenario: Scenario, what: string): void {
   assert.is(cluster.settleLeader(best, 20_000), best, scenario.withLogLines(`${what}: node ${best} does not lead`));
   const { voters } = cluster;
   const serve = (): boolean => voters.every((id) => cluster.node(id).facade.status().serving);
-  assert.ok(cluster.runUntil(serve), what);
+  scenario.waitFor(serve, 10_000, what);
   for (const id of voters) scenario.write(id);
   assert.equal(scenario.verdict(), [], what);
   assert.is(scenario.done().length, voters.length, what);
@@ -44,7 +44,7 @@ Formation('forms one cluster from one, three, five or seven empty disks (R25)', 
 });
 
 Formation('does not form until all voters are present, however long that takes (R25)', () => {
-  for (const late of someOf([1, 2, 3])) {
+  for (const late of [1, 2, 3]) {
     const scenario = new Scenario({ seed: late });
     const { cluster } = scenario;
     cluster.start(...cluster.voters.filter((id) => id !== late));
@@ -67,47 +67,43 @@ function assertFormedAfterRefusal(scenario: Scenario, late: NodeId): void {
 }
 
 Formation('survives a power cut of the founder or a joiner just as its roster reaches the disk (R25)', () => {
-  for (const victim of someOf([1, 2, 3]))
-    for (const restartMs of someOf([0, 30, 700, 5000]))
+  for (const victim of [1, 2, 3])
+    for (const restartMs of [0, 30, 700, 5000])
       for (const seed of seeds(3)) {
         const scenario = new Scenario({ seed });
         const { cluster } = scenario;
         cluster.crashAtFailpoint(victim, 'roster.persisted');
         cluster.start();
-        const died = cluster.runUntil(() => !cluster.isUp(victim), 5000);
-        assert.ok(died, `node ${victim} never had its roster`);
+        scenario.waitFor(() => !cluster.isUp(victim), 5000, `node ${victim} never had its roster`);
         scenario.run(restartMs);
         cluster.start(victim);
         assertFormed(scenario, `node ${victim} with its roster, back after ${restartMs} ms, seed ${seed}`);
       }
 });
 
-slow(Formation)(
-  'eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)',
-  () => {
-    // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
-    for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
-      const random = new SeededRandom(`formation ${at}`);
-      const scenario = started({ seed: at });
-      const { cluster } = scenario;
-      const victim = random.pick(cluster.voters);
-      scenario.run(at);
-      if (random.chance(0.5)) cluster.crash(victim, { silent: random.chance(0.5) });
-      else cluster.kill(victim);
-      const other = random.pick(cluster.voters);
-      if (random.chance(0.4) && other !== victim) {
-        scenario.run(random.between(0, 40));
-        cluster.crash(other);
-      }
-      scenario.run(random.between(0, 400));
-      for (const id of cluster.voters) if (!cluster.isUp(id)) cluster.start(id);
-      assertFormed(scenario, `node ${victim} at ${at} ms`);
+Formation('eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)', () => {
+  // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
+  for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
+    const random = new SeededRandom(`formation ${at}`);
+    const scenario = started({ seed: at });
+    const { cluster } = scenario;
+    const victim = random.pick(cluster.voters);
+    scenario.run(at);
+    if (random.chance(0.5)) cluster.crash(victim, { silent: random.chance(0.5) });
+    else cluster.kill(victim);
+    const other = random.pick(cluster.voters);
+    if (random.chance(0.4) && other !== victim) {
+      scenario.run(random.between(0, 40));
+      cluster.crash(other);
     }
-  },
-);
+    scenario.run(random.between(0, 400));
+    for (const id of cluster.voters) if (!cluster.isUp(id)) cluster.start(id);
+    assertFormed(scenario, `node ${victim} at ${at} ms`);
+  }
+});
 
 Formation('does not report a lost identity for a new node that crashes during its first writes (R-D1a)', () => {
-  for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
+  for (let at = 1; at < 80; at += 3) {
     const random = new SeededRandom(`first writes ${at}`);
     const scenario = started({ seed: at });
     const { cluster } = scenario;
@@ -225,7 +221,7 @@ Formation('continues without the founder if it is wiped when only one other node
 });
 
 Formation('does not form if one node is configured differently, and reports that at all nodes (R25)', () => {
-  for (const odd of someOf([1, 2, 3])) {
+  for (const odd of [1, 2, 3]) {
     const membership = new Map<NodeId, readonly NodeId[]>([[odd, [1, 2, 3, 4, 5]]]);
     const scenario = new Scenario({ membership, seed: odd });
     const { cluster } = scenario;

@@ -46,7 +46,7 @@ function assertIsBack(scenario: Scenario, firstId: number): void {
   const [one, two] = [1, 2].map((id) => cluster.node(id).facade);
   const isBack = (): boolean =>
     one?.status().commitIndex === two?.status().commitIndex && one?.status().diskFull === false;
-  assert.ok(cluster.runUntil(isBack, 10_000), scenario.withLogLines('node 1 has caught up'));
+  scenario.waitFor(isBack, 10_000, 'node 1 has caught up');
   for (let i = 0; i < 3; i++) assert.is(scenario.written(1).kind, 'done');
   assert.is(one?.idsAfter(0).first, firstId);
   scenario.run(2000);

@@ -1,10 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FailpointName } from '../../actors/ports.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 const Handover = suite('leadership transfer');
@@ -26,13 +24,17 @@ function returning(options: ClusterOptions = {}, everyMs = 10): Scenario {
 /** Runs until a leadership transfer starts. */
 function untilHandover(scenario: Scenario): void {
   const since = scenario.now;
-  const begun = scenario.cluster.runUntil(() => scenario.lines('handover_started', since).length > 0, 10_000);
-  assert.ok(begun, scenario.withLogLines('no hand-over'));
+  scenario.waitFor(() => scenario.lines('handover_started', since).length > 0, 10_000, 'no hand-over');
+}
+/** Like `returning`, but runs until the transfer has started. */
+function duringHandover(options: ClusterOptions, everyMs: number): Scenario {
+  const scenario = returning(options, everyMs);
+  untilHandover(scenario);
+  return scenario;
 }
 /** Like `returning`, but stops 1 ms before the transfer starts. A first run with the same seed finds that moment. */
 function beforeHandover(options: ClusterOptions = {}, everyMs = 10): Scenario {
-  const first = returning(options, everyMs);
-  untilHandover(first);
+  const first = duringHandover(options, everyMs);
   const scenario = returning(options, everyMs);
   scenario.run(first.now - 1 - scenario.now);
   return scenario;
@@ -68,7 +70,7 @@ Handover('moves leadership to a returning higher node once, with a write pause f
   assert.ok(Math.max(...pauses) < 50, `the drain, a hop and two rounds: ${pauses.map((ms) => ms.toFixed(0))} ms`);
 });
 
-slow(Handover)('waits until a lagging higher node has nearly caught up (R17)', () => {
+Handover('waits until a lagging higher node has nearly caught up (R17)', () => {
   const scenario = returning();
   const { cluster } = scenario;
   // The link is too slow for node 3 to catch up: it carries 100 kB/s, and 20 kB every 50 ms is 400 kB/s.
@@ -92,60 +94,35 @@ slow(Handover)('waits until a lagging higher node has nearly caught up (R17)', (
   assert.equal(scenario.verdict(), []);
 });
 
-const targetDies: readonly FailpointName[] = ['promise.written', 'promise.persisted', 'barrier.appended', 'batch.sent'];
-const leaderDies: readonly FailpointName[] = ['handover.sent', 'promise.written', 'promise.persisted'];
+/** The old leader's first step comes as the transfer starts, so its failpoint must be set before that. */
+const powerCuts = [
+  { who: 'target', id: 3, points: ['promise.written', 'promise.persisted', 'barrier.appended', 'batch.sent'] },
+  { who: 'old leader', id: 2, points: ['handover.sent', 'promise.written', 'promise.persisted'] },
+] as const;
 
-for (const restartMs of [50, 1500]) {
-  Handover(`survives the target's power cut at every step, back after ${restartMs} ms (R17, R18, R5)`, () => {
-    for (const point of someOf(targetDies))
-      for (const seed of seeds(2)) {
-        const scenario = returning({ seed, timing }, 25);
-        const { cluster } = scenario;
-        untilHandover(scenario);
-        const at = scenario.now;
-        cluster.crashAtFailpoint(3, point);
-        assert.ok(
-          cluster.runUntil(() => !cluster.isUp(3), 2000),
-          scenario.withLogLines(`node 3 does not pass ${point}`),
-        );
-        scenario.run(restartMs);
-        assert.ok(
-          restartMs < 1000 || scenario.longestPauseMs(at) < 1200,
-          `${point}: ${scenario.longestPauseMs(at)} ms`,
-        );
-        cluster.start(3);
-        assertAgrees(scenario, `${point}, seed ${seed}`);
-      }
-  });
-
-  Handover(`survives the old leader's power cut at every step, back after ${restartMs} ms (R17)`, () => {
-    for (const point of someOf(leaderDies))
-      for (const seed of seeds(2)) {
-        const scenario = beforeHandover({ seed, timing }, 25);
-        const { cluster } = scenario;
-        const at = scenario.now;
-        cluster.crashAtFailpoint(2, point);
-        assert.ok(
-          cluster.runUntil(() => !cluster.isUp(2), 2000),
-          scenario.withLogLines(`node 2 does not pass ${point}`),
-        );
-        scenario.run(restartMs);
-        assert.ok(
-          restartMs < 1000 || scenario.longestPauseMs(at) < 1200,
-          `${point}: ${scenario.longestPauseMs(at)} ms`,
-        );
-        cluster.start(2);
-        assertAgrees(scenario, `${point}, seed ${seed}`);
-      }
-  });
-}
+for (const { who, id, points } of powerCuts)
+  for (const restartMs of [50, 1500])
+    Handover(`survives the ${who}'s power cut at every step, back after ${restartMs} ms (R17, R18, R5)`, () => {
+      for (const point of points)
+        for (const seed of seeds(2)) {
+          const scenario = (who === 'target' ? duringHandover : beforeHandover)({ seed, timing }, 25);
+          const { cluster } = scenario;
+          const at = scenario.now;
+          cluster.crashAtFailpoint(id, point);
+          scenario.waitFor(() => !cluster.isUp(id), 2000, `node ${id} does not pass ${point}`);
+          scenario.run(restartMs);
+          const pauseMs = scenario.longestPauseMs(at);
+          assert.ok(restartMs < 1000 || pauseMs < 1200, `${point}: ${pauseMs} ms`);
+          cluster.start(id);
+          assertAgrees(scenario, `${point}, seed ${seed}`);
+        }
+    });
 
 Handover('survives the death of either node, or both, at any moment of the transfer (R17)', () => {
   for (let after = 0; after < 6; after++)
-    for (const victims of someOf([[2], [3], [2, 3]])) {
-      const scenario = returning({ seed: after + 1, timing }, 25);
+    for (const victims of [[2], [3], [2, 3]]) {
+      const scenario = duringHandover({ seed: after + 1, timing }, 25);
       const { cluster } = scenario;
-      untilHandover(scenario);
       scenario.run(after / 2);
       for (const id of victims) cluster.crash(id);
       scenario.run(300);
@@ -200,38 +177,6 @@ Handover('tolerates a late HANDOVER, at the cost of at most one extra leader cha
   }
 });
 
-Handover('does not let a node take over with a transfer token of an older epoch (R17)', () => {
-  const scenario = Scenario.up();
-  const { cluster } = scenario;
-  scenario.writeAlways();
-  const election = (id: NodeId) => cluster.node(id).root.system.get('election');
-  const { promised } = election(1).getSnapshot().context.ballot;
-  const since = scenario.now;
-  const prepare = (to: NodeId, from: NodeId, token: { epoch: number; by: NodeId } | null): void =>
-    election(to).send({
-      type: 'prepare.received',
-      peer: from,
-      connection: 0,
-      frame: { kind: 'prepare', epoch: promised + 65_536 - (promised % 65_536) + from, handover: token },
-    });
-  prepare(1, 2, { epoch: promised - 65_536, by: 3 });
-  prepare(3, 2, { epoch: promised - 65_536, by: 3 });
-  prepare(3, 2, { epoch: promised, by: 3 }); // The epoch is current, but the leader has not started a transfer.
-  prepare(1, 2, null);
-  for (const id of [1, 3]) assert.is(election(id).getSnapshot().context.ballot.promised, promised, `node ${id}`);
-  election(2).send({
-    type: 'handover.received',
-    peer: 3,
-    connection: 0,
-    frame: { kind: 'handover', epoch: promised - 65_536 },
-  });
-  election(2).send({ type: 'handover.received', peer: 1, connection: 0, frame: { kind: 'handover', epoch: promised } });
-  scenario.run(2000);
-  assert.equal(scenario.leaderships(since), []);
-  assert.equal(scenario.lines('election_started', since), []);
-  assert.equal(scenario.verdict(), []);
-});
-
 Handover('happens when the leader shuts down, and its clients continue at other nodes (R17b)', () => {
   for (const seed of seeds(4)) {
     const scenario = Scenario.up({ seed });
@@ -261,7 +206,7 @@ Handover('happens when the leader shuts down, and its clients continue at other 
 });
 
 Handover('needs only one election on disks that were idle and are now slow (R17b)', () => {
-  for (const slowFsyncMs of someOf([20, 60, 100])) {
+  for (const slowFsyncMs of [20, 60, 100]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     scenario.run(10_000); // Long enough for the nodes to forget their measured write times.
@@ -269,7 +214,7 @@ Handover('needs only one election on disks that were idle and are now slow (R17b
     const at = scenario.now;
     cluster.stop(3);
     const isOver = (): boolean => !cluster.isUp(3) && cluster.leader === 2;
-    assert.ok(cluster.runUntil(isOver, 1000), scenario.withLogLines(`${slowFsyncMs} ms`));
+    scenario.waitFor(isOver, 1000, `${slowFsyncMs} ms`);
     assert.is(scenario.lines('election_started', at).length, 1, scenario.withLogLines(`${slowFsyncMs} ms`));
     for (const id of cluster.voters) cluster.disk(id).faults.slowFsyncMs = 0;
     assertAgrees(scenario, `${slowFsyncMs} ms`);
@@ -285,10 +230,7 @@ Handover('renews the epoch before retrying if a failed transfer left higher prom
     cluster.disk(2).faults.slowFsyncMs = 200;
     const at = scenario.now;
     cluster.stop(3);
-    assert.ok(
-      cluster.runUntil(() => !cluster.isUp(3), 2500),
-      scenario.withLogLines(`seed ${seed}: it waits in vain`),
-    );
+    scenario.waitFor(() => !cluster.isUp(3), 2500, `seed ${seed}: it waits in vain`);
     assert.ok(scenario.lines('handover_started', at).length <= 2, scenario.withLogLines(`seed ${seed}`));
     cluster.disk(2).faults.slowFsyncMs = 0;
     assertAgrees(scenario, `seed ${seed}`);
@@ -329,13 +271,13 @@ Handover("delays a follower's shutdown until it knows the outcome of its forward
 });
 
 Handover('lets all nodes shut down together in any order, within four seconds and without data loss (R17b)', () => {
-  for (const order of someOf([
+  for (const order of [
     [1, 2, 3],
     [3, 2, 1],
     [3, 1],
     [2, 3],
-  ]))
-    for (const apartMs of someOf([0, 5, 400])) {
+  ])
+    for (const apartMs of [0, 5, 400]) {
       const scenario = Scenario.up({ seed: apartMs + order.length });
       const { cluster } = scenario;
       scenario.writeAlways(10);

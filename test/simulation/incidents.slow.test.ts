@@ -8,7 +8,7 @@ import type { Cause, Incident, Judgement, Outage } from '../../http/incidents/vi
 import { sentence } from '../../http/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 const Incidents = suite('incidents of a simulated cluster');
 
@@ -38,7 +38,7 @@ Incidents('a paused leader loses leadership, and reports the cause afterwards', 
   assert.equal(town.contradictions(), []);
 });
 
-slow(Incidents)('a leader that died reports that after its restart', () => {
+Incidents('a leader that died reports that after its restart', () => {
   const town = new RecordedCluster();
   const at = town.now;
   town.kill(3);
@@ -55,7 +55,7 @@ slow(Incidents)('a leader that died reports that after its restart', () => {
   assert.equal(town.contradictions(), []);
 });
 
-slow(Incidents)('a leader survives losing one follower, but not both', () => {
+Incidents('a leader survives losing one follower, but not both', () => {
   const town = new RecordedCluster();
   const { cluster } = town.scenario;
   town.content = null;
@@ -92,7 +92,7 @@ slow(Incidents)('a leader survives losing one follower, but not both', () => {
   assert.equal(town.contradictions(), []);
 });
 
-slow(Incidents)('a shutdown transfers leadership, and shows as a short gap', () => {
+Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
   const town = new RecordedCluster();
   const { cluster } = town.scenario;
   town.run(2000, 1, 2, 3);
@@ -113,36 +113,33 @@ const linkFaultsIn = ({ incidents }: Pick<Judgement, 'incidents'>): readonly str
     .filter((text) => /cut off|disconnected|round trips/.test(text));
 
 for (const seed of seeds(8))
-  slow(Incidents)(
-    `no link is blamed, however two followers pause and resume, and whenever we ask (seed ${seed})`,
-    () => {
-      const random = new SeededRandom(seed);
-      const town = new RecordedCluster({ seed });
-      const pauseMs = 3000 + random.int(4000); // Connections are closed after 5 s of silence.
-      for (const id of random.shuffle([1, 2])) {
-        town.run(random.int(30));
-        town.pause(id);
-      }
-      // A busy machine reads what has piled up in the sockets only a while after the timers have fired.
-      for (const [a, b] of wires) if (b !== 3) town.scenario.cluster.network.stall(a, b, pauseMs + random.int(150));
-      town.run(pauseMs);
-      for (const id of random.shuffle([1, 2])) {
-        town.resume(id);
-        town.run(random.int(30));
-      }
-      for (let asked = 0; asked < 12; asked++) {
-        town.run(250);
-        assert.equal(linkFaultsIn(town.judge(1, 2, 3)), []);
-      }
-      assert.equal(
-        town.judge(1, 2, 3).outages.map(({ cause }) => cause),
-        [noMajority],
-      );
-    },
-  );
+  Incidents(`no link is blamed, however two followers pause and resume, and whenever we ask (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const town = new RecordedCluster({ seed });
+    const pauseMs = 3000 + random.int(4000); // Connections are closed after 5 s of silence.
+    for (const id of random.shuffle([1, 2])) {
+      town.run(random.int(30));
+      town.pause(id);
+    }
+    // A busy machine reads what has piled up in the sockets only a while after the timers have fired.
+    for (const [a, b] of wires) if (b !== 3) town.scenario.cluster.network.stall(a, b, pauseMs + random.int(150));
+    town.run(pauseMs);
+    for (const id of random.shuffle([1, 2])) {
+      town.resume(id);
+      town.run(random.int(30));
+    }
+    for (let asked = 0; asked < 12; asked++) {
+      town.run(250);
+      assert.equal(linkFaultsIn(town.judge(1, 2, 3)), []);
+    }
+    assert.equal(
+      town.judge(1, 2, 3).outages.map(({ cause }) => cause),
+      [noMajority],
+    );
+  });
 
 // This is what nodes see if their connections go through a proxy, and the proxy's process stalls.
-slow(Incidents)('links that freeze just after such a pause are on its card, and do not change its cause', () => {
+Incidents('links that freeze just after such a pause are on its card, and do not change its cause', () => {
   const town = new RecordedCluster();
   town.pause(1, 2);
   town.run(3500);
@@ -228,7 +225,7 @@ const faults: Readonly<Record<string, (town: RecordedCluster, ms: number) => Cau
 };
 
 for (const seed of [5, 1])
-  slow(Incidents)(
+  Incidents(
     `each fault is one outage with its true cause, however and whenever it is asked for (seed ${seed})`,
     async () => {
       const random = new SeededRandom(seed);
@@ -289,7 +286,7 @@ for (const seed of [5, 1])
     },
   );
 
-slow(Incidents)('each change is listed once with its call, although nodes catch up and restart', () => {
+Incidents('each change is listed once with its call, although nodes catch up and restart', () => {
   const town = new RecordedCluster();
   const week = { keep: { bytes: 0, seconds: 7 * 86_400 } };
   const changes = [week, { first_id: 3 }, { first_id: 5 }, { keep: { bytes: 0, seconds: 0 } }, week];

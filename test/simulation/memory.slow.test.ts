@@ -4,12 +4,12 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, errorOf, serves, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 /** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
 const Memory = suite('memory');
 
-slow(Memory)('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
+Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   const log = cluster.node(1).facade.logId();
@@ -19,8 +19,7 @@ slow(Memory)('recovers each log from the peers in a rolling restart (--memory, R
     cluster.start(id);
     serves(scenario, id);
     assert.is(errorOf(scenario, id), 'DAMAGED');
-    const healed = cluster.runUntil(() => errorOf(scenario, id) === null, 20_000);
-    assert.ok(healed, scenario.withLogLines(`node ${id} does not heal`));
+    scenario.waitFor(() => errorOf(scenario, id) === null, 20_000, `node ${id} does not heal`);
     scenario.run(1000);
     assert.is(cluster.node(id).facade.logId(), log);
   }
@@ -28,7 +27,7 @@ slow(Memory)('recovers each log from the peers in a rolling restart (--memory, R
   assert.ok(cluster.messages(2).length > 100);
 });
 
-slow(Memory)('stalls but loses nothing when two of three logs are lost (--memory, R-D3)', () => {
+Memory('stalls but loses nothing when two of three logs are lost (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   scenario.stopWriting();
@@ -81,12 +80,12 @@ function assertBeginsAnew(scenario: Scenario, what: string): void {
   cluster.network.heal();
   assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`${what}: no leader for ever`));
   const areWell = (): boolean => three.every((id) => errorOf(scenario, id) === null);
-  assert.ok(cluster.runUntil(areWell, 10_000), scenario.withLogLines(`${what}: a node stays damaged`));
+  scenario.waitFor(areWell, 10_000, `${what}: a node stays damaged`);
   assert.is(scenario.written(1).kind, 'done', what);
 }
 
-slow(Memory)('recovers from a restart of all nodes although connections break at any moment', () => {
-  for (const at of someOf(Array.from({ length: 60 }, (_, i) => 2 * i))) {
+Memory('recovers from a restart of all nodes although connections break at any moment', () => {
+  for (let at = 0; at < 120; at += 2) {
     const scenario = Scenario.up({ memory: true, seed: at });
     const { cluster } = scenario;
     restartAll(scenario);
@@ -106,9 +105,9 @@ slow(Memory)('recovers from a restart of all nodes although connections break at
   }
 });
 
-slow(Memory)('recovers from a restart of all nodes although one detects it long before the others', () => {
+Memory('recovers from a restart of all nodes although one detects it long before the others', () => {
   for (const early of three)
-    for (const afterMs of someOf([60, 200, 1000, 5000])) {
+    for (const afterMs of [60, 200, 1000, 5000]) {
       const [a, b] = three.filter((id) => id !== early) as [NodeId, NodeId];
       const scenario = Scenario.up({ memory: true, seed: early });
       const { cluster } = scenario;
@@ -126,7 +125,7 @@ slow(Memory)('recovers from a restart of all nodes although one detects it long 
     }
 });
 
-slow(Memory)('keeps writes made after a restart of all nodes when one node restarts again (R-D3)', () => {
+Memory('keeps writes made after a restart of all nodes when one node restarts again (R-D3)', () => {
   for (const again of three) {
     const scenario = Scenario.up({ memory: true, seed: again });
     const { cluster } = scenario;

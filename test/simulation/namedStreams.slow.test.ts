@@ -14,7 +14,7 @@ import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 import { append, contentsOf, create, forkOf, remove } from '../support/streamWorld.ts';
 
@@ -294,7 +294,7 @@ Streams('a trim frees full disks and keeps the kept streams (R38, R51)', async (
   assert.is(await world.texts(2, 'kept'), 'old,new');
 });
 
-slow(Streams)('a trim is refused if full disks have no room for the copies (R51)', async () => {
+Streams('a trim is refused if full disks have no room for the copies (R51)', async () => {
   const world = new World(1, { totalBytes: 8 * 1024 * 1024, segmentBytes: 1024 * 1024 });
   for (let i = 0; i < 45; i++)
     await world.written(3, append('kept', { ifMissing: { keep: true } }, 'x'.padEnd(100_000)));
@@ -347,24 +347,21 @@ Streams('retention by age trims a log that has only streams', async () => {
   assert.equal([await world.texts(2, 'a'), await world.texts(2, 'b')], ['OFFSET_GONE', 'old']);
 });
 
-slow(Streams)(
-  'retention rests after a trim that copied kept streams for longer than the retention period',
-  async () => {
-    const world = new World(1, { streamSizes: { partBytes: 1 }, writeMs: [100, 100] });
-    const lastIndex = () => world.cluster.node(3).facade.status().lastIndex;
-    const creations = Array.from({ length: 200 }, (_, i) => world.write(3, [create(`${i}`, { keep: true }, 'x')]));
-    await world.until(Promise.all(creations));
-    assert.is(world.scenario.ordered(3, { keep: { bytes: 0, seconds: 10 } }).kind, 'done');
-    assert.ok(world.cluster.runUntil(() => world.view(3).startIndex > 1, 120_000));
-    const trimmedAt = lastIndex();
-    world.cluster.run(9000);
-    assert.is(lastIndex(), trimmedAt, 'the leader began the next trim at once');
-    assert.ok(
-      world.cluster.runUntil(() => lastIndex() > trimmedAt + 200, 60_000),
-      'the streams are copied again',
-    );
-  },
-);
+Streams('retention rests after a trim that copied kept streams for longer than the retention period', async () => {
+  const world = new World(1, { streamSizes: { partBytes: 1 }, writeMs: [100, 100] });
+  const lastIndex = () => world.cluster.node(3).facade.status().lastIndex;
+  const creations = Array.from({ length: 200 }, (_, i) => world.write(3, [create(`${i}`, { keep: true }, 'x')]));
+  await world.until(Promise.all(creations));
+  assert.is(world.scenario.ordered(3, { keep: { bytes: 0, seconds: 10 } }).kind, 'done');
+  assert.ok(world.cluster.runUntil(() => world.view(3).startIndex > 1, 120_000));
+  const trimmedAt = lastIndex();
+  world.cluster.run(9000);
+  assert.is(lastIndex(), trimmedAt, 'the leader began the next trim at once');
+  assert.ok(
+    world.cluster.runUntil(() => lastIndex() > trimmedAt + 200, 60_000),
+    'the streams are copied again',
+  );
+});
 
 Streams('a new leader starts the time to live again, and then deletes the stream (R47)', async () => {
   const world = new World(1);

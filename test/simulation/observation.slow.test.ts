@@ -194,13 +194,8 @@ Observation(
   'a follower that commits before the leader is drawn above it, with the reason, and not as a violation (R8a)',
   () => {
     const { scenario } = aWatchedCluster();
-    for (const [peer, latencyMs] of [
-      [1, 20],
-      [2, 60],
-    ] as const) {
-      scenario.cluster.network.shape(3, peer, { latencyMs, jitterMs: 0 });
-      scenario.cluster.network.shape(peer, 3, { latencyMs, jitterMs: 0 });
-    }
+    scenario.cluster.network.shapeLink(3, 1, { latencyMs: 20, jitterMs: 0 });
+    scenario.cluster.network.shapeLink(3, 2, { latencyMs: 60, jitterMs: 0 });
     const person = new Viewer(scenario, 1, everything);
     scenario.run(2000);
     scenario.written(1);

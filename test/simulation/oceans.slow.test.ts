@@ -1,9 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { slow, someOf } from '../support/seeds.ts';
+import { calm } from '../support/scenes.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
@@ -14,20 +13,15 @@ const pairs = [
   [2, 3, 180],
   [1, 3, 250],
 ] as const;
-const calm = { ...defaultTiming, stableMs: 60_000 };
 const KiB = 1024;
 /** Scaled down from hundreds of megabytes to a few, with the same ratio of in-memory tail to missed data as in production. */
 const small: ClusterOptions = { segmentBytes: 1024 * KiB, tailBytes: 256 * KiB };
 
 function shape(scenario: Scenario, a: NodeId, b: NodeId, megabits: number, latencyMs?: number): void {
-  for (const [from, to] of [
-    [a, b],
-    [b, a],
-  ] as const)
-    scenario.cluster.network.shape(from, to, {
-      bytesPerSecond: (megabits * 1e6) / 8,
-      ...(latencyMs !== undefined && { latencyMs, jitterMs: latencyMs / 20 }),
-    });
+  scenario.cluster.network.shapeLink(a, b, {
+    bytesPerSecond: (megabits * 1e6) / 8,
+    ...(latencyMs !== undefined && { latencyMs, jitterMs: latencyMs / 20 }),
+  });
 }
 /** Three regions with round trips of 100, 180 and 250 ms. */
 function regions(megabits: number, options: ClusterOptions = {}): Scenario {
@@ -46,8 +40,7 @@ function writeBig(scenario: Scenario, at: NodeId, bytes: number) {
 function fill(scenario: Scenario, at: NodeId, megabytes: number): void {
   for (let i = 0; i < megabytes * 4; i++) {
     const told = writeBig(scenario, at, 256 * KiB);
-    assert.ok(scenario.cluster.runUntil(() => told.answer !== null, 60_000));
-    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
+    assert.is(scenario.answerOf(told, 60_000).kind, 'done', scenario.withLogLines('a write'));
   }
 }
 const endOf = (scenario: Scenario, id: NodeId): number => scenario.cluster.node(id).facade.status().commitIndex;
@@ -68,13 +61,13 @@ function assertCalm(scenario: Scenario, since: number, what: string): void {
     assert.equal(scenario.lines(event, since), [], scenario.withLogLines(`${what}: ${event}`));
 }
 
-for (const megabits of someOf([10, 50]))
+for (const megabits of [10, 50])
   Oceans(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
     // The absent node ranks below the leader in the first case, and above it in the second.
-    for (const [away, leader] of someOf([
+    for (const [away, leader] of [
       [1, 3],
       [3, 2],
-    ] as const)) {
+    ] as const) {
       const scenario = regions(megabits, { timing: calm, seed: megabits });
       const { cluster } = scenario;
       cluster.kill(away);
@@ -117,7 +110,7 @@ Oceans('let a leader on a slow link catch up a follower during live writes, with
 });
 
 Oceans('do not mistake a batch that takes many seconds to transmit for silence (R12, R16, R23)', () => {
-  for (const [kibibytes, megabits, slow] of someOf([
+  for (const [kibibytes, megabits, slow] of [
     [1024, 2, [1]],
     [4000, 2, [1]],
     [1024, 2, [1, 2]],
@@ -125,23 +118,19 @@ Oceans('do not mistake a batch that takes many seconds to transmit for silence (
     [1024, 10, [1, 2]],
     [4000, 10, [1, 2]],
     [256, 0.5, [1, 2]],
-  ] as const)) {
+  ] as const) {
     const scenario = Scenario.up({ timing: calm, seed: kibibytes, segmentBytes: 8192 * KiB, tailBytes: 8192 * KiB });
-    const { cluster } = scenario;
     for (const peer of slow) shape(scenario, 3, peer, megabits, 20);
     scenario.run(3000);
     const at = scenario.now;
     const transmitMs = (kibibytes * KiB * 8) / (megabits * 1000);
     const what = `${kibibytes} KiB, ${transmitMs.toFixed(0)} ms on the wire`;
     const told = [1, 2].map(() => writeBig(scenario, 3, kibibytes * KiB));
-    assert.ok(
-      cluster.runUntil(() => told.every(({ answer }) => answer !== null), 60_000),
-      scenario.withLogLines(what),
-    );
+    scenario.waitFor(() => told.every(({ answer }) => answer !== null), 60_000, what);
     assert.ok(told.every(({ answer }) => answer?.kind === 'done'));
     // Each batch crosses each link only once, so the follower catches up in about the transmission time.
     const isLevel = (): boolean => endOf(scenario, 1) === endOf(scenario, 3);
-    assert.ok(cluster.runUntil(isLevel, 60_000), scenario.withLogLines(what));
+    scenario.waitFor(isLevel, 60_000, what);
     const tookMs = scenario.now - at;
     assert.ok(tookMs < 2.3 * transmitMs + 1000, `${what}: ${tookMs} ms for two of them`);
     scenario.run(1000);
@@ -164,7 +153,7 @@ Oceans('do not make a follower look dead when its own large writes saturate its 
   assert.equal(scenario.verdict(), []);
 });
 
-slow(Oceans)('do not hide a leader that dies, or is cut off, in the middle of a batch (R12, R16)', () => {
+Oceans('do not hide a leader that dies, or is cut off, in the middle of a batch (R12, R16)', () => {
   for (const how of ['dies', 'is cut off', 'is not heard'] as const) {
     const scenario = Scenario.up({ timing: calm, segmentBytes: 8192 * KiB, tailBytes: 8192 * KiB });
     const { cluster } = scenario;

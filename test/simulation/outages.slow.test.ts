@@ -38,11 +38,9 @@ const outages: Readonly<Record<string, (town: RecordedCluster, cluster: Simulate
     network.heal();
   },
   'the link between 1 and the leader has a delay of 150 ms each way for 4 s': (town, { network }) => {
-    for (const latencyMs of [150, 0.25]) {
-      network.shape(3, 1, { latencyMs });
-      network.shape(1, 3, { latencyMs });
-      if (latencyMs === 150) town.run(4000);
-    }
+    network.shapeLink(3, 1, { latencyMs: 150 });
+    town.run(4000);
+    network.shapeLink(3, 1, { latencyMs: 0.25 });
   },
   "the leader's disk takes 300 ms to sync for 4 s": (town, cluster) => {
     cluster.disk(3).faults.slowFsyncMs = 300;

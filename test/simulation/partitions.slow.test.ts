@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 /** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */
 const Partitions = suite('partitions');
@@ -13,10 +13,10 @@ function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
   for (const a of nodes) for (const b of nodes) if (a < b) scenario.cluster.network.cut(a, b);
 }
 
-slow(Partitions)(
+Partitions(
   'keeps its leader in a chain for minutes, and elects a new one when the leader is cut off (R12, R13)',
   () => {
-    for (const middle of someOf(three.slice(0, 2))) {
+    for (const middle of three.slice(0, 2)) {
       const scenario = busy({ seed: middle });
       const { cluster } = scenario;
       const end = middle === 1 ? 2 : 1;
@@ -49,7 +49,7 @@ Partitions('elects a new leader when the old one can only send, or only receive 
   }
 });
 
-slow(Partitions)('stays available with any single link cut in any one direction (R12, R13, R16)', () => {
+Partitions('stays available with any single link cut in any one direction (R12, R13, R16)', () => {
   for (const from of three)
     for (const to of three) {
       if (from === to) continue;
@@ -63,7 +63,7 @@ slow(Partitions)('stays available with any single link cut in any one direction 
     }
 });
 
-slow(Partitions)('stays available with any two links of five nodes cut in any one direction', () => {
+Partitions('stays available with any two links of five nodes cut in any one direction', () => {
   for (const seed of seeds(3)) {
     const random = new SeededRandom(`links ${seed}`);
     const scenario = busy({ voters: five, seed });
@@ -78,7 +78,7 @@ slow(Partitions)('stays available with any two links of five nodes cut in any on
   }
 });
 
-slow(Partitions)("keeps its leader in Cloudflare's partial partition of November 2020 (R12, R13)", () => {
+Partitions("keeps its leader in Cloudflare's partial partition of November 2020 (R12, R13)", () => {
   const scenario = busy();
   const at = scenario.now;
   scenario.cluster.network.cut(1, 3);
@@ -98,7 +98,7 @@ slow(Partitions)("keeps its leader in Cloudflare's partial partition of November
   assertHeals(scenario);
 });
 
-slow(Partitions)('elects the hub when it is the only node that reaches a majority (R14, R15)', () => {
+Partitions('elects the hub when it is the only node that reaches a majority (R14, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     cutEach(scenario, [2, 3, 4, 5]);
@@ -107,7 +107,7 @@ slow(Partitions)('elects the hub when it is the only node that reaches a majorit
   }
 });
 
-slow(Partitions)('elects a hub that has the oldest log, which then adopts what it missed (R13, R5)', () => {
+Partitions('elects a hub that has the oldest log, which then adopts what it missed (R13, R5)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -123,7 +123,7 @@ slow(Partitions)('elects a hub that has the oldest log, which then adopts what i
   }
 });
 
-slow(Partitions)('keeps its leader in a ring where each node reaches a bare majority (R12)', () => {
+Partitions('keeps its leader in a ring where each node reaches a bare majority (R12)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const at = scenario.now;
@@ -134,7 +134,7 @@ slow(Partitions)('keeps its leader in a ring where each node reaches a bare majo
   }
 });
 
-slow(Partitions)(
+Partitions(
   'does not change the leader when one link is cut or heals, and fails no write that has a path (R12, R13)',
   () => {
     for (const [a, b] of [

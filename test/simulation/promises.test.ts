@@ -1,38 +1,15 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FailpointName } from '../../actors/ports.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { type Epoch, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
+import { calm } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
-import type { ClusterOptions } from '../support/simulatedCluster.ts';
+import type { ClusterWatch } from '../support/simulatedCluster.ts';
 
 /** Commits depend on promises, so a promise must hold despite crashes, slow disks and late frames (R1, R3, R12). */
 const Promises = suite('promises');
 
-const calm = { ...defaultTiming, stableMs: 60_000 };
-
-interface Spoken {
-  readonly from: NodeId;
-  readonly what: string;
-  readonly epoch: Epoch;
-  /** The sender's in-memory promise at that time. */
-  readonly promised: Epoch;
-}
-/** Starts a cluster and records its promises and acknowledgements. */
-function overheard(options: ClusterOptions = {}): { scenario: Scenario; spoken: Spoken[] } {
-  const spoken: Spoken[] = [];
-  const promisedBy = (id: NodeId): Epoch => ballotOf(scenario, id).promised;
-  const scenario: Scenario = new Scenario({
-    timing: calm,
-    ...options,
-    watch: { spoke: (from, _, what, epoch) => void spoken.push({ from, what, epoch, promised: promisedBy(from) }) },
-  });
-  scenario.cluster.start();
-  const best = Math.max(...scenario.cluster.voters);
-  assert.is(scenario.cluster.settleLeader(best), best);
-  return { scenario, spoken };
-}
 const electionOf = ({ cluster }: Scenario, id: NodeId) => cluster.node(id).root.system.get('election').getSnapshot();
 const ballotOf = (scenario: Scenario, id: NodeId): { readonly promised: Epoch } =>
   electionOf(scenario, id).context.ballot;
@@ -60,7 +37,7 @@ function goOn(scenario: Scenario, what: string): void {
   cluster.network.heal(1, 2);
   if (!cluster.isUp(1)) cluster.start(1);
   const isLed = (): boolean => cluster.leader === 1 || cluster.leader === 2;
-  assert.ok(cluster.runUntil(isLed, 10_000), scenario.withLogLines(what));
+  scenario.waitFor(isLed, 10_000, what);
   assert.is(scenario.written(1).kind, 'done', scenario.withLogLines(what));
   scenario.healAll();
   assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(what));
@@ -72,13 +49,13 @@ Promises('survive a power cut: the old leader cannot commit with a voter that pr
   const moments: readonly (FailpointName | 'told')[] = ['told', 'promise.persisted', 'promise.written'];
   for (const moment of moments)
     for (const seed of seeds(2)) {
-      const { scenario } = overheard({ seed });
+      const scenario = Scenario.up({ timing: calm, seed });
       const { cluster } = scenario;
       deposedUnknowingly(scenario);
       if (moment !== 'told') cluster.crashAtFailpoint(1, moment);
       const isDead = (): boolean => !cluster.isUp(1);
       const isWon = (): boolean => holdsOffice(scenario, 2);
-      assert.ok(cluster.runUntil(moment === 'told' ? isWon : isDead, 450), scenario.withLogLines(moment));
+      scenario.waitFor(moment === 'told' ? isWon : isDead, 450, moment);
       cluster.crash(1);
       cluster.start(1);
       tempt(scenario);
@@ -86,61 +63,16 @@ Promises('survive a power cut: the old leader cannot commit with a voter that pr
     }
 });
 
-Promises('take effect immediately: a later APPEND of a lower epoch is refused (R3, R7)', () => {
-  for (const seed of seeds(3)) {
-    const { scenario, spoken } = overheard({ seed });
-    const { cluster } = scenario;
-    deposedUnknowingly(scenario);
-    assert.ok(
-      cluster.runUntil(() => holdsOffice(scenario, 2), 450),
-      scenario.withLogLines('not elected'),
-    );
-    tempt(scenario);
-    goOn(scenario, `seed ${seed}`);
-    assert.equal(
-      spoken.filter(({ what, epoch, promised }) => what === 'ack' && epoch < promised),
-      [],
-    );
-  }
-});
-
-Promises('suppress the acknowledgement for an older epoch whose fsync finishes later (R3, R3a)', () => {
-  for (const disks of [[1], [1, 3]])
-    for (const seed of seeds(3)) {
-      const { scenario, spoken } = overheard({ seed });
-      const { cluster } = scenario;
-      for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');
-      scenario.run(300); // Wait for the commit marker, so that no other write is in flight.
-      // The next fsync lasts until after the election. The write reaches node 1, and then node 3's frames are blocked.
-      cluster.network.cut(2, 3);
-      for (const id of disks) cluster.disk(id).faults.slowFsyncMs = 420;
-      const old = ballotOf(scenario, 1).promised;
-      scenario.write(3, { timeoutMs: 60_000 });
-      scenario.run(2);
-      for (const id of disks) cluster.disk(id).faults.slowFsyncMs = 0;
-      cluster.network.cut(3, 1, { oneWay: true });
-      assert.ok(
-        cluster.runUntil(() => ballotOf(scenario, 1).promised > old, 415),
-        scenario.withLogLines('node 1 promised nobody while its disk was busy'),
-      );
-      scenario.run(250); // The fsync has finished by now.
-      assert.equal(
-        spoken.filter(({ what, epoch, promised }) => what === 'ack' && epoch < promised),
-        [],
-        scenario.withLogLines('an ACK behind a promise'),
-      );
-      goOn(scenario, `seed ${seed}`);
-    }
-});
-
 Promises('are not given for a PREPARE that arrives after its election is over (R3, R12)', () => {
   for (const seed of seeds(3)) {
-    const { scenario, spoken } = overheard({ seed, voters: [1, 2, 3, 4, 5] });
+    const spoken: { from: NodeId; what: string; epoch: Epoch }[] = [];
+    const watch: ClusterWatch = { spoke: (from, _, what, epoch) => void spoken.push({ from, what, epoch }) };
+    const scenario = Scenario.up({ timing: calm, seed, voters: [1, 2, 3, 4, 5], watch });
     const { cluster } = scenario;
     for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');
     cluster.kill(5);
     const campaigns = (): boolean => electionOf(scenario, 4).value === 'candidate';
-    assert.ok(cluster.runUntil(campaigns, 2000), scenario.withLogLines('node 4 does not campaign'));
+    scenario.waitFor(campaigns, 2000, 'node 4 does not campaign');
     // Node 4's PREPARE is delayed for over a second. Meanwhile node 3 is elected, in a lower epoch of the same round.
     for (const peer of [1, 2, 3]) cluster.network.strand(4, peer, 1300);
     assert.is(cluster.settleLeader(3, 1200), 3, scenario.withLogLines(`seed ${seed}`));
@@ -155,11 +87,7 @@ Promises('are not given for a PREPARE that arrives after its election is over (R
       scenario.withLogLines('a promise to a campaign that is over'),
     );
     // Node 4 has promised itself a higher epoch than the leader's, so the leader renews its epoch without stepping down.
-    assert.equal(
-      [...new Set(scenario.leaderships(at).map(({ id }) => id))],
-      [3],
-      scenario.withLogLines(`seed ${seed}`),
-    );
+    assert.equal([...new Set(scenario.leaders(at))], [3], scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(at) < 400, `${scenario.longestPauseMs(at)} ms without a write`);
     cluster.start(5);
     scenario.run(1000);

@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds } from '../support/seeds.ts';
 
 /** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */
 const Regions = suite('three regions');
@@ -36,7 +36,7 @@ function stallsAlways(scenario: Scenario, everyMs: number, seed: number): void {
   next();
 }
 
-for (const leader of someOf(regions))
+for (const leader of regions)
   Regions(`have no spurious election in two minutes of jitter and stalls, led from ${leader} (R12, R16)`, () => {
     for (const seed of [1]) {
       const scenario = apart(leader, seed);
@@ -151,7 +151,7 @@ Regions('answer a linearizable read in one round trip, however many reads are co
 });
 
 Regions('transfer leadership back to a distant node that returns during writes (R17)', () => {
-  for (const leader of someOf(regions)) {
+  for (const leader of regions) {
     const scenario = apart(leader, 1);
     const { cluster } = scenario;
     const best = nodeIn(leader);
@@ -176,11 +176,7 @@ Regions('elect the preferred leader in the first election, despite the latency (
     for (const seed of seeds(10)) {
       const scenario = apart(leader, seed, 20);
       scenario.run(8000);
-      assert.equal(
-        scenario.leaderships().map(({ id }) => id),
-        [nodeIn(leader)],
-        scenario.withLogLines(`${leader}, seed ${seed}`),
-      );
+      assert.equal(scenario.leaders(), [nodeIn(leader)], scenario.withLogLines(`${leader}, seed ${seed}`));
     }
 });
 

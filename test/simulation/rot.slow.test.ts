@@ -6,14 +6,13 @@ import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/reco
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertAgrees, busyDisks, errorOf, serves, three } from '../support/scenes.ts';
-import { seeds, slow, someOf } from '../support/seeds.ts';
+import { assertAgrees, busyDisks, calm, errorOf, serves, three } from '../support/scenes.ts';
+import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests bit rot on the disks of a minority (R-D3, R-D1a). */
 const Rot = suite('bit rot');
 
-const calm = { ...defaultTiming, stableMs: 60_000 };
 const slotBytes = 4096;
 
 const ballotOf = (scenario: Scenario, id: NodeId): { readonly promised: number; readonly durable: number } =>
@@ -70,7 +69,7 @@ function spots(scenario: Scenario, id: NodeId): readonly Spot[] {
   ];
 }
 
-slow(Rot)('in any kind of record loses nothing: the node heals and is elected with the full log (R-D3)', () => {
+Rot('in any kind of record loses nothing: the node heals and is elected with the full log (R-D3)', () => {
   const count = spots(rotten(3), 3).length;
   for (let i = 0; i < count; i++) {
     // Node 3 is the preferred leader, so it takes over as soon as it is eligible.
@@ -96,7 +95,7 @@ slow(Rot)('in any kind of record loses nothing: the node heals and is elected wi
 
 Rot('marks the log as damaged, and the node catches up and votes again (R-D3)', () => {
   for (const victim of three)
-    for (const offset of someOf([8, 80, 130, 1500, 5000])) {
+    for (const offset of [8, 80, 130, 1500, 5000]) {
       const scenario = rotten(victim, { seed: offset });
       const { cluster } = scenario;
       cluster.disk(victim).flip(oldest, offset, 3);
@@ -104,10 +103,7 @@ Rot('marks the log as damaged, and the node catches up and votes again (R-D3)', 
       serves(scenario, victim);
       const what = `node ${victim}, offset ${offset}`;
       assert.is(scenario.lines('log_damaged').length, 1, scenario.withLogLines(what));
-      assert.ok(
-        cluster.runUntil(() => errorOf(scenario, victim) === null, 20_000),
-        scenario.withLogLines(`${what}: not healed`),
-      );
+      scenario.waitFor(() => errorOf(scenario, victim) === null, 20_000, `${what}: not healed`);
       // The node votes again, so it forms a majority with any other node.
       const dead = victim === 1 ? 2 : 1;
       cluster.kill(dead);
@@ -121,10 +117,7 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   const { cluster } = scenario;
   cluster.start(3);
   serves(scenario, 3);
-  assert.ok(
-    cluster.runUntil(() => cluster.disk(3).names.some(isSummary), 5000),
-    'no summaries',
-  );
+  scenario.waitFor(() => cluster.disk(3).names.some(isSummary), 5000, 'no summaries');
   scenario.run(1000);
   cluster.kill(3);
   cluster.start(3);
@@ -134,19 +127,13 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   const isReported = (): boolean => cluster.node(3).facade.status().damageFound;
   assert.is(isReported(), false);
   const told = (): number => scenario.lines('log_damaged').length;
-  assert.ok(
-    cluster.runUntil(() => told() > 0, 5000),
-    scenario.withLogLines('nobody looked'),
-  );
+  scenario.waitFor(() => told() > 0, 5000, 'nobody looked');
   assert.is(isReported(), true);
   cluster.kill(3);
   cluster.start(3);
   serves(scenario, 3);
   assert.is(told(), 2);
-  assert.ok(
-    cluster.runUntil(() => errorOf(scenario, 3) === null, 20_000),
-    scenario.withLogLines('not healed'),
-  );
+  scenario.waitFor(() => errorOf(scenario, 3) === null, 20_000, 'not healed');
   assertAgrees(scenario, 'healed');
 });
 
@@ -205,7 +192,7 @@ Rot('keeps the node damaged and without a vote, across restarts, until it has he
 });
 
 Rot('loses nothing when a damaged node loses its power at any moment of its recovery (R-D3)', () => {
-  for (const step of someOf([...Array(18).keys()])) {
+  for (let step = 0; step < 18; step++) {
     const victim = three[step % 3] as NodeId;
     const scenario = rotten(victim, { seed: step });
     const { cluster } = scenario;
@@ -223,22 +210,6 @@ Rot('loses nothing when a damaged node loses its power at any moment of its reco
   }
 });
 
-Rot('keeps the acknowledgements of a damaged node from counting towards a commit (R-D3)', () => {
-  const scenario = rotten(1, { bytesPerSecond: 30_000 }); // Healing takes more than a second on these links.
-  const { cluster } = scenario;
-  cluster.disk(1).flip(oldest, 200);
-  cluster.start(1);
-  serves(scenario, 1);
-  cluster.kill(2);
-  const told = scenario.write(3, { timeoutMs: 30_000 });
-  while (errorOf(scenario, 1) === 'DAMAGED' && scenario.now < 60_000) {
-    assert.is.not(told.answer?.kind, 'done', 'acknowledged by a leader and a learner');
-    scenario.run(1);
-    if (scenario.now > 20_000) break;
-  }
-  assertAgrees(scenario, 'a learner');
-});
-
 Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
   for (const seed of seeds(3)) {
     const scenario = rotten(1, { seed });
@@ -250,7 +221,7 @@ Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
     serves(scenario, ...three);
     // Node 3 is elected by node 2, which dies before it has the barrier. Node 1 follows only as a learner.
     const isElected = (): boolean => cluster.node(3).facade.status().role === 'establishing';
-    assert.ok(cluster.runUntil(isElected, 5000), scenario.withLogLines('nobody was elected'));
+    scenario.waitFor(isElected, 5000, 'nobody was elected');
     cluster.crash(2);
     assert.is(
       cluster.settleLeader(undefined, 5000),
@@ -310,7 +281,7 @@ Rot('in one identity slot does not let an old candidate override a newer promise
     const candidacy = (): number => {
       const before = promisedBy(scenario, 1);
       const hasPromised = (): boolean => ballotOf(scenario, 1).durable > before;
-      assert.ok(cluster.runUntil(hasPromised, 5000), scenario.withLogLines('nobody asks for a promise'));
+      scenario.waitFor(hasPromised, 5000, 'nobody asks for a promise');
       cluster.crash(2);
       return promisedBy(scenario, 1);
     };

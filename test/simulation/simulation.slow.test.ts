@@ -1,13 +1,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { slow } from '../support/seeds.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import { smallGroupRun } from './groups/smallRun.ts';
 import { diskLosses, drawPlan } from './plan.ts';
-import { type Result, runSimulation } from './run.ts';
+import { type Result, type RunOptions, runSimulation } from './run.ts';
 import { SimulatedClients } from './simulatedClients.ts';
 
 const Simulation = suite('simulation');
@@ -15,7 +14,7 @@ const Simulation = suite('simulation');
 const wrongWith = ({ seed, broken }: Result): string =>
   `seed ${seed}: ${broken.map(({ invariant, words }) => `${invariant} ${words}`).join('; ')}`;
 
-slow(Simulation)('violates no invariant under any kind of fault', () => {
+Simulation('violates no invariant under any kind of fault', () => {
   const happened = new Map<FaultName, number>();
   let acknowledged = 0;
   let elections = 0;
@@ -59,37 +58,30 @@ Simulation('gives the same run for the same seed, traced or not, and a different
   assert.is.not(runSimulation({ seed: 'b', ...options }).hash, one.hash);
 });
 
-Simulation('uses named streams, with checkpoints and copies, and repeats such a run exactly', () => {
-  const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], streams: true, groups: false } as const;
+/** Asserts that a run violates nothing, does each of `happenings` at least `times` times, and can be repeated exactly. */
+function assertRepeats(options: RunOptions, happenings: readonly (keyof Result['counts'])[], times = 1): void {
   const result = runSimulation(options);
   assert.equal(result.broken, [], wrongWith(result));
-  for (const name of ['streamWrites', 'streamRefusals', 'streamReads', 'checkpoints', 'copies'] as const)
-    assert.ok(result.counts[name] > 1, name);
+  for (const name of happenings) assert.ok(result.counts[name] >= times, name);
   assert.is(runSimulation({ ...options, story: 30 }).hash, result.hash);
+}
+
+Simulation('uses named streams, with checkpoints and copies, and repeats such a run exactly', () => {
+  const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], streams: true, groups: false } as const;
+  assertRepeats(options, ['streamWrites', 'streamRefusals', 'streamReads', 'checkpoints', 'copies'], 2);
 });
 
-Simulation(
-  'uses consumer groups, with leases that run out, dead letters and losses, and repeats such a run exactly',
-  () => {
-    const options = { seed: 1, faults: ['trim'], ...smallGroupRun } as const;
-    const result = runSimulation(options);
-    assert.equal(result.broken, [], wrongWith(result));
-    for (const name of ['leases', 'leasesRunOut', 'results', 'deadLetters', 'lossNotes'] as const)
-      assert.ok(result.counts[name] > 0, name);
-    assert.is(runSimulation({ ...options, story: 30 }).hash, result.hash);
-  },
-);
+Simulation('uses consumer groups, with expired leases, dead letters and losses, and repeats such a run exactly', () => {
+  const options = { seed: 1, faults: ['trim'], ...smallGroupRun } as const;
+  assertRepeats(options, ['leases', 'leasesRunOut', 'results', 'deadLetters', 'lossNotes']);
+});
 
 Simulation('archives the log, reads from the bucket and restores it, and repeats such a run exactly', () => {
   const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], groups: false, archive: true } as const;
-  const result = runSimulation(options);
-  assert.equal(result.broken, [], wrongWith(result));
-  for (const name of ['chunks', 'deltas', 'downloads', 'historyReads', 'restores'] as const)
-    assert.ok(result.counts[name] > 0, name);
-  assert.is(runSimulation({ ...options, story: 30 }).hash, result.hash);
+  assertRepeats(options, ['chunks', 'deltas', 'downloads', 'historyReads', 'restores']);
 });
 
-slow(Simulation)('varies the cluster size and the set of faults', () => {
+Simulation('varies the cluster size and the set of faults', () => {
   const sizes = new Set<number>();
   const counts = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {

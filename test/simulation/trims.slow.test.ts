@@ -5,7 +5,6 @@ import type { Appended, OrderOutcome } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { Scenario } from '../support/scenario.ts';
-import { slow } from '../support/seeds.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Trims = suite('trimming');
@@ -92,7 +91,7 @@ Trims('a node that has copied a trimmed log still knows which keys it has forgot
   assert.equal(scenario.verdict(), []);
 });
 
-slow(Trims)('removes messages by age, and writes nothing while the log is empty and idle', () => {
+Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });
@@ -155,7 +154,7 @@ Trims('stops at the requested id although retention has just started to look for
   assert.equal(cluster.failures, []);
 });
 
-slow(Trims)('lets a learner catch up over a slow link during writes, without starting over', () => {
+Trims('lets a learner catch up over a slow link during writes, without starting over', () => {
   let beginnings = 0;
   const watch: ClusterWatch = {
     event: (id, _, { type }) => {
@@ -184,7 +183,7 @@ slow(Trims)('lets a learner catch up over a slow link during writes, without sta
     const [copied, all] = [4, 3].map((id) => cluster.node(id).facade.status().commitIndex) as [number, number];
     return copied > 100 && copied > all - 20;
   };
-  assert.ok(cluster.runUntil(isLevel, 30_000), scenario.withLogLines('4 has copied the log'));
+  scenario.waitFor(isLevel, 30_000, '4 has copied the log');
   assert.is(beginnings, 1);
   assert.ok(most <= usual * 1.25 + 3, `${usual} files, then ${most}`);
   scenario.run(2000);

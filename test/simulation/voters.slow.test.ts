@@ -6,7 +6,6 @@ import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
 import { serves } from '../support/scenes.ts';
-import { slow } from '../support/seeds.ts';
 import { order, sendAdminRequest } from './orders.ts';
 
 const Voters = suite('membership change');
@@ -23,7 +22,7 @@ const votersOf = (scenario: Scenario, at: NodeId): readonly string[] =>
     .facade.cluster()
     .nodes.map(({ id, role }) => `${id} ${role}`);
 
-slow(Voters)('a new machine replaces a lost one, without data loss', () => {
+Voters('a new machine replaces a lost one, without data loss', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -75,7 +74,7 @@ Voters('a learner reconnects to a leader that has restarted and forgotten it', (
   const { kind } = scenario.written(4);
   assert.is(kind, 'done');
   const isLevel = (): boolean => cluster.node(1).facade.status().lastId === 1;
-  assert.ok(cluster.runUntil(isLevel, 10_000), scenario.withLogLines('node 1 has the message'));
+  scenario.waitFor(isLevel, 10_000, 'node 1 has the message');
 });
 
 /** Starts a new node whose PEERS list only one follower, and not the leader. */
@@ -100,27 +99,18 @@ Voters('a new node finds the leader and each later leader, whichever member its 
     const scenario = aStranger(id, knows, voters);
     const { cluster } = scenario;
     const first = cluster.leader as NodeId;
-    assert.ok(
-      cluster.runUntil(() => hasAll(scenario, id), 8000),
-      scenario.withLogLines(`${id} copies the log`),
-    );
+    scenario.waitFor(() => hasAll(scenario, id), 8000, `${id} copies the log`);
     cluster.kill(first);
     const next = cluster.settleLeader(first - 1);
     assert.is(next, first - 1);
-    assert.ok(
-      cluster.runUntil(() => hasAll(scenario, id), 3000),
-      scenario.withLogLines(`${id} goes on`),
-    );
+    scenario.waitFor(() => hasAll(scenario, id), 3000, `${id} goes on`);
     // Restore the first leader, which is not in the new node's PEERS.
     cluster.start(first);
     cluster.settleLeader(first);
     // After a restart, the node has no addresses except its PEERS. It must connect by itself, without waiting to be dialled.
     cluster.kill(id);
     cluster.start(id);
-    assert.ok(
-      cluster.runUntil(() => cluster.serves(id) && hasAll(scenario, id), 2000),
-      scenario.withLogLines(`${id} is back`),
-    );
+    scenario.waitFor(() => cluster.serves(id) && hasAll(scenario, id), 2000, `${id} is back`);
     assert.equal(scenario.verdict([...voters, id]), []);
   }
 });
@@ -141,10 +131,7 @@ Voters('a new node that is far behind finds the current voters, and can become o
   assert.is(cluster.settleLeader(5), 5);
   scenario.run(1000);
   cluster.start(6);
-  assert.ok(
-    cluster.runUntil(() => cluster.serves(6) && hasAll(scenario, 6), 8000),
-    scenario.withLogLines('6 is back'),
-  );
+  scenario.waitFor(() => cluster.serves(6) && hasAll(scenario, 6), 8000, '6 is back');
   scenario.run(3000);
   assert.equal(order(scenario, 2, { voters: [{ id: 4 }, { id: 5 }, { id: 6 }] }).kind, 'done');
   // The configuration has all addresses, even of nodes that do not know their own, regardless of which side dialled.
@@ -184,7 +171,7 @@ Voters('the response to an admin request from before a restart is not matched to
   assert.equal(order(scenario, 2, wanted).kind, 'done');
 });
 
-slow(Voters)('a leader that is replaced transfers leadership first, and then becomes a learner (R30)', () => {
+Voters('a leader that is replaced transfers leadership first, and then becomes a learner (R30)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -200,7 +187,7 @@ slow(Voters)('a leader that is replaced transfers leadership first, and then bec
   assert.equal(scenario.verdict(cluster.voters), []);
 });
 
-slow(Voters)('a lost disk is replaced under the same id (R31)', () => {
+Voters('a lost disk is replaced under the same id (R31)', () => {
   for (const id of [1, 2, 3]) {
     const scenario = Scenario.up({ seed: id });
     const { cluster } = scenario;
@@ -224,7 +211,7 @@ slow(Voters)('a lost disk is replaced under the same id (R31)', () => {
   }
 });
 
-slow(Voters)('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
+Voters('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
   const scenario = Scenario.up({ voters: [2] });
   const { cluster } = scenario;
   scenario.writeAlways(2);

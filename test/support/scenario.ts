@@ -73,9 +73,12 @@ export class Scenario {
   }
   /** Writes, and waits for the response. */
   written(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): Appended | RequestError {
-    const told = this.write(at, more, count);
-    this.cluster.runUntil(() => told.answer !== null, 30_000);
-    if (!told.answer) throw new Error(this.withLogLines(`node ${at} does not answer`));
+    return this.answerOf(this.write(at, more, count));
+  }
+  /** Waits for the response to a write. */
+  answerOf(told: RecordedWrite, ms = 30_000): Appended | RequestError {
+    this.cluster.runUntil(() => told.answer !== null, ms);
+    if (!told.answer) throw new Error(this.withLogLines(`node ${told.at} does not answer`));
     return told.answer;
   }
   /** Sends an admin request to this node and waits for the outcome. */
@@ -124,6 +127,10 @@ export class Scenario {
   run(ms: number): void {
     this.cluster.run(ms);
   }
+  /** Runs until `holds` is true. If that takes longer than `ms`, fails with `failure` and the nodes' log lines. */
+  waitFor(holds: () => boolean, ms: number, failure: string): void {
+    if (!this.cluster.runUntil(holds, ms)) throw new Error(this.withLogLines(failure));
+  }
   done(since = 0): readonly RecordedWrite[] {
     return this.told.filter(({ answer, answeredAt }) => answer?.kind === 'done' && answeredAt >= since);
   }
@@ -132,6 +139,10 @@ export class Scenario {
     const seen = new Set<Epoch>();
     const first = this.cluster.leaderships.filter(({ epoch }) => !seen.has(epoch) && seen.add(epoch));
     return first.filter(({ at }) => at > since);
+  }
+  /** The leader of each term that began after `since`. */
+  leaders(since = 0): readonly NodeId[] {
+    return this.leaderships(since).map(({ id }) => id);
   }
   /** The longest interval without a successful write between `since` and now. */
   longestPauseMs(since: number): number {

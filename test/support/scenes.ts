@@ -28,7 +28,7 @@ export const errorOf = (scenario: Scenario, id: NodeId): string | null =>
 export function serves(scenario: Scenario, ...ids: readonly NodeId[]): void {
   const { cluster } = scenario;
   const all = (): boolean => ids.every((id) => cluster.isUp(id) && cluster.node(id).facade.status().serving);
-  assert.ok(cluster.runUntil(all, 5000), scenario.withLogLines(`nodes ${ids} do not serve`));
+  scenario.waitFor(all, 5000, `nodes ${ids} do not serve`);
 }
 
 /** Clears all faults, then waits until all nodes serve and one of them leads. */
@@ -53,7 +53,7 @@ export function assertAgrees(scenario: Scenario, what: string): void {
   assert.is(scenario.written(1).kind, 'done', scenario.withLogLines(what));
   assert.equal(scenario.verdict(), [], what);
   const areWell = (): boolean => scenario.cluster.voters.every((id) => errorOf(scenario, id) === null);
-  assert.ok(scenario.cluster.runUntil(areWell, 5000), scenario.withLogLines(`${what}: a node is in trouble`));
+  scenario.waitFor(areWell, 5000, `${what}: a node is in trouble`);
 }
 
 /** Heals the cluster and asserts that the highest node leads and that all responses were correct. */

@@ -112,6 +112,11 @@ export class SimulatedNetwork {
     wire.freeAt = now + (backlogBytes * 1_000) / wire.bytesPerSecond;
     for (const pipe of wire.pipes) pipe.hasten(wire.freeAt + wire.latencyMs);
   }
+  /** Changes the wires in both directions between two nodes. */
+  shapeLink(a: NodeId, b: NodeId, shape: WireShape): void {
+    this.shape(a, b, shape);
+    this.shape(b, a, shape);
+  }
 
   cut(a: NodeId, b: NodeId, { oneWay = false } = {}): void {
     this.#wire(a, b).cut = true;

@@ -12,19 +12,23 @@ const Sockets = suite('web socket links: frames and closing');
 const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void =>
   void Sockets(sentence, withPeerTestbed(body));
 
-it('ends the connection on a text frame', async (town) => {
+/** Node 1, and a raw socket that has completed the handshake with it as node 2. */
+async function aRawPeer(town: PeerTestbed) {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
   await stranger.handshake(2, 1);
+  return { one, stranger };
+}
+
+it('ends the connection on a text frame', async (town) => {
+  const { one, stranger } = await aRawPeer(town);
   stranger.webSocket.send('text');
   await until(() => one.closes.length > 0 && stranger.ended !== undefined, 'closed');
   assert.equal([one.frames, one.closes.length, one.closes[0]?.byThisSide, stranger.ended?.code], [[], 1, true, 1003]);
 });
 
 it('ends the connection on a malformed frame', async (town) => {
-  const one = await town.node(1);
-  const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.handshake(2, 1);
+  const { one, stranger } = await aRawPeer(town);
   stranger.socket.write(Buffer.from([0x83, 0x80, 0, 0, 0, 0])); // Opcode 3 is reserved.
   await until(() => one.closes.length > 0 && stranger.ended !== undefined, 'closed');
   assert.match(one.reason, /^bad frame: .*opcode 3/);
@@ -105,9 +109,7 @@ it('keeps other peers while one with the right secret sends nonsense', async (to
 });
 
 it('ends the connection on a fragmented frame, however small the fragments', async (town) => {
-  const one = await town.node(1);
-  const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.handshake(2, 1);
+  const { one, stranger } = await aRawPeer(town);
   const fragments = Buffer.concat([
     Buffer.from([0x02, 0x81, 0, 0, 0, 0, 1]),
     ...Array<Buffer>(100_000).fill(Buffer.from([0x00, 0x81, 0, 0, 0, 0, 1])),
@@ -155,9 +157,7 @@ it('sends the first frame of a turn at once, and those that follow it in one wri
 // ------------------------------------------------------------------------------------------------------- closing
 
 it('does not wait on close for a peer that has stopped reading', async (town) => {
-  const one = await town.node(1);
-  const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.handshake(2, 1);
+  const { one, stranger } = await aRawPeer(town);
   stranger.socket.pause();
   const connection = one.connections[0] as Connection;
   for (let n = 0; n < 32; n++) connection.send(Buffer.alloc(1_000_000));
@@ -171,9 +171,7 @@ it('does not wait on close for a peer that has stopped reading', async (town) =>
 });
 
 it('reports a close frame soon although the peer leaves its socket open', async (town) => {
-  const one = await town.node(1);
-  const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.handshake(2, 1);
+  const { one, stranger } = await aRawPeer(town);
   stranger.socket.pause();
   stranger.socket.write(Buffer.from([0x88, 0x85, 0, 0, 0, 0, 0x0f, 0xa0, ...Buffer.from('bye')])); // Code 4000.
   await until(() => one.closes.length > 0, 'closed');
@@ -181,9 +179,7 @@ it('reports a close frame soon although the peer leaves its socket open', async 
 });
 
 it('survives a reset in the middle of a frame', async (town) => {
-  const one = await town.node(1);
-  const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.handshake(2, 1);
+  const { one, stranger } = await aRawPeer(town);
   stranger.socket.write(Buffer.from([0x82, 0xfe, 0x10, 0, 0, 0, 0, 0, 1, 2, 3]));
   for (let n = 0; n < 8; n++) one.connections[0]?.send(Buffer.alloc(1_000_000));
   stranger.socket.resetAndDestroy();

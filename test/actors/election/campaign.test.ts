@@ -1,6 +1,7 @@
 /** A campaign, from the candidate's own promise to becoming the leader (R1-R5). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { ElectionInput } from '../../../actors/election/election.ts';
 import { start } from '../../../actors/protocol/epoch.ts';
 import { aLog, at, e } from '../../support/actorWorld.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
@@ -8,6 +9,14 @@ import { aPing } from '../../support/pipelineWorld.ts';
 import { Voter } from '../../support/voter.ts';
 
 const Campaign = suite('election: a campaign (R1-R5)');
+
+/** Node 2 has won the pre-vote, and its own promise is not durable yet. */
+function aCandidate(input: Partial<ElectionInput> = {}): Voter {
+  const voter = new Voter(input);
+  voter.until('probing');
+  voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+  return voter;
+}
 
 Campaign('sends PREPARE only when its own promise is durable (R1, R2)', () => {
   const voter = new Voter({ promised: e(4, 1) });
@@ -33,9 +42,7 @@ Campaign('sends PREPARE only when its own promise is durable (R1, R2)', () => {
 });
 
 Campaign('does not win on the promises of others until its own is durable (R4)', () => {
-  const voter = new Voter();
-  voter.until('probing');
-  voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+  const voter = aCandidate();
   for (const peer of [1, 3])
     voter.receive(peer, { kind: 'promise', epoch: voter.ballot.promised, position: start, configuration: null });
   assert.is(voter.state, 'candidate');
@@ -79,9 +86,7 @@ Campaign('logs which leader was lost and why, how long there was no leader, and 
 });
 
 Campaign('ignores promises for another epoch', () => {
-  const voter = new Voter();
-  voter.until('probing');
-  voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+  const voter = aCandidate();
   voter.persisted();
   for (const epoch of [e(0, 2), e(9, 2)])
     voter.receive(1, { kind: 'promise', epoch, position: start, configuration: null });
@@ -89,9 +94,7 @@ Campaign('ignores promises for another epoch', () => {
 });
 
 Campaign('adopts the most complete log before it leads (R5)', () => {
-  const voter = new Voter({ position: at(e(1, 1), 900) });
-  voter.until('probing');
-  voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+  const voter = aCandidate({ position: at(e(1, 1), 900) });
   voter.persisted(voter.ballot.promised, at(e(1, 1), 900));
   voter.receive(3, { kind: 'promise', epoch: voter.ballot.promised, position: at(e(2, 3), 7), configuration: null });
   assert.is(voter.state, 'adopting');
@@ -109,9 +112,7 @@ Campaign('adopts the most complete log before it leads (R5)', () => {
 
 Campaign('keeps adopting while batches arrive, and gives up when they stop or the adoption fails', () => {
   const adopting = (): Voter => {
-    const voter = new Voter();
-    voter.until('probing');
-    voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+    const voter = aCandidate();
     voter.persisted();
     voter.receive(3, { kind: 'promise', epoch: voter.ballot.promised, position: at(e(2, 3), 7), configuration: null });
     return voter;
@@ -131,9 +132,7 @@ Campaign('keeps adopting while batches arrive, and gives up when they stop or th
 });
 
 Campaign('retries with a higher epoch if no node promises', () => {
-  const voter = new Voter();
-  voter.until('probing');
-  voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+  const voter = aCandidate();
   const first = voter.ballot.promised;
   voter.persisted();
   voter.advance(voter.ballot.timing.candidateMs);
@@ -145,9 +144,7 @@ Campaign('retries with a higher epoch if no node promises', () => {
 
 Campaign('gives up when it learns of a higher epoch or of a leader', () => {
   const candidate = (): Voter => {
-    const voter = new Voter();
-    voter.until('probing');
-    voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
+    const voter = aCandidate();
     voter.persisted();
     return voter;
   };

@@ -112,6 +112,14 @@ Office('renews its epoch when a follower has promised a failed campaign (R18)', 
   assert.is(voter.sent('prepare').length, 4, 'without probing');
 });
 
+Office('also renews its epoch when it learns of such a promise from a ping (R18)', () => {
+  const voter = new Voter();
+  voter.establish();
+  voter.advance(TS);
+  voter.receive(1, aPing({ promised: e(30, 3) }));
+  assert.equal([voter.state, voter.ballot.promised], ['candidate', e(31, 2)]);
+});
+
 Office('steps down and turns grey when it makes no progress (R23)', () => {
   const voter = new Voter();
   voter.establish();

@@ -4,6 +4,7 @@ import type { Disk, DiskFile } from '../../../actors/ports.ts';
 import { encodeFrameHeader, findFrames, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
 import { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
 import { type LogItem, SegmentedLog, type WriteOutcome } from '../../../actors/store/segments/segments.ts';
+import type { CrashDiskOptions } from '../../support/crashDisk.ts';
 import {
   aDiskWorld,
   BatchGenerator,
@@ -16,6 +17,12 @@ import {
 } from '../../support/logWorld.ts';
 
 const Segments = suite('segmented log');
+
+/** An open log on a new disk, and a generator of its batches. */
+function anEmptyLog(options: Partial<CrashDiskOptions> = {}) {
+  const { clock, platter } = aDiskWorld(1, options);
+  return { clock, platter, author: new BatchGenerator(), log: openLog(clock, platter.disk).log };
+}
 
 /** Tracks a count and its peak. */
 class Gauge {
@@ -65,9 +72,7 @@ Segments('an empty data directory opens as an empty log, and its first segment i
 });
 
 Segments('everything written survives a restart, across many segments', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   for (let i = 0; i < 60; i++) {
     const before = author.end.index;
     assert.is(
@@ -90,9 +95,7 @@ Segments('everything written survives a restart, across many segments', () => {
 });
 
 Segments('recovery returns all uncommitted batches, and as many older ones as the cache allows', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   for (let i = 0; i < 100; i++) writeGroup(clock, log, [author.next(1, 300)], Math.min(i, 60));
   const { recovered } = openLog(clock, platter.restart(), { ...smallSegments, cacheBytes: 1000 });
   const logical = new LogicalLog(recovered.log, 1000);
@@ -106,9 +109,7 @@ Segments('recovery returns all uncommitted batches, and as many older ones as th
 });
 
 Segments('a marker preserves the commit index across a restart', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   writeGroup(clock, log, author.group(5), 0);
   assert.is(call(clock, (done: Parameters<SegmentedLog['mark']>[1]) => log.mark(4, done)).kind, 'written');
   const { recovered, log: again } = openLog(clock, platter.restart());
@@ -118,9 +119,7 @@ Segments('a marker preserves the commit index across a restart', () => {
 });
 
 Segments('a group commit is a single disk write', () => {
-  const { clock, platter } = aDiskWorld(1, { writeMs: [1, 1] });
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, author, log } = anEmptyLog({ writeMs: [1, 1] });
   writeGroup(clock, log, author.group(1));
   const before = clock.now();
   writeGroup(clock, log, author.group(20));
@@ -159,9 +158,7 @@ Segments('replaced batches are neither recovered nor read, even across segments'
 });
 
 Segments('a reader that continues after a truncation does not see the truncated batches', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, author, log } = anEmptyLog();
   writeGroup(clock, log, author.group(10));
   const first = call(clock, (done: Parameters<SegmentedLog['read']>[2]) => log.read(5, 1, done));
   assert.ok(first.kind === 'batches' && first.batches.at(-1)?.endIndex === 6);
@@ -171,9 +168,7 @@ Segments('a reader that continues after a truncation does not see the truncated 
 });
 
 Segments('a valid frame that holds the wrong batch is damage', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   writeGroup(clock, log, author.group(10), 0);
   writeGroup(clock, log, author.group(1), 10);
   const [frame] = [...findFrames(platter.content('segment-0000000001'), { segment: 1, offset: 0 })].slice(4);
@@ -188,9 +183,7 @@ Segments('a valid frame that holds the wrong batch is damage', () => {
 });
 
 Segments('a read from the middle of a batch starts with the batch that holds the next entry', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, author, log } = anEmptyLog();
   for (let i = 0; i < 20; i++) writeGroup(clock, log, [author.next(10, 100)], author.end.index);
   assert.is(readAll(clock, log, 54)[0]?.baseIndex, 51);
   assert.is(readAll(clock, log, 60)[0]?.baseIndex, 61);
@@ -222,9 +215,7 @@ Segments('a batch that is larger than the read block is returned whole', () => {
 });
 
 Segments('a group that does not fit into the segment continues in the next one', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   writeGroup(clock, log, author.group(10, 1000));
   assert.is(log.segments, 1);
   writeGroup(clock, log, author.group(10, 1000));
@@ -233,9 +224,7 @@ Segments('a group that does not fit into the segment continues in the next one',
 });
 
 Segments('a log created with smaller segments accepts groups of the new, larger size', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   while (log.bytes < 10_000) writeGroup(clock, log, author.group(1, 500));
   clock.advance(100); // The next segment now exists, still with the small size.
   const { log: wider } = openLog(clock, platter.restart(), { segmentBytes: 128 * 1024, cacheBytes: 0 });
@@ -244,9 +233,7 @@ Segments('a log created with smaller segments accepts groups of the new, larger 
 });
 
 Segments('the next segment is preallocated, so no write waits for it', () => {
-  const { clock, platter } = aDiskWorld(1, { createMs: [20, 20], writeMs: [1, 1] });
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, author, log } = anEmptyLog({ createMs: [20, 20], writeMs: [1, 1] });
   let longest = 0;
   for (let i = 0; i < 200; i++) {
     const before = clock.now();
@@ -260,9 +247,7 @@ Segments('the next segment is preallocated, so no write waits for it', () => {
 Segments(
   'a full disk refuses a write that needs a new segment, changes nothing, and accepts it once there is room',
   () => {
-    const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
-    const author = new BatchGenerator();
-    const { log } = openLog(clock, platter.disk);
+    const { clock, platter, author, log } = anEmptyLog({ totalBytes: 20 * 1024 });
     while (log.bytes < 14_000) writeGroup(clock, log, author.group(1, 1000));
     const before = log.bytes;
     const group = author.group(4, 1000); // Its first batches would fit.
@@ -276,9 +261,7 @@ Segments(
 );
 
 Segments('a full disk is reported while half a segment is still free, and so is the return of free space', () => {
-  const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog({ totalBytes: 20 * 1024 });
   const heard: boolean[] = [];
   log.onRoomChanged = () => heard.push(log.hasRoom);
   for (; log.hasRoom; clock.advance(10)) assert.is(writeGroup(clock, log, author.group(1, 1000)).kind, 'written');
@@ -292,9 +275,7 @@ Segments('a full disk is reported while half a segment is still free, and so is 
 });
 
 Segments('a full disk reserves room for the markers that are needed to delete segments', () => {
-  const { clock, platter } = aDiskWorld(1, { totalBytes: 40 * 1024 });
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog({ totalBytes: 40 * 1024 });
   let group = author.group(1, 1);
   for (; writeGroup(clock, log, group).kind === 'written'; group = author.group(1, 1)) clock.advance(10);
   assert.is(log.segments, 2);
@@ -308,9 +289,7 @@ Segments('a full disk reserves room for the markers that are needed to delete se
 });
 
 Segments('a failed fsync is permanent', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   platter.faults.failingFsync = true;
   assert.is(writeGroup(clock, log, author.group(1)).kind, 'failed');
   platter.faults.failingFsync = false;
@@ -318,9 +297,7 @@ Segments('a failed fsync is permanent', () => {
 });
 
 Segments('corruption found by a read is reported, never skipped', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   for (let i = 0; i < 20; i++) writeGroup(clock, log, [author.next(1, 100)], author.end.index);
   platter.flip('segment-0000000001', 2000);
   const outcome = call(clock, (done: Parameters<SegmentedLog['read']>[2]) => log.read(0, 100_000, done));
@@ -351,9 +328,7 @@ Segments('open files and reads in flight stay bounded however many readers there
 });
 
 Segments('a write that would replace committed entries stops the node', () => {
-  const { clock, platter } = aDiskWorld();
-  const author = new BatchGenerator();
-  const { log } = openLog(clock, platter.disk);
+  const { clock, platter, author, log } = anEmptyLog();
   writeGroup(clock, log, author.group(5), 0);
   writeGroup(clock, log, author.group(1), 5);
   author.cut(3);

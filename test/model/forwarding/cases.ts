@@ -2,14 +2,8 @@
  * For each rule of the forwarding model, the smallest world that shows why it is needed. Without the rule, the shortest
  * counterexample has exactly `steps` steps.
  */
+import type { BrokenCase } from '../smallWorlds.ts';
 import type { ForwardingRule, ForwardingWorld } from './rules.ts';
-
-export interface BrokenForwarding {
-  readonly broken: readonly ForwardingRule[];
-  readonly world: Partial<ForwardingWorld>;
-  readonly violates: RegExp;
-  readonly steps: number;
-}
 
 const lie = /^P1: write 1 was reported as not done, but is committed$/;
 const twice = /^P2: write 1 is committed twice$/;
@@ -18,7 +12,7 @@ const never = /^P3: write \d was acknowledged, but is not committed$/;
 /** Write 2 is a retry of write 1. */
 const again = { epochs: 1, writes: 2, repeats: true } as const;
 
-export const brokenForwardings: readonly BrokenForwarding[] = [
+export const brokenForwardings: readonly BrokenCase<ForwardingRule, ForwardingWorld>[] = [
   { broken: ['answersWhenCommitted'], world: {}, violates: never, steps: 4 },
   { broken: ['oneUnresolvedSend'], world: { closes: 1 }, violates: twice, steps: 10 },
   { broken: ['freshNumber'], world: { closes: 1 }, violates: lie, steps: 13 },

@@ -2,14 +2,8 @@
  * For each rule of the lifecycle model, the smallest world that shows why it is needed. Without the rule, the shortest
  * counterexample has exactly `steps` steps.
  */
+import type { BrokenCase } from '../smallWorlds.ts';
 import type { LifecycleRule, LifecycleWorld } from './rules.ts';
-
-export interface BrokenLifecycle {
-  readonly broken: readonly LifecycleRule[];
-  readonly world: Partial<LifecycleWorld>;
-  readonly violates: RegExp;
-  readonly steps: number;
-}
 
 const lost = /^L3: .* lacks entries committed in /;
 const nobody = /^P1: no node can become leader/;
@@ -21,7 +15,7 @@ const upgrade = { change: 123, upgrades: true, returns: 1 } as const;
 const doubled = /^K1: /;
 const trimmed = { change: 0, writes: 2, entries: 5, trims: 1 } as const;
 
-export const brokenLifecycles: readonly BrokenLifecycle[] = [
+export const brokenLifecycles: readonly BrokenCase<LifecycleRule, LifecycleWorld>[] = [
   { broken: ['countsAtOnce'], world: { ...exchange, writes: 1, entries: 5 }, violates: lost, steps: 20 },
   { broken: ['rosterCounts'], world: exchange, violates: nobody, steps: 0 },
   { broken: ['peersAreNoVoters'], world: { ...exchange, candidates: 24 }, violates: lost, steps: 8 },

@@ -2,14 +2,8 @@
  * For each rule of the replication model, the smallest world that shows why it is needed. Without the rule, the shortest
  * counterexample has exactly `steps` steps. Crashes are enabled only where they are needed.
  */
+import type { BrokenCase } from '../smallWorlds.ts';
 import type { ReplicationRule, ReplicationWorld } from './rules.ts';
-
-export interface BrokenReplication {
-  readonly broken: readonly ReplicationRule[];
-  readonly world: Partial<ReplicationWorld>;
-  readonly violates: RegExp;
-  readonly steps: number;
-}
 
 const lost = /^L3: .* lacks entries committed in /;
 const stale = /^a linearizable read shows/;
@@ -17,7 +11,7 @@ const stale = /^a linearizable read shows/;
 const ahead = { followersCommit: true, toldAhead: true, crashes: 0 } as const;
 const notOnDisks = /^R8: a committed entry is not on the disks/;
 
-export const brokenReplications: readonly BrokenReplication[] = [
+export const brokenReplications: readonly BrokenCase<ReplicationRule, ReplicationWorld>[] = [
   { broken: ['promiseIsDurable'], world: { elections: 2, crashes: 1 }, violates: lost, steps: 9 },
   { broken: ['promiseInBothSlots'], world: { elections: 2, rots: 1 }, violates: lost, steps: 9 },
   { broken: ['completionsAreChecked'], world: { elections: 2, slowLog: true }, violates: lost, steps: 10 },
