@@ -96,13 +96,10 @@ const lockDigest = () => digest([text(join(root, 'package-lock.json')) ?? '']);
 
 function packagesMissing() {
   if (text(packageStamp) === lockDigest()) return false;
-  // After a manual install (`npm ci`, `npm install`), npm's own record is newer than the lock file.
-  try {
-    const installedAt = statSync(join(root, 'node_modules', '.package-lock.json')).mtimeMs;
-    return installedAt < statSync(join(root, 'package-lock.json')).mtimeMs;
-  } catch {
-    return true;
-  }
+  // After a manual install, npm's or Yarn's own record is newer than the lock file.
+  const timeOf = (...path) => statSync(join(root, ...path), { throwIfNoEntry: false })?.mtimeMs;
+  const installedAt = timeOf('node_modules', '.package-lock.json') ?? timeOf('node_modules', '.yarn-state.yml');
+  return !(installedAt >= timeOf('package-lock.json'));
 }
 
 /** The build stamp covers the path, size and time of every source, so a deleted or older file also counts as a change. */
