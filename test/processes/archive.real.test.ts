@@ -178,7 +178,8 @@ async function documented({ nodes, url }: World, start: string): Promise<Ran> {
 
 // ----------------------------------------------------------------------------------------------------------- tests
 
-test('after a trim, every node gives the same messages, streams and deliveries', async ({ nodes }) => {
+test('after a trim, every node gives the same messages, streams and deliveries', async (world) => {
+  const { nodes } = world;
   const [one] = nodes;
   const first = await fill(one, 'same');
   await endSegment(one);
@@ -194,6 +195,8 @@ test('after a trim, every node gives the same messages, streams and deliveries',
   });
   const before = await readAll(one);
   assert.is((before.prefix as unknown[]).length, 2400);
+  // A trim waits only a few seconds for the archive, and the store may need longer for the padding.
+  await untilArchived(world, last);
   // The first third of the streams is then only in the bucket, and the last third still on the disks.
   await succeeds(nodes, ['trim', `${last}`, '--yes']);
   await untilOnlyArchived(nodes, first);

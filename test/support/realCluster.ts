@@ -282,9 +282,9 @@ export const productionDefaults: NodeJS.ProcessEnv = { SEGMENT_MB: '32', STABLE_
 
 /**
  * Longer timeouts, so that a briefly busy machine does not cause a leader change. For tests that need a stable leader, or that
- * stall a node for a while. With fewer heartbeats, an idle cluster also needs only half the CPU time.
+ * stall a node for a while.
  */
-export const longTimeouts: NodeJS.ProcessEnv = { HEARTBEAT_MS: '200', SUSPECT_MS: '1000' };
+export const longTimeouts: NodeJS.ProcessEnv = { HEARTBEAT_MS: '100', SUSPECT_MS: '1000' };
 
 /** Runs `use` with a cluster that is configured but not started. Always cleans up afterwards. */
 export async function withCluster(

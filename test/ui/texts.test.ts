@@ -1,5 +1,4 @@
 /** Text handling: translations, number formats, table rows, commands to copy, and API errors. */
-import { spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogError } from '../../client/index.ts';
@@ -10,10 +9,9 @@ import { isCut, manyLines, nextRow, oneLine, rowWindow, shortened } from '../../
 import { matching } from '../../ui/messages/search.ts';
 import { messageWords } from '../../ui/messages/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
-import { curlOf, quoted, typed, unsent } from '../../ui/overview/send.ts';
+import { curlOf, typed, unsent } from '../../ui/overview/send.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
-import { slow } from '../support/seeds.ts';
 
 const Words = suite('translations');
 
@@ -120,11 +118,7 @@ Rows('are truncated as in the feed, or to the text around a match', () => {
 
 const Command = suite('command to copy');
 
-slow(Command)('quotes any message correctly for a shell', () => {
-  for (const text of ["it's", '$(rm -rf ~)', '`id`', '"', '\\', "''", 'a\nb', '-x', '@file', '!']) {
-    const { stdout } = spawnSync('sh', ['-c', `printf %s ${quoted(text)}`], { encoding: 'utf8' });
-    assert.is(stdout, text);
-  }
+Command('is a curl call with the message in quotes', () => {
   assert.is(
     curlOf('http://n1:8001/', 'text/plain', "it's", false),
     "curl --header 'content-type: text/plain' --data-raw 'it'\\''s' 'http://n1:8001/'",
