@@ -96,10 +96,13 @@ const lockDigest = () => digest([text(join(root, 'package-lock.json')) ?? '']);
 
 function packagesMissing() {
   if (text(packageStamp) === lockDigest()) return false;
-  // After a manual install, npm's or Yarn's own record is newer than the lock file.
-  const timeOf = (...path) => statSync(join(root, ...path), { throwIfNoEntry: false })?.mtimeMs;
-  const installedAt = timeOf('node_modules', '.package-lock.json') ?? timeOf('node_modules', '.yarn-state.yml');
-  return !(installedAt >= timeOf('package-lock.json'));
+  // After a manual install (`npm ci`, `npm install`), npm's own record is newer than the lock file.
+  try {
+    const installedAt = statSync(join(root, 'node_modules', '.package-lock.json')).mtimeMs;
+    return installedAt < statSync(join(root, 'package-lock.json')).mtimeMs;
+  } catch {
+    return true;
+  }
 }
 
 /** The build stamp covers the path, size and time of every source, so a deleted or older file also counts as a change. */
@@ -184,11 +187,15 @@ async function install() {
   const found = process.platform === 'win32' ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm'];
   const args = ['ci', '--include=dev', '--include=optional', '--ignore-scripts', '--loglevel=error', '--no-progress'];
   args.push('--global=false', '--prefix', root); // `npm install -g` from git passes its own settings on to this script.
+  // Yarn ignores package-lock.json, so we replace its packages too. It needs these files, which `npm ci` removes or rewrites.
+  const yarnFiles = [join(root, 'node_modules', '.yarn-state.yml'), join(root, 'yarn.lock')].filter(existsSync);
+  const saved = yarnFiles.map((path) => [path, text(path)]);
   await step(
     'installing packages (npm ci, once, about 10 s)',
     [[[...(ownNpm ? [process.execPath, npm] : found), ...args]]],
     'Check your network connection, then run the same command again.',
   );
+  for (const [path, content] of saved) writeFileSync(path, content);
   writeFileSync(packageStamp, lockDigest());
 }
 

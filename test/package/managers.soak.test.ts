@@ -41,7 +41,7 @@ for (const [name, program] of [
   Managers(`${name} starts a cluster that stops on SIGTERM, and runs tests`, async () => {
     const args = ['run', 'start', '--port', `${await freePort()}`, '--data', join(copy, 'data', name)];
     const cluster = captureOutput(spawn(program(), args, inCopy));
-    await cluster.says(/ready in/, 600_000);
+    await cluster.says(/ready in/, 180_000);
     cluster.child.kill('SIGTERM');
     await cluster.says(/stopped in/);
     await cluster.ends();
