@@ -185,19 +185,16 @@ export class TestCluster {
     return this.#clock.skip(ms);
   }
 
-  /** Advances the clock until the highest of these nodes leads, and all of them have committed its whole log. */
+  /** Advances the clock until the highest of these nodes leads, and all of them have caught up with it. */
   async settle(nodes = this.nodes.filter(({ isRunning }) => isRunning)): Promise<void> {
     const leaderId = Math.max(...nodes.map(({ id }) => id));
-    const progress = (): number[] =>
-      nodes
-        .map(({ parts }) => parts.facade.status())
-        .map((status) => (status.leaderId === leaderId ? status.commitIndex : -1));
-    // A new leader appends more than one entry of its own, so the log must also stay as it is for a moment.
+    const statuses = () => nodes.map(({ parts }) => parts.facade.status());
+    const isLed = (): boolean => statuses().every((status) => status.leaderId === leaderId);
+    // A new leader appends more than one entry of its own, so it must lead for a whole step. Clients may go on writing.
     for (let waitedMs = 0; waitedMs < settleWithinMs; waitedMs += 100) {
-      const before = progress();
+      const target = isLed() ? this.node(leaderId).parts.facade.status().lastIndex : Number.POSITIVE_INFINITY;
       await this.advance(100);
-      const { lastIndex } = this.node(leaderId).parts.facade.status();
-      if ([...before, ...progress()].every((index) => index === lastIndex)) return;
+      if (isLed() && statuses().every(({ commitIndex }) => commitIndex >= target)) return;
     }
     throw new Error(
       `node ${leaderId} did not lead within ${settleWithinMs / 1000} s: is a majority running and connected?`,

@@ -58,4 +58,18 @@ Cluster('holds no election when the process stalls', () =>
   }),
 );
 
+Cluster('settles although its log never stands still', () =>
+  withTestCluster({}, async (cluster) => {
+    let isWriting = true;
+    const write = (): void => {
+      if (!isWriting) return;
+      void cluster.leader.parts.facade.append({ contents: [Buffer.from('a')], timeoutMs: 1_000 });
+      setImmediate(write);
+    };
+    write();
+    await cluster.settle().finally(() => (isWriting = false));
+    assert.ok(cluster.node(1).parts.facade.status().lastId > 0);
+  }),
+);
+
 Cluster.run();
