@@ -1,4 +1,4 @@
-/** compose.yaml as docker and podman read it; image.slow.test.ts runs it. */
+/** compose.yaml as docker and podman read it; image.soak.test.ts runs it. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';

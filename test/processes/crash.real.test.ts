@@ -7,7 +7,6 @@ import { isDone } from '../history/checkers.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { needs } from '../support/needs.ts';
 import { printNote, until, withRunningCluster } from '../support/realCluster.ts';
-import { slow } from '../support/seeds.ts';
 
 const Crash = suite('kill -9 of all nodes');
 const Disk = suite('an acknowledgement');
@@ -78,7 +77,7 @@ function durableAt(calls: readonly SystemCall[], text: string): number | undefin
 
 const Traced = needs('strace') ? Disk : Disk.skip;
 
-slow(Traced)('comes only after two nodes have finished writing the message through to their disks', async () => {
+Traced('comes only after two nodes have finished writing the message through to their disks', async () => {
   const traceOf = (id: number, folder: string): string => join(folder, `trace-${id}`);
   const calls = 'trace=openat,pwritev,pwrite64,fdatasync';
   await withRunningCluster(
