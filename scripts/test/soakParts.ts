@@ -1,6 +1,5 @@
 /** The parts of the soak. Each takes less than an hour on two cores, and can run by itself. Pure. */
 import { type Parsed, parse } from '../arguments.ts';
-import { tierOf } from './tiers.ts';
 
 export interface SoakPart {
   readonly about: string;
@@ -15,7 +14,10 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     about: 'the simulator on fresh seeds',
     script: (minutes, cores) => ['simulate', `--minutes=${minutes}`, `--jobs=${cores}`, '--json=results/campaign.json'],
   },
-  sweeps: { about: 'every scenario with all its seeds', files: /^test\/(?:actors|protocol|simulation)\// },
+  sweeps: {
+    about: 'every scenario with all its seeds',
+    files: /^test\/(?:actors|history|protocol|simulation)\/|\/backupProperty\./,
+  },
   models: { about: 'the model checker in large worlds', files: /^test\/model\// },
   fuzz: { about: 'every parser on fresh inputs', files: /^test\/fuzz\// },
   torture: {
@@ -27,6 +29,10 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     about: 'power cuts, packet faults, floods, mixed releases and Windows',
     files: /^test\/processes\/.*\.soak\./,
   },
+  releases: {
+    about: 'rolling back to each release, and installing from git and with other package managers',
+    files: /\/(?:upgrade\.real|installed\.real|managers\.soak)\./,
+  },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },
   kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },
   bench: { about: 'short runs of the benchmarks', files: /^test\/bench\/.*\.soak\./ },
@@ -34,8 +40,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
 };
 const names = Object.keys(soakParts);
 
-export const partOf = (path: string): string | undefined =>
-  names.find((name) => tierOf(path) !== 'real' && soakParts[name]?.files?.test(path));
+export const partOf = (path: string): string | undefined => names.find((name) => soakParts[name]?.files?.test(path));
 
 const defaultMinutes = 45;
 export const usage = `npm run soak -- [PART …] [--minutes M]    runs these parts, or all of them

@@ -6,7 +6,7 @@ import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Counts, type FileOutcome, judge, recapOf } from './judge.ts';
 import { runFiles } from './run.ts';
-import { type Depth, depthVariable, environmentFor, runsOn, type Tier, tierOf, tiers } from './tiers.ts';
+import { type Depth, depthVariable, environmentFor, runsOn, scheduleOf, type Tier, tierOf, tiers } from './tiers.ts';
 
 /** The directory of package.json. This file runs from dist/scripts/test/. */
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -74,12 +74,8 @@ export class TestRun {
       const names = able.filter((name) => tierOf(name) === tier);
       if (names.length === 0) continue;
       const beganAt = performance.now();
-      const lanes = tier === 'quick' || tier === 'slow' ? Math.min(cores, names.length) : 1;
+      const { lanes, processes } = scheduleOf(tier, names, cores);
       say(`${tier} tier: ${names.length} files, ${lanes} at a time …`);
-      const processes =
-        tier === 'quick'
-          ? Array.from({ length: lanes }, (_, lane) => names.filter((_, i) => i % lanes === lane))
-          : names.map((name) => [name]);
       const lane = async (): Promise<void> => {
         for (let next = processes.shift(); next; next = processes.shift()) await this.#process(next);
       };

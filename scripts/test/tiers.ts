@@ -48,6 +48,29 @@ const tiersAt: Readonly<Record<Depth, readonly Tier[]>> = {
 export const isWanted = (path: string, { depth, words }: TestPlan): boolean =>
   tiersAt[depth].includes(tierOf(path)) && (words.length === 0 || words.some((word) => path.includes(word)));
 
+export interface Schedule {
+  /** How many processes run at a time. */
+  readonly lanes: number;
+  /** The files of each process, in the order in which the processes start. */
+  readonly processes: (readonly string[])[];
+}
+
+const dealt = (names: readonly string[], hands: number): string[][] =>
+  Array.from({ length: Math.min(hands, names.length) }, (_, hand) => names.filter((_, i) => i % hands === hand));
+
+/**
+ * Slow simulations share processes, so that the engine optimises the simulator only once in each. They start first, because they
+ * take longest. The other slow files wait for much of their time, so that tier has one more lane than there are cores.
+ */
+export function scheduleOf(tier: Tier, names: readonly string[], cores: number): Schedule {
+  const alone = (some: readonly string[]): string[][] => some.map((name) => [name]);
+  if (tier === 'quick') return { lanes: Math.min(cores, names.length), processes: dealt(names, cores) };
+  if (tier !== 'slow') return { lanes: 1, processes: alone(names) };
+  const simulations = names.filter((name) => name.startsWith('test/simulation/'));
+  const processes = [...dealt(simulations, cores), ...alone(names.filter((name) => !simulations.includes(name)))];
+  return { lanes: Math.min(cores + 1, processes.length), processes };
+}
+
 /** The other files need Unix: signals, a shell, or removing a directory while its files are open. */
 export const runsOn = (platform: NodeJS.Platform, path: string): boolean =>
   platform !== 'win32' || /^test\/(?:actors|model|protocol|simulation|transport)\//.test(path);

@@ -10,6 +10,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { captureOutput, freePort } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
+import { heavy } from '../support/seeds.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 /** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */
@@ -144,7 +145,7 @@ Installed("has types that need only Node's, and client types that work with eith
   );
 });
 
-Installed('also installs from git, where npm builds it', () => {
+heavy(Installed)('also installs from git, where npm builds it', () => {
   // Use the current contents of this checkout, committed or not.
   const repository = join(emptyFolder(), 'distributed-log');
   const git = (...args: readonly string[]): string =>

@@ -8,6 +8,7 @@ import { run } from '../command/running.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
 import { type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
+import { isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import {
   agreedFormat,
@@ -108,53 +109,61 @@ async function refusesFolder(node: RealNode, release: string): Promise<void> {
 }
 
 for (const release of keptReleases) {
-  Upgrade(`from ${release}, back to it, forward again and on to streams loses and duplicates nothing`, async () => {
-    await withCluster({}, async (cluster) => {
-      for (const node of cluster.nodes) node.release = release;
-      cluster.start();
-      await cluster.ready();
-      await cluster.leads(3);
-      const clients = startClients(cluster);
-      await clients.served(20);
-      const backup = join(cluster.folder, 'messages.ndjson');
-      await succeeds(cluster.nodes, ['backup', backup]);
-      if (release !== '0.1.0') await administer(cluster);
-      // The starts that each node's incident history should have. 0.1.0 records none.
-      const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
-      for (const [pass, next] of [undefined, release, undefined].entries()) {
-        for (const node of cluster.nodes) {
-          assert.is(await cluster.violations(node.id), 0); // Check now: the counter resets on restart.
-          assert.equal(await node.kill('SIGTERM'), { code: 0, signal: null });
-          await clients.served(20);
-          node.release = next;
-          node.start();
-          await cluster.ready(node.id);
-          await clients.served(20);
-          if (next !== '0.1.0') starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
-          await remembersStarts(cluster, starts);
-          if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
-          // On the way forward the leader is the last old voter. On the way back a follower is the first.
-          if (pass < 2 && node.id < 3)
-            await (hasStreams(release) ? servesStreams(cluster, `mixed-${pass}-${node.id}`) : refusesUpgrade(cluster));
-        }
+  // Each pass restarts all nodes with a release, or with this build. Only the soak rolls back to the older releases.
+  const rollsBack = isSoak || release === keptReleases.at(-1);
+  const passes = rollsBack ? [undefined, release, undefined] : [undefined];
+  Upgrade(
+    `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to streams loses and duplicates nothing`,
+    async () => {
+      await withCluster({}, async (cluster) => {
+        for (const node of cluster.nodes) node.release = release;
+        cluster.start();
+        await cluster.ready();
         await cluster.leads(3);
-      }
-      const first = cluster.node(1);
-      assert.is(await agreedFormat(first), newestFormatOf[release]);
-      if (!hasStreams(release)) await upgradesFormat(cluster, clients, release);
-      await servesStreams(cluster, 'chat');
-      await clients.served(20);
-      await allIsWell(cluster, await clients.stop(), hasStreams(release) ? 12 : 15);
-      await succeeds(cluster.nodes, ['backup', backup]);
-      assert.ok(
-        readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
-        'the backup differs',
-      );
+        const clients = startClients(cluster);
+        await clients.served(20);
+        const backup = join(cluster.folder, 'messages.ndjson');
+        await succeeds(cluster.nodes, ['backup', backup]);
+        if (release !== '0.1.0') await administer(cluster);
+        // The starts that each node's incident history should have. 0.1.0 records none.
+        const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
+        for (const [pass, next] of passes.entries()) {
+          for (const node of cluster.nodes) {
+            assert.is(await cluster.violations(node.id), 0); // Check now: the counter resets on restart.
+            assert.equal(await node.kill('SIGTERM'), { code: 0, signal: null });
+            await clients.served(20);
+            node.release = next;
+            node.start();
+            await cluster.ready(node.id);
+            await clients.served(20);
+            if (next !== '0.1.0') starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
+            await remembersStarts(cluster, starts);
+            if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
+            // On the way forward the leader is the last old voter. On the way back a follower is the first.
+            if (pass < 2 && node.id < 3)
+              await (hasStreams(release)
+                ? servesStreams(cluster, `mixed-${pass}-${node.id}`)
+                : refusesUpgrade(cluster));
+          }
+          await cluster.leads(3);
+        }
+        const first = cluster.node(1);
+        assert.is(await agreedFormat(first), newestFormatOf[release]);
+        if (!hasStreams(release)) await upgradesFormat(cluster, clients, release);
+        await servesStreams(cluster, 'chat');
+        await clients.served(20);
+        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + (hasStreams(release) ? 0 : 3));
+        await succeeds(cluster.nodes, ['backup', backup]);
+        assert.ok(
+          readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
+          'the backup differs',
+        );
 
-      await first.kill();
-      if (!hasStreams(release)) await refusesFolder(first, release);
-    });
-  });
+        await first.kill();
+        if (!hasStreams(release)) await refusesFolder(first, release);
+      });
+    },
+  );
 }
 
 for (const [who, old] of [

@@ -8,16 +8,22 @@ export const byDepth = <T>(choices: Readonly<Record<Depth, T>>): T => choices[de
 /** True except in a plain `npm test`. */
 export const isFull = depth !== 'quick';
 
+/** True in the soak, and with `--full`. */
+export const isSoak = depth === 'full';
+
 /** All cases, or in a quick run the first and the last of four or more, and otherwise only the first. */
 export const someOf = <Case>(cases: readonly Case[]): readonly Case[] =>
   isFull ? cases : cases.filter((_, i) => i === 0 || (i === cases.length - 1 && i >= 3));
 
 /** Seeds from 1 to `count` in the soak, and otherwise only the first. */
-export const seeds = (count: number): readonly number[] =>
-  Array.from({ length: depth === 'full' ? count : 1 }, (_, i) => i + 1);
+export const seeds = (count: number): readonly number[] => Array.from({ length: isSoak ? count : 1 }, (_, i) => i + 1);
 
 type Register<Args extends unknown[]> = (...args: Args) => void;
 
 /** Leaves one test of a quick file to CI: `slow(Suite)('name', () => …)`. */
 export const slow = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
   isFull ? register : () => undefined;
+
+/** Leaves one test to the soak. A part of the soak must take its file (scripts/test/soakParts.ts). */
+export const heavy = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
+  isSoak ? register : () => undefined;

@@ -4,10 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Skipped } from './fault.ts';
 import { leftOut } from './faults.ts';
+import type { TortureOptions } from './options.ts';
 import { pictureOf } from './picture.ts';
 import { streamCallKinds } from './recorder.ts';
 import { type Configuration, type Result, resultOf } from './result.ts';
-import { type TortureOptions, torture } from './run.ts';
+import { torture } from './run.ts';
 
 export interface ReportOptions extends Omit<TortureOptions, 'atEnd'> {
   /** The output folder. */

@@ -42,51 +42,15 @@ import {
   judgeSilence,
   judgeStreamUse,
 } from './accounts.ts';
-import { Bank, type BankCounts } from './applications/bank.ts';
-import { type JobCounts, JobQueue } from './applications/jobQueue.ts';
-import { Client, type SharedClientState } from './clients.ts';
+import type { BankCounts } from './applications/bank.ts';
+import type { JobCounts } from './applications/jobQueue.ts';
+import { type Crowd, startCrowd } from './crowd.ts';
 import type { Fault, Skipped } from './fault.ts';
-import { LibraryClient } from './library.ts';
+import { countOf, type TortureOptions } from './options.ts';
 import { type CallKind, type CallRecord, Recorder, streamWriteKinds } from './recorder.ts';
-import { readAllStreams, StreamUser } from './streamUser.ts';
-import { TailClient } from './tails.ts';
+import { readAllStreams } from './streamUser.ts';
 import { type Mark, type ObservedLeaderTerm, type Readiness, TortureWorld } from './tortureWorld.ts';
 import { type TrimCounts, Trims } from './trims.ts';
-
-export interface TortureOptions {
-  readonly seed: string;
-  readonly nodes: number;
-  readonly clients: number;
-  /** The number of additional clients that use the client library. */
-  readonly library?: number;
-  /** The number of users of named streams. This and the next two default to `usualUsers`, or to none with `releases`. */
-  readonly streams?: number;
-  /** The number of worker processes in a consumer group. They are killed and paused, whichever `faults` hit the nodes. */
-  readonly workers?: number;
-  /** The number of clients that transfer money between replicated accounts. */
-  readonly tellers?: number;
-  /** Whether each start of a node randomly picks the current release or a kept earlier one. */
-  readonly releases?: boolean;
-  /** Whether the nodes have an archive, and each episode trims the log. Default: true, except with `releases`. */
-  readonly trims?: boolean;
-  readonly faults: readonly Fault[];
-  /** A duration, a number of episodes, or how many times to run each fault. Faults that have not started by `orMs` are skipped. */
-  readonly length:
-    | { readonly minutes: number }
-    | { readonly episodes: number }
-    | { readonly rounds: number; readonly orMs?: number };
-  /** The probability of adding an overlapping fault, and (`together`) the maximum number of faults at once. */
-  readonly overlap?: number;
-  readonly together?: number;
-  /** The longest pause between episodes. */
-  readonly calmMs?: number;
-  /** A client's average pause after a call. */
-  readonly thinkMs?: number;
-  /** Called with one line of output for each episode. */
-  readonly say: (line: string) => void;
-  /** Called with the cluster after the nodes have stopped, and before its folder is removed. */
-  readonly atEnd?: (cluster: RealCluster, violations: readonly Violation[]) => void;
-}
 
 /** One fault or several overlapping ones, up to the moment when the cluster serves again. */
 export interface Episode {
@@ -117,10 +81,7 @@ const mendWithinMs = 60_000;
 /** The time limit for a fault itself, which may have to wait for processes to exit. */
 const breakWithinMs = 120_000;
 const servedAfterMend = 20;
-export const usualUsers = { streams: 4, workers: 3, tellers: 3 } as const;
 const writeKinds: readonly CallKind[] = ['append', 'batch', 'libraryWrite'];
-/** One in this many clients follows the live tail instead of making requests. */
-const clientsPerTail = 5;
 
 export async function torture(options: TortureOptions): Promise<Torture> {
   const cluster = await RealCluster.plan({ nodes: options.nodes, cables: true });
@@ -161,15 +122,14 @@ class Run {
   readonly #left: Fault[] = [];
   readonly #trims: Trims | undefined;
   #rounds = 0;
-  #jobs: JobQueue | undefined;
-  #bank: Bank | undefined;
+  #crowd: Crowd | undefined;
 
   constructor(options: TortureOptions, cluster: RealCluster) {
     this.#options = options;
     this.#cluster = cluster;
     this.#world = new TortureWorld(cluster);
     this.#random = new SeededRandom(options.seed);
-    this.#streamUsers = this.#countOf('streams');
+    this.#streamUsers = countOf('streams', options);
     if (options.trims ?? !options.releases) this.#trims = new Trims(cluster, this.#recorder);
     for (const { name, needs } of options.faults) if (needs !== undefined) this.#world.skip(needs, name);
     this.#faults = options.faults.filter(({ needs }) => needs === undefined);
@@ -182,7 +142,8 @@ class Run {
     await this.#cluster.ready();
     const beganAt = now();
     this.#world.watch();
-    const crowd = this.#startClients();
+    const crowd = startCrowd(this.#options, this.#cluster.targets, this.#recorder, this.#random);
+    this.#crowd = crowd;
     await this.#torment(beganAt);
     await crowd.stop();
     const endedAt = now();
@@ -211,8 +172,8 @@ class Run {
       reigns: this.#world.reigns,
       readiness: this.#world.readiness,
       messages: logs.values().next().value?.length ?? 0,
-      jobs: this.#jobs?.counts,
-      bank: this.#bank?.counts,
+      jobs: crowd.jobs?.counts,
+      bank: crowd.bank?.counts,
       trims: this.#trims?.counts,
       skipped: this.#world.skipped,
       violations: this.#violations,
@@ -236,42 +197,6 @@ class Run {
     this.#options.atEnd?.(this.#cluster, this.#violations);
     await this.#world.takeDown();
     await this.#cluster.end();
-  }
-
-  // ------------------------------------------------------------------------------------------------------ clients
-
-  #countOf(users: keyof typeof usualUsers): number {
-    return this.#options[users] ?? (this.#options.releases === true ? 0 : usualUsers[users]);
-  }
-
-  #startClients(): { stop(): Promise<void> } {
-    const { clients, library = 0, thinkMs = 20 } = this.#options;
-    const recorder = this.#recorder;
-    const crowd: SharedClientState = { targets: this.#cluster.targets, recorder, thinkMs, stopping: false, tokens: [] };
-    const clientOf = (number: number): { run(): Promise<void> } => {
-      const random = this.#random.fork(`client ${number}`);
-      if (number >= clients + library) return new StreamUser(number - clients - library, crowd, random);
-      if (number >= clients) return new LibraryClient([number, number + library], crowd, random);
-      const isTail = number % clientsPerTail === clientsPerTail - 1;
-      return isTail ? new TailClient(number, crowd, random) : new Client(number, crowd, random);
-    };
-    const [workers, tellers] = [this.#countOf('workers'), this.#countOf('tellers')];
-    if (workers > 0) this.#jobs = new JobQueue(workers, crowd, this.#random.fork('jobs'));
-    if (tellers > 0) this.#bank = new Bank(tellers, crowd, this.#random.fork('bank'));
-    const users = Array.from({ length: clients + library + this.#streamUsers }, (_, number) => clientOf(number));
-    const running = [...users, this.#jobs, this.#bank].map(async (client, number) => {
-      try {
-        await client?.run();
-      } catch (error) {
-        recorder.complain(`client ${number} crashed: ${error instanceof Error ? error.stack : error}`);
-      }
-    });
-    return {
-      stop: async () => {
-        crowd.stopping = true;
-        await Promise.all(running);
-      },
-    };
   }
 
   // ------------------------------------------------------------------------------------------------------- faults
@@ -430,7 +355,7 @@ class Run {
     for (const node of this.#cluster.nodes) logs.set(node.id, this.#recorder.ndjson(await node.messages()));
     if (this.#streamUsers > 0) await readAllStreams(this.#cluster.targets, this.#recorder);
     for (const target of this.#cluster.targets)
-      for (const application of [this.#jobs, this.#bank])
+      for (const application of [this.#crowd?.jobs, this.#crowd?.bank])
         for (const found of (await application?.judgeAt(target)) ?? [])
           if (!this.#violations.some(({ words }) => words === found.words)) this.#violations.push(found);
     return logs;

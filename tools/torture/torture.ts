@@ -15,7 +15,7 @@
 import { type Arguments, optionsOrExit, parse } from '../../scripts/arguments.ts';
 import type { Fault } from './fault.ts';
 import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets } from './faults.ts';
-import { usualUsers } from './run.ts';
+import { usualUsers } from './options.ts';
 
 const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
 

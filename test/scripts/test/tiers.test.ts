@@ -1,9 +1,11 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { recapOf, suitesNotRun, summaryLine } from '../../../scripts/test/judge.ts';
 import { partOf, seedsIn, soakOf } from '../../../scripts/test/soakParts.ts';
-import { testFiles } from '../../../scripts/test/testRun.ts';
-import { environmentFor, isWanted, planOf, runsOn, tierOf, tiers } from '../../../scripts/test/tiers.ts';
+import { root, testFiles } from '../../../scripts/test/testRun.ts';
+import { environmentFor, isWanted, planOf, runsOn, scheduleOf, tierOf, tiers } from '../../../scripts/test/tiers.ts';
 
 const Tiers = suite('test tiers');
 const Soak = suite('the soak');
@@ -55,9 +57,29 @@ Tiers('skip Unix-only tests on Windows', () => {
   );
 });
 
+Tiers('give real nodes the machine to themselves, and start the slow simulations first', () => {
+  const names = ['test/a', 'test/b', 'test/simulation/c', 'test/simulation/d', 'test/simulation/e'] as const;
+  const [a, b, c, d, e] = names;
+  assert.equal(scheduleOf('quick', names, 2), {
+    lanes: 2,
+    processes: [
+      [a, c, e],
+      [b, d],
+    ],
+  });
+  assert.equal(scheduleOf('slow', names, 2), { lanes: 3, processes: [[c, e], [d], [a], [b]] });
+  assert.equal(scheduleOf('real', [a, b], 2), { lanes: 1, processes: [[a], [b]] });
+});
+
 Soak('has a part for each of its files', () => {
   assert.equal(
     testFiles().filter((path) => tierOf(path) === 'soak' && partOf(path) === undefined),
+    [],
+  );
+  const doesMore = (path: string): boolean =>
+    /\b(?:heavy|seeds)\(|\bisSoak\b/.test(readFileSync(join(root, path), 'utf8'));
+  assert.equal(
+    testFiles().filter((path) => doesMore(path) && partOf(path) === undefined),
     [],
   );
   assert.is(partOf('test/processes/torture.soak.test.ts'), 'torture');

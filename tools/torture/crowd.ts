@@ -1,0 +1,54 @@
+/** Starts and stops all clients and applications of a torture run. */
+import type { SeededRandom } from '../../test/support/seededRandom.ts';
+import { Bank } from './applications/bank.ts';
+import { JobQueue } from './applications/jobQueue.ts';
+import { Client, type SharedClientState } from './clients.ts';
+import { LibraryClient } from './library.ts';
+import { countOf, type TortureOptions } from './options.ts';
+import type { Recorder } from './recorder.ts';
+import { StreamUser } from './streamUser.ts';
+import { TailClient } from './tails.ts';
+
+export interface Crowd {
+  readonly jobs: JobQueue | undefined;
+  readonly bank: Bank | undefined;
+  stop(): Promise<void>;
+}
+
+/** One in this many clients follows the live tail instead of making requests. */
+const clientsPerTail = 5;
+
+export function startCrowd(
+  options: TortureOptions,
+  targets: SharedClientState['targets'],
+  recorder: Recorder,
+  seeded: SeededRandom,
+): Crowd {
+  const { clients, library = 0, thinkMs = 20 } = options;
+  const shared: SharedClientState = { targets, recorder, thinkMs, stopping: false, tokens: [] };
+  const clientOf = (number: number): { run(): Promise<void> } => {
+    const random = seeded.fork(`client ${number}`);
+    if (number >= clients + library) return new StreamUser(number - clients - library, shared, random);
+    if (number >= clients) return new LibraryClient([number, number + library], shared, random);
+    const isTail = number % clientsPerTail === clientsPerTail - 1;
+    return isTail ? new TailClient(number, shared, random) : new Client(number, shared, random);
+  };
+  const [workers, tellers] = [countOf('workers', options), countOf('tellers', options)];
+  const jobs = workers > 0 ? new JobQueue(workers, shared, seeded.fork('jobs')) : undefined;
+  const bank = tellers > 0 ? new Bank(tellers, shared, seeded.fork('bank')) : undefined;
+  const users = Array.from({ length: clients + library + countOf('streams', options) }, (_, number) =>
+    clientOf(number),
+  );
+  const running = [...users, jobs, bank].map(async (client, number) => {
+    try {
+      await client?.run();
+    } catch (error) {
+      recorder.complain(`client ${number} crashed: ${error instanceof Error ? error.stack : error}`);
+    }
+  });
+  const stop = async (): Promise<void> => {
+    shared.stopping = true;
+    await Promise.all(running);
+  };
+  return { jobs, bank, stop };
+}
