@@ -91,9 +91,10 @@ export async function serve(
   closers.push(() => credentials.stop());
   const warning = clearTextWarning(config);
   if (warning !== undefined) logger.write('warn', 'tokens_in_clear', warning);
+  const warn = (message: string): void => logger.write('warn', 'archive_bucket_settings', message);
   const archive = await step(
     'archive_refused',
-    () => (config.archive ? openStore(config.archive.location, config.archive.env) : undefined),
+    () => (config.archive ? openStore(config.archive.location, config.archive.env, { warn }) : undefined),
     '',
   );
   closers.push(() => archive?.close());

@@ -19,7 +19,7 @@ export function awsCredentials(env: Environment, region: string, http: HttpClien
   if (found) return found;
   throw new StoreFailure(
     'there are no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and ' +
-      'AWS_ROLE_ARN, or AWS_CONTAINER_CREDENTIALS_FULL_URI. Profiles and EC2 instance roles are not supported',
+      'AWS_ROLE_ARN, or give the ECS task or EKS pod a role. Profiles and EC2 instance roles are not supported',
   );
 }
 
@@ -50,6 +50,10 @@ function fromWebIdentity(env: Environment, region: string, http: HttpClient): Cr
   const endpoint = addressOf(env, ['AWS_ENDPOINT_URL_STS', 'AWS_ENDPOINT_URL']);
   const url = endpoint ?? new URL(`https://${awsHostOf('sts', region)}`);
   const server = { name: 'STS', advice: `check the network and ${endpoint ? 'AWS_ENDPOINT_URL_STS' : 'AWS_REGION'}` };
+  const misdirection =
+    endpoint && !settingOf(env, 'AWS_ENDPOINT_URL_STS')
+      ? 'AWS_ENDPOINT_URL also applies to STS, so set AWS_ENDPOINT_URL_S3 instead if it is only for the store. Otherwise, '
+      : '';
 
   return renewed('the role in AWS_ROLE_ARN', async () => {
     const form = new URLSearchParams({
@@ -63,7 +67,7 @@ function fromWebIdentity(env: Environment, region: string, http: HttpClient): Cr
     const { status, body } = await http.send(server, { method: 'POST', url, headers, body: [Buffer.from(`${form}`)] });
     const lease = status === 200 && leaseOf((name) => textOf(body.toString(), name)?.trim(), 'SessionToken');
     if (lease) return lease;
-    const advice = "check AWS_ROLE_ARN, the role's trust policy and the token in AWS_WEB_IDENTITY_TOKEN_FILE";
+    const advice = `${misdirection}check AWS_ROLE_ARN, the role's trust policy and the token in AWS_WEB_IDENTITY_TOKEN_FILE`;
     throw new StoreFailure(`STS returned no credentials: ${advice} (${`HTTP ${status} ${errorCodeOf(body)}`.trim()})`);
   });
 }
@@ -71,10 +75,20 @@ function fromWebIdentity(env: Environment, region: string, http: HttpClient): Cr
 /** The hosts that AWS's SDKs trust without TLS: this machine, and the agents of ECS and EKS. */
 const localAgent = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])$/;
 
+/** EKS sets a full URL, and ECS only a path. Unlike in AWS's SDKs, the full URL wins, because on ECS it is the user's own choice. */
+export function containerAgentOf(env: Environment): { readonly variable: string; readonly url: URL } | undefined {
+  const [full, relative] = ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'] as const;
+  const [url, path] = [addressOf(env, [full]), settingOf(env, relative)];
+  if (url) return { variable: full, url };
+  if (path === undefined) return undefined;
+  if (!path.startsWith('/')) throw new StoreFailure(`${relative} must start with a slash`);
+  return { variable: relative, url: new URL(`http://169.254.170.2${path}`) };
+}
+
 function fromContainer(env: Environment, http: HttpClient): Credentials<AwsKeys> | undefined {
-  const variable = 'AWS_CONTAINER_CREDENTIALS_FULL_URI';
-  const url = addressOf(env, [variable]);
-  if (url === undefined) return undefined;
+  const agent = containerAgentOf(env);
+  if (agent === undefined) return undefined;
+  const { variable, url } = agent;
   if (url.protocol === 'http:' && !localAgent.test(url.hostname))
     throw new StoreFailure(`${variable} must use https://, unless it names loopback or the agent of ECS or EKS`);
   const file = settingOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE');

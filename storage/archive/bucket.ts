@@ -1,6 +1,6 @@
 /** An object store in a bucket. S3 and the XML API of Cloud Storage share this protocol, and a `Provider` has their differences. */
 import { createHash } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { absent, type Backend, type Page, StoreFailure, taken } from './backend.ts';
 import { type Answer, type HttpClient, piecesOf, type Request, type Server } from './http.ts';
 import { errorCodeOf, textOf, textsOf } from './xml.ts';
@@ -19,8 +19,12 @@ export interface Provider {
 
 /** A page has at most 1,000 names of at most 1 KiB, each with some metadata. */
 const listingBytesMax = 4 * 2 ** 20;
-/** S3 returns an empty page if it found only the delete markers of a versioned bucket. */
-const emptyPagesMax = 100;
+/** S3 returns an empty page if it found only delete markers. This is enough for those that deltas leave in several years. */
+const emptyPagesMax = 100_000;
+/** R2 allows one write a second to a name, and the uploader's probe writes its name twice. */
+const rewritePauseMs = 1100;
+const versionedWarning =
+  'the bucket is versioned, so deletions free no space and slow down listings: make sure that a lifecycle rule removes noncurrent versions and expired delete markers';
 
 const encoded = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`);
@@ -51,11 +55,14 @@ export class BucketBackend implements Backend {
   readonly #http: HttpClient;
   readonly #provider: Provider;
   readonly #prefix: string;
+  /** Undefined once the warning has been given. */
+  #warn: ((message: string) => void) | undefined;
 
-  constructor(http: HttpClient, provider: Provider, prefix: string) {
+  constructor(http: HttpClient, provider: Provider, prefix: string, warn?: (message: string) => void) {
     this.#http = http;
     this.#provider = provider;
     this.#prefix = prefix;
+    this.#warn = warn;
   }
 
   async create(name: string, body: readonly Uint8Array[]): Promise<void> {
@@ -64,7 +71,9 @@ export class BucketBackend implements Backend {
       'content-type': 'application/octet-stream',
       'content-md5': await md5Of(body),
     };
-    const answer = await this.#send({ method: 'PUT', url: this.#urlOf(name), headers, body });
+    const put = (): Promise<Answer> => this.#send({ method: 'PUT', url: this.#urlOf(name), headers, body });
+    let answer = await put();
+    if (answer.status === 429) answer = await sleep(rewritePauseMs).then(put);
     if (answer.status === 412) throw taken(name);
     // The ETag tells a store from a web server that answers 200 to everything.
     if (answer.status !== 200 || answer.headers.etag === undefined) throw this.#failure(answer);
@@ -96,7 +105,9 @@ export class BucketBackend implements Backend {
       if (isLast || names.length > 0) return { names, isLast };
       const token = textOf(xml, 'NextContinuationToken');
       if (!token) throw this.#violation('does not say where its listing continues');
-      from = `&continuation-token=${encoded(token)}`;
+      const next = `&continuation-token=${encoded(token)}`;
+      if (next === from) break;
+      from = next;
     }
     throw new StoreFailure('the listing has too many empty pages: add a lifecycle rule that removes delete markers');
   }
@@ -106,6 +117,9 @@ export class BucketBackend implements Backend {
     const { status, body } = answer;
     const isGone = status === 204 || (status === 200 && body.length === 0) || errorCodeOf(body) === 'NoSuchKey';
     if (!isGone) throw this.#failure(answer);
+    if (answer.headers['x-amz-delete-marker'] !== 'true') return;
+    this.#warn?.(versionedWarning);
+    this.#warn = undefined;
   }
 
   close(): void {

@@ -10,16 +10,21 @@ import { s3Provider } from './s3.ts';
 export type { OpenStore } from './backend.ts';
 export { type ArchiveLocation, archiveUrlForms, parseArchiveUrl, splitLocation } from './location.ts';
 
-/**
- * Contacts nothing yet. Throws an error that says what to do if `env` lacks credentials or has an invalid setting. `silenceMs`
- * overrides how long a call may make no progress.
- */
-export function openStore(location: ArchiveLocation, env: Environment, silenceMs = 8000): OpenStore {
+interface StoreOptions {
+  /** How long a call may make no progress. */
+  readonly silenceMs?: number;
+  /** Receives advice about the bucket's settings, which makes no call fail. */
+  readonly warn?: (message: string) => void;
+}
+
+/** Contacts nothing yet. Throws an error that says what to do if `env` lacks credentials or has an invalid setting. */
+export function openStore(location: ArchiveLocation, env: Environment, options: StoreOptions = {}): OpenStore {
+  const { silenceMs = 8000, warn } = options;
   if (location.scheme === 'file') return storeOn(new FolderBackend(location.folder, silenceMs), location.url);
   const http = new HttpClient(silenceMs);
   try {
     const provider = (location.scheme === 's3' ? s3Provider : gcsProvider)(location.bucket, env, http);
-    return storeOn(new BucketBackend(http, provider, location.prefix), location.url);
+    return storeOn(new BucketBackend(http, provider, location.prefix, warn), location.url);
   } catch (error) {
     throw error instanceof StoreFailure ? new Error(`${location.url}: ${error.message}`) : error;
   }

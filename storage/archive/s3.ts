@@ -51,7 +51,9 @@ export function s3Provider(bucket: string, env: Environment, http: HttpClient): 
         credentials.refused();
         return `the credentials ${hasExpired ? 'have expired' : 'are wrong'}: check ${credentials.source}`;
       }
-      if (status !== 403) return undefined;
+      if (code === 'InvalidObjectState')
+        return 'an object is in Glacier or another offline storage class: restore it, and remove the rule that moved it there';
+      if (status !== 403 || (code !== 'AccessDenied' && code !== '')) return undefined;
       return `access is denied: allow s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject for ${credentials.source}`;
     },
   };

@@ -56,12 +56,17 @@ export const refusing =
   };
 
 /** Opens a store with only these variables. It refuses a setup in which the store would use a cloud's own address. */
-export function localStore(url: string, env: Environment = {}, silenceMs = 60_000): OpenStore {
+export function localStore(
+  url: string,
+  env: Environment = {},
+  silenceMs = 60_000,
+  warn = (_: string): void => {},
+): OpenStore {
   const location = parseArchiveUrl(url);
   if ('fault' in location) throw new Error(location.fault);
   const address = { file: '127.0.0.1:', s3: env.AWS_ENDPOINT_URL, gs: env.STORAGE_EMULATOR_HOST }[location.scheme];
   assert.match(address ?? '', '127.0.0.1:', 'tests must stay on loopback');
-  const store = openStore(location, env, silenceMs);
+  const store = openStore(location, env, { silenceMs, warn });
   closers.push(() => store.close());
   return store;
 }

@@ -9,12 +9,14 @@ import { s3BucketUrl } from '../../../storage/archive/s3.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { fakeCloudStorage } from '../../support/fakeCloudStorage.ts';
 import { freePort } from '../../support/ports.ts';
+import { slow } from '../../support/seeds.ts';
 import {
   type Calls,
   closeAll,
   failureOf,
   failureOfAll,
   got,
+  kindOf,
   localStore,
   promised,
   type Respond,
@@ -78,6 +80,8 @@ Bucket('says what to do about each error, in the same words each time, and follo
     [refusing(403, 'SignatureDoesNotMatch'), 'the credentials are wrong: check AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN'],
     [refusing(400, 'ExpiredToken'), 'the credentials have expired'],
     [refusing(403, 'AccessDenied'), 'access is denied: allow s3:ListBucket'],
+    [refusing(403, 'InvalidObjectState'), 'an object is in Glacier or another offline storage class: restore it'],
+    [refusing(403, 'AccountProblem'), 'the store refused the request: look up this code'],
     [refusing(403, 'RequestTimeTooSkewed'), "this machine's clock differs"],
     [refusing(409, 'ConditionalRequestConflict'), 'another request changed the object at the same time: try again'],
     [refusing(503, 'SlowDown'), 'the store is limiting the rate'],
@@ -95,7 +99,10 @@ Bucket('explains the errors of Cloud Storage', async () => {
   const failure = (url: string, token?: string): Promise<string> =>
     failureOfAll(promised(localStore(url, { STORAGE_EMULATOR_HOST: host, GOOGLE_OAUTH_ACCESS_TOKEN: token })));
   assert.match(await failure('gs://other', 'secret-token'), 'gs://other: the bucket does not exist');
-  assert.match(await failure('gs://logs', 'old-secret'), 'wrong or has expired: check GOOGLE_OAUTH_ACCESS_TOKEN');
+  assert.match(
+    await failure('gs://logs', 'old-secret'),
+    /wrong or has expired: check GOOGLE_OAUTH_ACCESS_TOKEN, .* an hour.*_TOKEN_FILE/,
+  );
   assert.match(await failure('gs://logs'), 'needs roles/storage.objectUser');
 });
 
@@ -184,6 +191,34 @@ Bucket('follows empty pages, decodes entities, and skips the marker of its own f
     else response.end(token === 'a+b&=' ? page(['p/&quot;&lt;&amp;lt;', 'p/&#65;&#x42;&apos;'], 'more') : '');
   });
   assert.equal(got(await store.list()), { names: ['"<&lt;', "AB'"], isLast: false });
+});
+
+Bucket('lists past the delete markers that a versioned bucket gathers in several days', async () => {
+  const store = await s3That(({ url }, response) => {
+    const at = Number(url.searchParams.get('continuation-token'));
+    response.end(at < 150 ? page([], `${at + 1}`) : page(['p/a']));
+  });
+  assert.equal(got(await store.list()), { names: ['a'], isLast: true });
+});
+
+Bucket('warns once if a deletion only adds a marker', async () => {
+  const server = await standIn(answering(204));
+  const warnings: string[] = [];
+  const env = { ...keys, AWS_ENDPOINT_URL: server.url };
+  const store = promised(localStore('s3://logs/p', env, undefined, (message) => warnings.push(message)));
+  got(await store.remove('a'));
+  assert.equal(warnings, []);
+  server.respond = answering(204, '', { 'x-amz-delete-marker': 'true' });
+  for (const name of ['b', 'c']) got(await store.remove(name));
+  assert.is(warnings.length, 1);
+  assert.match(warnings[0] ?? '', /versioned.*lifecycle rule/);
+});
+
+slow(Bucket)('repeats a write once if the store limits the rate of writes to a name', async () => {
+  const statuses = [429, 412, 429, 429];
+  const store = await s3That((request, response) => answering(statuses.shift() ?? 200)(request, response));
+  assert.is(kindOf(await store.create('probe')), 'exists');
+  assert.match(failureOf(await store.create('probe')), 'the store is limiting the rate');
 });
 
 Bucket('refuses a listing that would skip names or never end', async () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { containerAgentOf } from '../../../storage/archive/awsCredentials.ts';
 import type { Environment } from '../../../storage/archive/backend.ts';
 import { type Lease, renewed } from '../../../storage/archive/credentials.ts';
 import { fakeCloudStorage } from '../../support/fakeCloudStorage.ts';
@@ -125,6 +126,34 @@ Credentials("come from a container's agent, with the authorization token of a fi
   await (await s3With({ ...env, ...keys })).usesIssuedKeys(); // Keys take precedence over the broken agent.
 });
 
+Credentials('are not found at a store that AWS_ENDPOINT_URL also puts in the place of STS', async () => {
+  const { bucket, store } = await s3With({ AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: role });
+  bucket.respond = refusing(405, 'MethodNotAllowed');
+  assert.match(await failureOfAll(store), /AWS_ENDPOINT_URL also applies to STS.*AWS_ENDPOINT_URL_S3/);
+});
+
+// This only computes addresses. It opens no store, so nothing is contacted.
+Credentials('of an ECS task are at the path that ECS sets, unless a full URL is given', () => {
+  const relative = (path: string) => ({ AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path });
+  const urlOf = (env: Environment): string | undefined => containerAgentOf(env)?.url.href;
+  assert.is(urlOf(relative('/v2/credentials/1')), 'http://169.254.170.2/v2/credentials/1');
+  assert.is(urlOf(relative('//other.test/1')), 'http://169.254.170.2//other.test/1');
+  assert.throws(() => urlOf(relative('.other.test/1')), /RELATIVE_URI must start with a slash/);
+  const full = 'http://127.0.0.1:9/keys';
+  assert.is(urlOf({ ...relative('/1'), AWS_CONTAINER_CREDENTIALS_FULL_URI: full }), full);
+  assert.is(urlOf(relative('')), undefined);
+});
+
+Credentials("come from a file with Google's token, which can be replaced without a restart", async () => {
+  const { host } = await standIn(fakeCloudStorage('logs', 'secret-token'));
+  const env = { STORAGE_EMULATOR_HOST: host, GOOGLE_OAUTH_ACCESS_TOKEN_FILE: tokenFile };
+  const store = promised(localStore('gs://logs', env));
+  assert.match(failureOf(await store.create('a')), 'has expired: check the token in GOOGLE_OAUTH_ACCESS_TOKEN_FILE');
+  writeFileSync(tokenFile, 'secret-token\n');
+  got(await store.create('a'));
+  assert.throws(() => localStore('gs://logs', { ...env, GOOGLE_OAUTH_ACCESS_TOKEN: 'secret' }), /not both/);
+});
+
 Credentials("come from Google's metadata server, and are replaced once the store refuses them", async () => {
   const tokens = ['revoked-secret', 'secret-token'];
   const metadata = await standIn(({ url, headers }, response) => {
@@ -140,7 +169,7 @@ Credentials("come from Google's metadata server, and are replaced once the store
   for (const name of ['a', 'b']) got(await store.create(name));
   assert.is(metadata.received.length, 2);
   assert.match(await failureOfAll(open(metadata.host)), 'give this VM or pod a service account (HTTP 404)');
-  assert.match(await failureOfAll(open(`127.0.0.1:${await freePort()}`)), 'set GOOGLE_OAUTH_ACCESS_TOKEN');
+  assert.match(await failureOfAll(open(`127.0.0.1:${await freePort()}`)), 'set GOOGLE_OAUTH_ACCESS_TOKEN_FILE');
 });
 
 Credentials('that are missing or malformed are refused when the store is opened, without their values', async () => {
