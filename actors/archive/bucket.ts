@@ -69,8 +69,8 @@ export class Bucket {
   chunks(timeline: string, after?: ChunkName): Task<ChunkName[]> {
     return this.#list(chunksOf(timeline), after ? nameOfChunk(after) : '', (name) => parseChunkName(timeline, name));
   }
-  deltas(timeline: string): Task<DeltaName[]> {
-    return this.#list(deltasOf(timeline), '', (name) => parseDeltaName(timeline, name));
+  deltas(timeline: string, after = ''): Task<DeltaName[]> {
+    return this.#list(deltasOf(timeline), after, (name) => parseDeltaName(timeline, name));
   }
 
   /** Returns fewer bytes only at the end of the object. */

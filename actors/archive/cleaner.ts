@@ -13,6 +13,8 @@ import type { ArchiveParts, Uploader } from './uploader.ts';
 const checksPerPeriod = 16;
 const maxCheckGapSeconds = 3600;
 const retryMs = 30_000;
+/** A late write can bring back a deleted delta, so all names are listed again this often. */
+const fullListingEveryMs = 86_400_000;
 
 export class Cleaner {
   protected readonly parts: ArchiveParts;
@@ -22,6 +24,8 @@ export class Cleaner {
   #deltasTo: Index = 0;
   #chunksBefore: Index = 0;
   #checked = { time: Number.NEGATIVE_INFINITY, seconds: 0 };
+  /** Listings of deltas resume after this name, because a versioned bucket scans a marker for every delta that was deleted. */
+  #listing = { after: '', until: 0 };
 
   constructor(parts: ArchiveParts, uploader: Pick<Uploader, 'chunksEnd' | 'uploaded' | 'timeline'>) {
     this.parts = parts;
@@ -47,8 +51,21 @@ export class Cleaner {
     const end = this.#uploader.chunksEnd;
     if (!end) return;
     const { configuration, time } = yield* this.parts.local.facts();
-    const { archive, revision } = configuration;
-    if (!archive) return;
+    if (!configuration.archive) return;
+    // An old chunk that cannot be read, such as one in Glacier, must not keep the deltas from being deleted.
+    const error = yield* attempt(this.#checkRetention(configuration.archive, configuration.revision, time));
+    if (end.index > this.#deltasTo) yield* this.deleteDeltas(end.index);
+    this.#deltasTo = end.index;
+    // The new start must be in the bucket first. Otherwise the chunks would look lost to anyone who has only the bucket.
+    const start = this.#uploader.uploaded?.configuration?.archive?.start.index ?? 0;
+    if (start > this.#chunksBefore) {
+      yield* this.deleteChunks(this.timeline, start);
+      this.#chunksBefore = start;
+    }
+    if (error instanceof ArchiveError) throw error;
+  }
+
+  *#checkRetention(archive: ArchiveState, revision: number, time: number): Task {
     const gapSeconds = Math.min(archive.seconds / checksPerPeriod || Number.POSITIVE_INFINITY, maxCheckGapSeconds);
     if (time >= this.#checked.time + gapSeconds || archive.seconds !== this.#checked.seconds) {
       const start = (yield* this.#startByAge(archive, time)) ?? (yield* this.#startOfEarlier(archive));
@@ -56,19 +73,18 @@ export class Cleaner {
       if (start) this.parts.local.report({ type: 'archive.expired', timeline: this.timeline, start, revision });
       else this.#checked = { time, seconds: archive.seconds };
     }
-    if (end.index > this.#deltasTo) yield* this.deleteDeltas(end.index);
-    this.#deltasTo = end.index;
-    // The new start must be in the bucket first. Otherwise the chunks would look lost to anyone who has only the bucket.
-    const start = this.#uploader.uploaded?.configuration?.archive?.start.index ?? 0;
-    if (start <= this.#chunksBefore) return;
-    yield* this.deleteChunks(this.timeline, start);
-    this.#chunksBefore = start;
   }
 
   protected *deleteDeltas(upTo: Index): Task {
-    const { bucket } = this.parts;
-    for (const delta of yield* bucket.deltas(this.timeline))
+    const { bucket, local } = this.parts;
+    const now = local.clock.now();
+    if (now >= this.#listing.until) this.#listing = { after: '', until: now + fullListingEveryMs };
+    let isAnyKept = false;
+    for (const delta of yield* bucket.deltas(this.timeline, this.#listing.after)) {
       if (delta.lastIndex <= upTo) yield* bucket.remove(nameOfDelta(delta));
+      else isAnyKept = true;
+      if (!isAnyKept) this.#listing.after = nameOfDelta(delta);
+    }
   }
 
   /** Deletes the chunks that lie wholly before `start`, oldest first, so that those which remain still join. */

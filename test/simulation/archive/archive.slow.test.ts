@@ -89,6 +89,52 @@ Archive('a node reads on although all the chunks that it had listed have expired
   assert.equal(story.verdict(), []);
 });
 
+Archive('deltas are deleted although the retention cannot read an old chunk (R65)', () => {
+  const story = new ArchiveStory(alone).begin();
+  const { bucket } = story.cluster;
+  story.fill(1, 50);
+  story.trim(1);
+  const old = bucket.names('/chunks/').map((name) => [name, bucket.objects.get(name) as Buffer] as const);
+  for (const [name] of old) bucket.objects.set(name, Buffer.alloc(20));
+  story.order(1, { archive: { seconds: 86_400 } });
+  story.fill(1, 1);
+  story.run(500);
+  const deltas = bucket.names('/deltas/');
+  story.trim(1);
+  story.run(31_000);
+  assert.match(story.lines('archive_cleanup_failed')[0]?.message ?? '', 'is corrupt');
+  assert.ok(deltas.length > 0);
+  assert.equal(
+    deltas.filter((name) => bucket.objects.has(name)),
+    [],
+  );
+});
+
+Archive('the cleaner does not list deleted deltas again, because a versioned bucket has a marker for each', () => {
+  const story = new ArchiveStory(alone).begin();
+  const { bucket } = story.cluster;
+  const deltasOfChunk = (): string[] => {
+    story.fill(1, 1);
+    story.run(500);
+    const names = bucket.names('/deltas/');
+    story.trim(1);
+    story.run(500);
+    return names;
+  };
+  const [first = ''] = deltasOfChunk();
+  assert.equal(bucket.names('/deltas/').includes(first), false);
+  // An object in the place of the marker shows whether a listing comes by.
+  bucket.objects.set(first, Buffer.alloc(0));
+  const later = deltasOfChunk();
+  assert.ok(later.length > 1);
+  assert.equal(
+    later.filter((name) => bucket.objects.has(name)),
+    [first],
+  );
+  restart(story, 1);
+  assert.not(bucket.objects.has(first), 'a new leader lists everything');
+});
+
 Archive('history starts later if an earlier timeline has expired it, even one that is not the oldest (R67)', () => {
   const story = new ArchiveStory(alone).begin();
   const grow = (): void => {
