@@ -3,10 +3,15 @@
  * update never stops the next node while this one is still catching up.
  *
  * It then stays ready, even without a majority: it can still serve reads, and its errors say more than a refused connection.
+ *
+ * With `?leader=required`, a node that loses its leader is unready until it has caught up again. That takes a node that is cut off
+ * out of its Service. It cannot tell this from the loss of all the others, so without a majority no node is ready.
  */
 import type { Context } from 'koa';
 import type { NodeFacade } from '../../actors/facade.ts';
-import { sendJson } from '../answer/answer.ts';
+import type { NodeStatus } from '../../actors/status.ts';
+import { refuse, sendJson } from '../answer/answer.ts';
+import { HttpError } from '../answer/errors.ts';
 
 /** Shorter than a second, which is the default timeout of a Kubernetes probe. */
 const readTimeoutMs = 800;
@@ -24,13 +29,25 @@ async function whyNotReady(node: NodeFacade): Promise<NotReadyReason | null> {
   return node.cluster().nodes.some(({ role }) => role === 'joins') ? 'no_vote' : null;
 }
 
+const reachesLeader = ({ leaderId, peers }: NodeStatus): boolean =>
+  leaderId !== null && !peers.some(({ id, up }) => id === leaderId && !up);
+
 export function readinessRoute(node: NodeFacade): (ctx: Context) => Promise<void> {
-  let isReady = false;
+  // The read is not repeated while a leader is in reach. Under load it could time out on all nodes at once.
+  let [wasReady, isCaughtUp] = [false, false];
+  const check = async (): Promise<NotReadyReason | null> => {
+    const reason = await whyNotReady(node);
+    if (reason === null) [wasReady, isCaughtUp] = [true, true];
+    return reason;
+  };
   return async (ctx) => {
-    const reason = isReady ? null : await whyNotReady(node);
-    isReady ||= reason === null;
-    const { nodeId } = node.status();
-    if (isReady) sendJson(ctx, 200, { status: 'ready', node_id: nodeId });
-    else sendJson(ctx, 503, { status: 'not_ready', reason, node_id: nodeId });
+    const { leader } = ctx.query;
+    if (leader !== undefined && leader !== 'required')
+      return refuse(ctx, new HttpError('PARAMETER_INVALID', 'leader must be "required", or be left out'));
+    const status = node.status();
+    isCaughtUp &&= reachesLeader(status);
+    const reason = (leader ? isCaughtUp : wasReady) ? null : await check();
+    if (reason === null) sendJson(ctx, 200, { status: 'ready', node_id: status.nodeId });
+    else sendJson(ctx, 503, { status: 'not_ready', reason, node_id: status.nodeId });
   };
 }

@@ -1,4 +1,5 @@
 /** The operations that report a node's own status. */
+import { query } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { jsonAnswer, type Operation, text } from './vocabulary.ts';
 
@@ -46,11 +47,18 @@ const ready: Operation = {
   group: 'node',
   summary: { en: 'Check readiness, for Kubernetes', es: 'Comprobar si el nodo está listo, para Kubernetes' },
   description: 'Succeeds once the node votes and has caught up with the leader, and from then on until the node stops.',
+  parameters: [
+    query(
+      'leader',
+      { type: 'string', enum: ['required'] },
+      'Also fail from when the node loses its leader until it has caught up again.',
+    ),
+  ],
   answers: [
     jsonAnswer(200, 'The node is ready.', schema('Ready')),
-    jsonAnswer(503, 'The node is not ready yet.', schema('NotReady')),
+    jsonAnswer(503, 'The node is not ready.', schema('NotReady')),
   ],
-  errors: [],
+  errors: ['PARAMETER_INVALID'],
   examples: [{ path: '/health/ready', status: 200, answer: { status: 'ready', node_id: 8001 } }],
 };
 

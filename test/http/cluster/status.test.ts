@@ -189,6 +189,34 @@ Status(
     assert.is(await probe(), '200 ready');
   },
 );
+Status('is unready from a cut until it has caught up, if the probe requires a leader', { nodes: 3 }, async (world) => {
+  const { cluster } = world;
+  const probe = async (id: number, query = '?leader=required'): Promise<string> => {
+    const answer = await fetch(`${cluster.node(id).url}/health/ready${query}`);
+    const { status, reason, code } = (await answer.json()) as Record<string, string>;
+    return `${answer.status} ${code ?? reason ?? status}`;
+  };
+  assert.equal([await probe(2), await probe(3)], ['200 ready', '200 ready']);
+  cluster.cut(3);
+  await cluster.advance(5000);
+  assert.equal([await probe(2), await probe(3), await probe(3, '')], ['200 ready', '503 no_leader', '200 ready']);
+  cluster.heal();
+  await cluster.settle();
+  assert.is(await probe(3), '200 ready');
+  assert.is(await probe(3, '?leader=yes'), '400 PARAMETER_INVALID');
+});
+Status('must catch up again after it has lost its leader, but not while it has one', async ({ url, node }) => {
+  const probe = async (): Promise<number> => (await fetch(`${url}/health/ready?leader=required`)).status;
+  assert.is(await probe(), 200);
+  node.readError = requestError('LOG_NOT_CAUGHT_UP');
+  assert.is(await probe(), 200, 'slow reads must not take a busy cluster out of its Service');
+  node.statusPatch = { leaderId: 3, peers };
+  assert.is(await probe(), 503, 'the leader does not answer');
+  node.statusPatch = {};
+  assert.is(await probe(), 503);
+  node.readError = undefined;
+  assert.is(await probe(), 200);
+});
 Status('returns the leader as a number or null, and the state as text', async ({ url, node, timeOf }) => {
   node.fill(['a', 'b']);
   assert.is(await (await fetch(`${url}/leader`)).json(), 1);
