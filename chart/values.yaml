@@ -1,6 +1,9 @@
 # The number of nodes: 1, 3, 5 or 7. Before you lower it, remove the departing voters (docs/kubernetes.md).
 replicas: 3
 
+# The name of the Service, the pods and their volumes. The default is the release's name. A new name starts an empty log.
+fullnameOverride: ''
+
 image:
   # Required. No image is published: build and push your own with `npm run image`.
   repository: ''
@@ -47,6 +50,11 @@ resources:
     cpu: 250m
     memory: 512Mi
 
+# With true, a pod without a leader stays in the Service: reads go on without a majority, but a cut-off pod keeps its clients.
+readyWithoutLeader: false
+# With true, the pods set no user or group id, so that OpenShift can assign them.
+openShift: false
+
 # With false, pods may share a host, so the loss of one host can stop the log.
 onePodPerHost: true
 # The default spreads the pods over zones where it can.
@@ -57,7 +65,7 @@ tolerations: []
 priorityClassName: ''
 podAnnotations: {}
 
-# The account is named after the release.
+# The account has the same name as the Service.
 serviceAccount:
   # For workload identity: `eks.amazonaws.com/role-arn` on EKS, or `iam.gke.io/gcp-service-account` on GKE.
   annotations: {}
@@ -79,5 +87,5 @@ podMonitor:
   tokenKey: api-token
   # The key in tlsSecret of the authority's certificate. Set it to '' for a public authority.
   caKey: ca.crt
-  # A name in the certificate. The default is RELEASE.NAMESPACE.svc.
+  # A name in the certificate. The default is SERVICE.NAMESPACE.svc.
   serverName: ''

@@ -1,16 +1,18 @@
 {{/* The settings that the nodes share with the restore Job. */}}
 
 {{- define "distributed-log.pod" -}}
-serviceAccountName: {{ .Release.Name | quote }}
+serviceAccountName: {{ include "distributed-log.name" . | quote }}
 # Workload identity still works: EKS mounts a token of its own, and GKE uses its metadata server.
 automountServiceAccountToken: false
 # Otherwise a Service named `peer` would set PEER_PORT to a URL.
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
+  {{- if not .Values.openShift }}
   runAsUser: 1000
   runAsGroup: 1000
   fsGroup: 1000
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- range $field := list "nodeSelector" "tolerations" "priorityClassName" "imagePullSecrets" }}
@@ -47,7 +49,7 @@ resources: {{- toYaml .Values.resources | nindent 2 }}
 
 {{- define "distributed-log.archiveEnv" -}}
 {{- with .Values.archive }}
-{{- range $name, $value := dict "ARCHIVE_URL" .url "AWS_ENDPOINT_URL" .endpoint "AWS_REGION" .region }}
+{{- range $name, $value := dict "ARCHIVE_URL" .url "AWS_ENDPOINT_URL_S3" .endpoint "AWS_REGION" .region }}
 {{- if $value }}
 {{ $name }}: {{ quote $value }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "distributed-log.name" . }}
 {{- $peers := list }}
 {{- range $id := untilStep 1 (int (add1 .Values.replicas)) 1 }}
 {{- $peers = append $peers (printf "%d@%s-%d.%s-peers.%s.svc.%s:9000" $id $name $id $name $.Release.Namespace $.Values.clusterDomain) }}

@@ -2,7 +2,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "distributed-log.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- merge (include "distributed-log.labels" . | fromYaml) .Values.podMonitor.labels | toYaml | nindent 4 }}
 spec:
@@ -18,7 +18,7 @@ spec:
       scheme: https
       tlsConfig:
         # Prometheus dials the pod's IP address, which is not in the certificate.
-        serverName: {{ .Values.podMonitor.serverName | default (printf "%s.%s.svc" .Release.Name .Release.Namespace) | quote }}
+        serverName: {{ .Values.podMonitor.serverName | default (printf "%s.%s.svc" (include "distributed-log.name" .) .Release.Namespace) | quote }}
         {{- with .Values.podMonitor.caKey }}
         ca:
           secret: {name: {{ $.Values.tlsSecret | quote }}, key: {{ quote . }}}
@@ -27,6 +27,6 @@ spec:
       # The alerts and the Grafana dashboard use these labels. A pod keeps its name when its address changes.
       relabelings:
         - {action: replace, targetLabel: job, replacement: distributed-log}
-        - {action: replace, targetLabel: cluster, replacement: {{ printf "%s/%s" .Release.Namespace .Release.Name | quote }}}
+        - {action: replace, targetLabel: cluster, replacement: {{ printf "%s/%s" .Release.Namespace (include "distributed-log.name" .) | quote }}}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 {{- end }}

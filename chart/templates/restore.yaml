@@ -11,7 +11,7 @@ appear only with `helm template --api-versions restore`, and no value can make t
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "distributed-log.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "distributed-log.labels" . | nindent 4 }}
   annotations: {{- merge $adoption .Values.serviceAccount.annotations | toYaml | nindent 4 }}
@@ -20,7 +20,7 @@ metadata:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: data-{{ .Release.Name }}-1
+  name: data-{{ include "distributed-log.name" . }}-1
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "distributed-log.selector" . | nindent 4 }}
 spec: {{- include "distributed-log.claim" . | nindent 2 }}
@@ -28,7 +28,7 @@ spec: {{- include "distributed-log.claim" . | nindent 2 }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-restore
+  name: {{ include "distributed-log.name" . }}-restore
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "distributed-log.labels" . | nindent 4 }}
 spec:
@@ -62,5 +62,5 @@ spec:
             - {name: data, mountPath: /data}
       volumes:
         - name: data
-          persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-1}
+          persistentVolumeClaim: {claimName: data-{{ include "distributed-log.name" . }}-1}
 {{- end }}

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "distributed-log.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "distributed-log.labels" . | nindent 4 }}
 spec:

@@ -10,11 +10,11 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ include "distributed-log.name" . | quote }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "distributed-log.labels" . | nindent 4 }}
 spec:
-  serviceName: {{ .Release.Name }}-peers
+  serviceName: {{ include "distributed-log.name" . }}-peers
   replicas: {{ .Values.replicas }}
   # A pod's ordinal is its node id, and ids start at 1.
   ordinals: {start: 1}
@@ -42,7 +42,7 @@ spec:
             {{- with .Values.archive.existingSecret }}
             - secretRef: {name: {{ quote . }}}
             {{- end }}
-            - configMapRef: {name: {{ .Release.Name }}-peers}
+            - configMapRef: {name: {{ include "distributed-log.name" . }}-peers}
           env:
             - name: NODE_ID
               valueFrom:
@@ -60,7 +60,11 @@ spec:
             {{- include "distributed-log.env" . | nindent 12 }}
           # There is no liveness or startup probe. A node exits when its disk fails, and a restart does not help one that is catching up.
           readinessProbe:
-            httpGet: {path: /health/ready, port: clients, scheme: {{ if .Values.tlsSecret }}HTTPS{{ else }}HTTP{{ end }}}
+            httpGet:
+              path: /health/ready{{ if not .Values.readyWithoutLeader }}?leader=required{{ end }}
+              port: clients
+              scheme: {{ if .Values.tlsSecret }}HTTPS{{ else }}HTTP{{ end }}
+            # A pod turns unready after three failures in a row, which an election is too short to cause.
             periodSeconds: 2
             timeoutSeconds: 5
           # The node keeps serving until the Service has stopped sending it new connections.
@@ -90,5 +94,8 @@ spec:
           secret: {secretName: {{ quote . }}}
         {{- end }}
   volumeClaimTemplates:
-    - metadata: {name: data}
+    # The API server adds these two fields, so without them Argo CD reports a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
       spec: {{- include "distributed-log.claim" . | nindent 8 }}

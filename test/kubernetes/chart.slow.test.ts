@@ -1,6 +1,7 @@
 /** Renders the Helm chart and checks its manifests. `npm run test:kubernetes` runs them on a real Kubernetes. */
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -30,7 +31,10 @@ const helm = (words: readonly string[], values: object): SpawnSyncReturns<string
 const restoreFlags = ['--api-versions=restore', '--show-only=templates/restore.yaml'];
 
 function render(values: object = {}, release = 'log', flags: readonly string[] = []): Manifests {
-  const { status, stdout, stderr } = helm(['template', release, '--kube-version=1.31.0', ...flags], values);
+  return manifestsOf(helm(['template', release, '--kube-version=1.31.0', ...flags], values));
+}
+
+function manifestsOf({ status, stdout, stderr }: SpawnSyncReturns<string>): Manifests {
   assert.is(status, 0, stderr);
   const manifests = parseAllDocuments(stdout).map((document): Yaml => {
     assert.equal(document.errors, []);
@@ -114,7 +118,7 @@ run('lets the nodes meet before they are ready, and stops them one at a time', (
   const target = (name: string): number => node.ports.find((one: Yaml) => one.name === name).containerPort;
   assert.equal([clients.ports[0].port, target(clients.ports[0].targetPort)], [8080, port]);
   assert.is(target(peers.ports[0].targetPort), peerPort);
-  assert.equal(node.readinessProbe.httpGet, { path: '/health/ready', port: 'clients', scheme: 'HTTP' });
+  assert.equal(node.readinessProbe.httpGet, { path: '/health/ready?leader=required', port: 'clients', scheme: 'HTTP' });
   assert.not(node.livenessProbe ?? node.startupProbe);
   assert.is(node.env.find(({ name }: Yaml) => name === 'AUTO_VOTE').value, '1');
   assert.is(node.lifecycle.preStop.sleep.seconds, 5);
@@ -224,11 +228,50 @@ run("passes on the user's settings", () => {
   );
 });
 
+run('can leave the user ids to OpenShift, and keep pods without a leader in the Service', () => {
+  const { securityContext, containers } = podOf(render({ openShift: true, readyWithoutLeader: true })).spec;
+  assert.equal(Object.keys(securityContext), ['runAsNonRoot', 'fsGroupChangePolicy', 'seccompProfile']);
+  assert.is(containers[0].readinessProbe.httpGet.path, '/health/ready');
+});
+
+// The API server adds apiVersion and kind itself, and ignores them when it checks that the template has not changed.
+run('has the claim template of 0.8.0, which no upgrade may change, in the form that Argo CD reads back', () => {
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '10Gi' } } };
+  assert.equal(render()['StatefulSet/log'].spec.volumeClaimTemplates, [
+    { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' }, spec },
+  ]);
+});
+
+run('works as a dependency with a condition, under a name of its own', () => {
+  const parent = mkdtempSync(join(tmpdir(), 'parent-'));
+  const values = { ...required, archive, tlsSecret: 'cert', podMonitor: { enabled: true } };
+  const renderParent = (own: object): Manifests => {
+    const input = JSON.stringify({ 'distributed-log': { ...values, ...own } });
+    const words = ['template', 'store', parent, '--namespace=shop', '--kube-version=1.31.0', '--values=-'];
+    return manifestsOf(spawnSync('helm', words, { input, encoding: 'utf8' }));
+  };
+  try {
+    cpSync(chart, join(parent, 'charts/distributed-log'), { recursive: true });
+    const dependencies = [{ name: 'distributed-log', version: '*', condition: 'distributed-log.enabled' }];
+    writeFileSync(
+      join(parent, 'Chart.yaml'),
+      JSON.stringify({ apiVersion: 'v2', name: 'store', version: '1.0.0', dependencies }),
+    );
+    assert.equal(renderParent({ enabled: true, fullnameOverride: 'log' }), render(values));
+    assert.ok(renderParent({})['StatefulSet/store'], 'another default name would leave existing volumes behind');
+  } finally {
+    rmSync(parent, { recursive: true });
+  }
+  const restore = render({ archive, fullnameOverride: 'log' }, 'store', restoreFlags);
+  assert.equal(Object.keys(restore), ['ServiceAccount/log', 'PersistentVolumeClaim/data-log-1', 'Job/log-restore']);
+  assert.is(restore['ServiceAccount/log'].metadata.annotations['meta.helm.sh/release-name'], 'store');
+});
+
 run('gives the nodes the archive and its credentials', () => {
   const manifests = render({ archive });
   const { location, env } = configOf(manifests, 1).archive!;
   assert.is(location.url, 's3://logs/shop');
-  assert.equal(env, { AWS_ENDPOINT_URL: 'https://s3.test', AWS_REGION: 'eu-west-1' });
+  assert.equal(env, { AWS_ENDPOINT_URL_S3: 'https://s3.test', AWS_REGION: 'eu-west-1' });
   assert.equal(podOf(manifests).spec.containers[0].envFrom[0], { secretRef: { name: 'aws' } });
   // An empty variable would keep EKS from setting it.
   const bare = render({ archive: { url: 'gs://logs' } });
@@ -295,6 +338,9 @@ run('refuses what cannot work, and names it', () => {
   assert.match(refusal({ archive: { url: 'file:///archive' } }), /schema[\s\S]*url/);
   assert.match(refusal({ archive: { existingSecret: 'aws' } }), 'archive.url is not set');
   assert.match(refusal({ archive, env: { AWS_REGION: 'us-east-1' } }), 'env.AWS_REGION conflicts');
+  assert.match(refusal({ archive: { url: 'gs://logs', endpoint: 'https://s3.test' } }), 'archive.endpoint is only');
+  assert.match(refusal({ enabled: false }), 'enabled=false has no effect');
+  assert.match(refusal({ fullnameOverride: 'my.log' }), 'at most 52 characters');
   assert.match(refusal({}, 'log', '1.30.0'), 'kubeVersion');
   for (const name of ['1log', 'my.log', 'x'.repeat(53)]) assert.match(refusal({}, name), 'at most 52 characters');
   assert.ok(render({}, 'x'.repeat(52))[`StatefulSet/${'x'.repeat(52)}`]);
