@@ -131,7 +131,10 @@ export interface Message {
 /** The committed state of the streams at this node. Use it at once, because the table changes with the next commit. */
 export interface StreamsView {
   readonly kind: 'view';
-  readonly table: Pick<StreamTable, 'size' | 'rows' | 'get' | 'named' | 'sourceOf' | 'groups'>;
+  readonly table: Pick<
+    StreamTable,
+    'size' | 'rows' | 'get' | 'named' | 'sourceOf' | 'producersOf' | 'producerCount' | 'groups'
+  >;
   /** The log format that the cluster has agreed on. */
   readonly format: number;
   readonly commit: Lamport;

@@ -12,7 +12,7 @@ import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './
 import { FailureLog, pathOf } from './answer/failureLog.ts';
 import { createGuard } from './auth/guards.ts';
 import { rightsFor } from './auth/rights.ts';
-import { routeRights } from './auth/routeRights.ts';
+import { type AddRoute, routeRights } from './auth/routeRights.ts';
 import { endSession, getSession, postSession } from './auth/session.ts';
 import { cut, heal, killNode, pause, revive } from './chaosRoutes.ts';
 import { getArchiveProgress } from './cluster/archiveRoute.ts';
@@ -33,6 +33,7 @@ import { getMessage, getMessages, getRelation } from './messages/reads.ts';
 import { postMessage, postMessages } from './messages/writes.ts';
 import { getMetrics, resetMetrics } from './metrics/metrics.ts';
 import { discardRest } from './request/body.ts';
+import { optionCheck } from './request/options.ts';
 import { addStreamRoutes, directStreamRoute } from './streams/routes.ts';
 
 type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
@@ -84,10 +85,11 @@ export function createHandlers(edge: Edge): Handlers {
   const care = createRequestWrapper(edge);
   const answerByKoa = createApp(edge, care).callback();
   const needs = rightsFor('POST', '/');
+  const optionErrorOf = optionCheck('POST', '/');
   const root: DirectRoute = {
     pattern: '/',
     handle: (exchange) => {
-      const refusal = edge.access.refusalOf(exchange.req, needs);
+      const refusal = edge.access.refusalOf(exchange.req, needs) ?? optionErrorOf(exchange.req);
       return refusal ? refuse(exchange, refusal) : postMessage(edge, exchange);
     },
   };
@@ -110,17 +112,18 @@ export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
   const app = new Koa();
   app.context.logId = () => edge.node.logId();
   const router = new Router();
+  const add: AddRoute = (method, path, handle) =>
+    void router.register(path, [method], [routeRights(edge, method, path), handle]);
   for (const [path, handler] of edge.kill ? [...posts, ...chaosPosts] : posts)
-    router.post(path, routeRights(edge, 'POST', path), (ctx) => handler(edge, ctx));
-  router.patch('/cluster', routeRights(edge, 'PATCH', '/cluster'), (ctx) => patchCluster(edge, ctx));
-  for (const [path, handler] of gets) router.get(path, routeRights(edge, 'GET', path), (ctx) => handler(edge, ctx));
-  const getReady = readinessRoute(edge.node);
-  router.get('/health/ready', routeRights(edge, 'GET', '/health/ready'), (ctx) => getReady(ctx));
-  addStreamRoutes(router, edge);
-  addGroupRoutes(router, edge);
+    add('POST', path, (ctx) => handler(edge, ctx));
+  add('PATCH', '/cluster', (ctx) => patchCluster(edge, ctx));
+  for (const [path, handler] of gets) add('GET', path, (ctx) => handler(edge, ctx));
+  add('GET', '/health/ready', readinessRoute(edge.node));
+  addStreamRoutes(add, edge);
+  addGroupRoutes(add, edge);
   const docs = new Docs(edge);
-  router.get('/openapi.json', routeRights(edge, 'GET', '/openapi.json'), (ctx) => docs.openApi(ctx));
-  router.get('/docs', routeRights(edge, 'GET', '/docs'), (ctx) => docs.page(ctx));
+  add('GET', '/openapi.json', (ctx) => docs.openApi(ctx));
+  add('GET', '/docs', (ctx) => docs.page(ctx));
 
   app.use((ctx, next) =>
     care(

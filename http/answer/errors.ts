@@ -65,7 +65,7 @@ export const errors = {
   KEY_REUSED: {
     status: 422,
     error: 'Idempotency key reused',
-    hint: 'This Idempotency-Key was already used with a different body. Use a new key for each write.',
+    hint: 'Use a new key for each write. All clients and tokens share the keys, so begin yours with a prefix of your own.',
   },
   KEY_EXPIRED: {
     status: 409,
@@ -230,7 +230,11 @@ export const errors = {
     error: 'Stream not found',
     hint: 'Create the stream with PUT first. It may also have been deleted, or have expired.',
   },
-  STREAM_GONE: { status: 410, error: 'Stream deleted', hint: 'Read one of its forks, or use another name.' },
+  STREAM_GONE: {
+    status: 410,
+    error: 'Stream deleted',
+    hint: 'Use another name, or free this one by deleting its forks. GET /v1/streams shows them with forked_from.',
+  },
   STREAM_CONFLICT: {
     status: 409,
     error: 'Stream conflict',
@@ -258,6 +262,11 @@ export const errors = {
     error: 'Sequence conflict',
     hint: 'Send the writes in the order of their sequence numbers.',
   },
+  PRODUCER_UNKNOWN: {
+    status: 400,
+    error: 'Producer unknown',
+    hint: 'The stream has forgotten this producer, or never got its Producer-Seq 0. Check which of its messages are stored, and then start a higher Producer-Epoch at Producer-Seq 0.',
+  },
   PRODUCER_FENCED: {
     status: 403,
     error: 'Producer fenced',
@@ -269,7 +278,11 @@ export const errors = {
     error: 'Group differs',
     hint: "A group's streams cannot be changed. Use another name, or delete the group first.",
   },
-  GROUP_LIMIT: { status: 403, error: 'Group limit reached', hint: 'Delete consumer groups that are no longer needed.' },
+  GROUP_LIMIT: {
+    status: 403,
+    error: 'Group limit reached',
+    hint: 'Delete consumer groups that are no longer needed. A token with write=dead/GROUP can create only that group.',
+  },
   LEASE_LOST: {
     status: 409,
     error: 'Lease lost',

@@ -70,6 +70,7 @@ export class Access {
   readonly #nowMs: () => number;
   #named: readonly NamedToken[] | undefined;
   #byDigest: ReadonlyMap<string, Caller> = new Map();
+  #keyGrants: readonly Grant[] = [];
   readonly #known = new Map<string, Caller>();
 
   constructor({ apiToken, tokens, tokenFor, sessionSecret }: AccessOptions, nowMs: () => number = Date.now) {
@@ -86,6 +87,7 @@ export class Access {
   }
   #use(tokens: readonly NamedToken[] | undefined): void {
     this.#named = tokens;
+    this.#keyGrants = [...new Set(tokens?.flatMap(({ may }) => may.filter((grant) => grant.startsWith('key:'))))];
     this.#known.clear();
     const callers = new Map<string, Caller>((tokens ?? []).map((token) => [token.digest, token]));
     if (this.#ownKey) callers.set(this.#ownKey.toString('hex'), this.#owner);
@@ -107,6 +109,16 @@ export class Access {
       'RIGHT_MISSING',
       `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,
     );
+  }
+
+  /**
+   * Refuses an idempotency key that is reserved for other tokens. Keys are never rewritten for a token, because a retry with a
+   * rotated token, or at an older node, would then become a second write.
+   */
+  keyRefusalOf(req: IncomingMessage, key: string | undefined): HttpError | undefined {
+    if (key === undefined || this.#keyGrants.length === 0 || this.callerOf(req) === this.#owner) return undefined;
+    const reserving = this.#keyGrants.filter((grant) => covers(grant, `key:${key}`));
+    return reserving.length > 0 ? this.refusalOf(req, reserving) : undefined;
   }
 
   #asks(req: IncomingMessage): boolean {

@@ -1,6 +1,13 @@
 /** The rule that compares rights, for the node and the dashboard alike. Pure. */
 import type { Grant } from './rights.ts';
 
-/** A call on a stream needs a grant with the stream's name, or with the whole prefix that it reads. Plain rights cover them all. */
-export const covers = (held: Grant, needed: Grant): boolean =>
-  held === needed || needed.startsWith(held.includes(':') ? held : `${held}:`);
+/** The grant that a call needs for one stream, or for a prefix such as `orders/*`. */
+export const grantFor = (right: 'read' | 'write', streams: string): Grant =>
+  streams.endsWith('*') ? `${right}:${streams.slice(0, -1)}` : `${right}=${streams}`;
+
+/** A plain right covers all streams, a prefix covers the names and prefixes that begin with it, and a name covers only itself. */
+export function covers(held: Grant, needed: Grant): boolean {
+  if (held === needed) return true;
+  if (/^\w+=/.test(held)) return false;
+  return needed.replace(/^(\w+)=/, '$1:').startsWith(held.includes(':') ? held : `${held}:`);
+}

@@ -92,7 +92,8 @@ export function createGuard(options: GuardOptions): Guard {
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
     if ((isWrite(req) || opensReads(req)) && !isAllowedOrigin(req))
       return new HttpError('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
-    return options.access.refusalOf(req) ?? refusePrecondition(req);
+    const key = isWrite(req) ? headers['idempotency-key']?.toString() : undefined;
+    return options.access.refusalOf(req) ?? options.access.keyRefusalOf(req, key) ?? refusePrecondition(req);
   };
 }
 

@@ -1,7 +1,7 @@
 /**
  * Authorization: the rights that a token can have, and the rights that each call needs. Pure.
  *
- * Calls that are not listed here need `read` for GET and `admin` otherwise, so a new route is protected by default.
+ * A route that is not listed here cannot be served, so a new one is never open by accident.
  */
 
 /** Which calls need a token: only writes, or all except the few that reveal nothing from the log. */
@@ -10,8 +10,11 @@ export type TokenFor = 'writes' | 'all';
 export const rights = ['metrics', 'read', 'write', 'admin'] as const;
 export type Right = (typeof rights)[number];
 
-/** A right, which may be limited to the streams whose names begin with a prefix, as in `read:orders/`. */
-export type Grant = Right | `${'read' | 'write'}:${string}`;
+/**
+ * A right, which may be limited to a prefix of stream names (`read:orders/`) or to one name (`read=orders`). `key:PREFIX` reserves
+ * idempotency keys, and `no-fork` allows forks only of streams that the token may write.
+ */
+export type Grant = Right | `${'read' | 'write'}${':' | '='}${string}` | `key:${string}` | 'no-fork';
 
 export interface Caller {
   readonly name: string;
@@ -21,22 +24,32 @@ export interface Caller {
 /** These routes show nodes and their state but no messages, so operators who may not read the log can use them too. */
 const aboutNodes = ['/cluster', '/incidents', '/leader', '/state', '/lamport_time', '/openapi.json', '/docs'];
 
-const needed: ReadonlyMap<string, readonly Right[]> = new Map<string, readonly Right[]>([
-  ['GET /metrics', rights],
-  ['POST /session', []],
-  ['POST /session/end', []],
-  ['POST /', ['write']],
-  ['POST /messages', ['write']],
-  ['GET /append', ['write']],
-  ...aboutNodes.map((path): [string, readonly Right[]] => [`GET ${path}`, ['read', 'admin']]),
-]);
-const toRead: readonly Right[] = ['read'];
 const toChange: readonly Right[] = ['admin'];
+const each = (method: string, paths: readonly string[], needs: readonly Right[]) =>
+  paths.map((path) => [`${method} ${path}`, needs] as const);
+const groupCalls = ['claim', 'ack', 'fail', 'renew'].map((call) => `/v1/groups/:name/${call}`);
+
+const needed: ReadonlyMap<string, readonly Right[]> = new Map([
+  ...each('GET', ['/metrics'], rights),
+  ...each('GET', aboutNodes, ['read', 'admin']),
+  ...each('GET', ['/messages', '/messages/:id', '/messages/:a/relation/:b', '/live', '/inspect'], ['read']),
+  ...each('GET', ['/cluster/archive', '/health', '/health/live', '/health/ready', '/session'], ['read']),
+  ...each('GET', ['/append'], ['write']),
+  ...each('POST', ['/', '/messages'], ['write']),
+  ...each('POST', ['/session', '/session/end'], []),
+  ...each('POST', ['/kill', '/metrics/reset', '/chaos/pause', '/chaos/cut', '/chaos/revive', '/chaos/heal'], toChange),
+  ...each('PATCH', ['/cluster'], toChange),
+  // The handlers of these routes check the rights to each stream that a call names.
+  ...['GET', 'PUT', 'DELETE'].flatMap((method) => each(method, ['/v1/stream/*name', '/v1/groups/:name'], [])),
+  ...each('GET', ['/v1/streams', '/v1/groups'], []),
+  ...each('POST', ['/v1/stream/*name', '/v1/append', ...groupCalls], []),
+]);
 
 /** Any one of the returned rights is enough; if there are none, any valid token is. `route` is the router's path pattern. */
 export function rightsFor(method: string, route: string): readonly Right[] {
-  const asked = method === 'HEAD' ? 'GET' : method;
-  return needed.get(`${asked} ${route}`) ?? (asked === 'GET' ? toRead : toChange);
+  const needs = needed.get(`${method === 'HEAD' ? 'GET' : method} ${route}`);
+  if (!needs) throw new Error(`no rights are listed for ${method} ${route}: add it to http/auth/rights.ts`);
+  return needs;
 }
 
 /** Whether the call changes the cluster or injects a fault. Such calls go to the audit log (auditLog.ts). */

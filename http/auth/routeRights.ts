@@ -1,13 +1,18 @@
 /** Checks the rights of a valid token for each route. guards.ts has already refused callers without one. */
 
-import type { RouterMiddleware } from '@koa/router';
+import type { RouterContext, RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
 import type { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { optionCheck } from '../request/options.ts';
 import { writeAuditLog } from './auditLog.ts';
 import { type Grant, isAudited, rightsFor } from './rights.ts';
+
+export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+/** Adds a route behind `routeRights`. It is the only way to reach the router. */
+export type AddRoute = (method: Method, path: string, handle: (ctx: RouterContext) => Promise<void> | void) => void;
 
 /** Checks that the caller has one of these rights. The call is remembered, so that it ends if its token is withdrawn. */
 export function requireRights(
@@ -20,16 +25,13 @@ export function requireRights(
   return refusal;
 }
 
-/** Returns the middleware that runs before the route's handler. It also writes the audit log. */
-export function routeRights(
-  edge: Pick<Edge, 'access' | 'log'>,
-  method: 'GET' | 'POST' | 'PATCH',
-  path: string,
-): RouterMiddleware {
+/** Returns the middleware that runs before the route's handler. It also checks the options, and writes the audit log. */
+export function routeRights(edge: Pick<Edge, 'access' | 'log'>, method: Method, path: string): RouterMiddleware {
   const needs = rightsFor(method, path);
   const isLogged = isAudited(method, path);
+  const optionErrorOf = optionCheck(method, path);
   return async (ctx, next) => {
-    const refusal = requireRights(edge, ctx, needs);
+    const refusal = requireRights(edge, ctx, needs) ?? optionErrorOf(ctx.req);
     try {
       if (refusal) return refuse(ctx, refusal);
       await next();

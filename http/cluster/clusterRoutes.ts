@@ -11,6 +11,7 @@ import { abandon, refuse, sendJson } from '../answer/answer.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import type { Edge } from '../edge.ts';
+import { lamportTimeOf } from '../request/lamportTime.ts';
 import { objectIn } from '../request/objectBody.ts';
 import { parseInteger } from '../request/query.ts';
 import { leaderTooOld } from './clusterAdvice.ts';
@@ -30,6 +31,8 @@ export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
   const { node, log, limits, bodyRoom: room, access } = edge;
   // If tokens are configured, auth/guards.ts has already checked this one. Without tokens, only local callers are allowed.
   if (!access.isNeeded && !isLocal(ctx)) return refuse(ctx, onlyHere());
+  const token = lamportTimeOf(node, ctx.req); // A change that is meant for another log must not apply to this one.
+  if (token instanceof HttpError) return refuse(ctx, token);
   const revision = revisionIn(ctx.req.headers['if-match']);
   if (revision instanceof HttpError) return refuse(ctx, revision);
   const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });

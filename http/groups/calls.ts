@@ -6,6 +6,7 @@ import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import type { Refusal } from '../../actors/protocol/streams/operations.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
+import { grantFor } from '../auth/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { type FailureReason, failureOf } from '../streams/answers.ts';
@@ -13,16 +14,17 @@ import { viewAt } from '../streams/views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
 
-/** If only writes need a token, anyone may read, so a token needs no right for that. */
-export const denialToLook = ({ access }: Needs, { req }: Context, streams: string): HttpError | undefined =>
-  access.tokenFor === 'all' ? access.refusalOf(req, [`read:${streams.replace('*', '')}`]) : undefined;
+type Named = Pick<GroupRow, 'name' | 'streams'>;
 
-export const denialToUse = (
-  edge: Needs,
-  ctx: Context,
-  group: Pick<GroupRow, 'name' | 'streams'>,
-): HttpError | undefined =>
-  denialToLook(edge, ctx, group.streams) ?? requireRights(edge, ctx, [`write:${deadLettersOf(group.name)}`]);
+/** If only writes need a token, anyone may read. The error does not name the streams, which the caller may not know. */
+export function denialToLook({ access }: Needs, { req }: Context, group: Named): HttpError | undefined {
+  const denial = access.tokenFor === 'all' ? access.refusalOf(req, [grantFor('read', group.streams)]) : undefined;
+  if (denial?.code !== 'RIGHT_MISSING') return denial;
+  return new HttpError(denial.code, `this needs read for all streams of the group ${JSON.stringify(group.name)}`);
+}
+
+export const denialToUse = (edge: Needs, ctx: Context, group: Named): HttpError | undefined =>
+  denialToLook(edge, ctx, group) ?? requireRights(edge, ctx, [grantFor('write', deadLettersOf(group.name))]);
 
 /** Finds a group that the caller may use. Only a linearizable read can tell that there is none (R52). */
 export async function groupFor(edge: Needs, ctx: Context, name: string, read: ReadRequest): Promise<Group | HttpError> {

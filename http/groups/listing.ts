@@ -85,7 +85,7 @@ export async function listGroups(edge: Needs, ctx: Context): Promise<void> {
   const view = await viewOf(edge, ctx);
   if (view instanceof HttpError) return refuse(ctx, view);
   const lines = view.table.groups.all
-    .filter(({ row }) => !denialToLook(edge, ctx, row.streams))
+    .filter(({ row }) => !denialToLook(edge, ctx, row))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))
     .map((group) => `${JSON.stringify(summaryOf(view, group))}\n`);
   send(ctx, 200, 'application/x-ndjson', lines.join(''));
@@ -96,7 +96,7 @@ export async function getGroup(edge: Needs, ctx: Context, name: string): Promise
   if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
-  const denial = denialToLook(edge, ctx, group.row.streams);
+  const denial = denialToLook(edge, ctx, group.row);
   if (denial) return refuse(ctx, denial);
   sendJson(ctx, 200, { ...summaryOf(view, group), ...streamListsOf(view, group) });
 }

@@ -7,7 +7,7 @@ import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
-import { denialToAppend, offsetsOf } from '../streams/transactions.ts';
+import { denialToAppend, notKept, offsetsOf } from '../streams/transactions.ts';
 import { putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor } from './calls.ts';
 import { settingsOf } from './listing.ts';
@@ -39,7 +39,8 @@ export async function postReceipt(edge: WriteNeeds, ctx: Context, name: string, 
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
   const result = await writeTo(edge, ctx, name, call, (group) => ({ kind, group, receipt, error }), appends);
-  if (result) sendJson(ctx, 200, { offsets: offsetsOf(appends, result.at + 1) });
+  if (!result) return;
+  sendJson(ctx, 200, { offsets: offsetsOf(appends, result.at + 1), not_kept: await notKept(edge, appends, result) });
 }
 
 /** If the write fails or is refused, this answers the client and resolves to undefined. */

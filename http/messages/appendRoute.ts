@@ -11,7 +11,7 @@ import { lamportTimeOf } from '../request/lamportTime.ts';
 import { integerOf, parametersOf, type Query, timeoutOf } from '../request/query.ts';
 import { AppendStream, type AppendStreamNeeds, type StreamSettings } from './appendStream.ts';
 
-type Needs = Pick<Edge, 'webSockets' | 'streams'> & AppendStreamNeeds;
+type Needs = Pick<Edge, 'webSockets' | 'streams' | 'access'> & AppendStreamNeeds;
 
 /** Short enough that the idempotency key `<session>:<frame number>` fits into `maxKeyBytes`. */
 const sessionPattern = /^[\x21-\x7e]{1,100}$/;
@@ -70,6 +70,8 @@ function settingsNow({ node, streams, limits }: Needs, req: IncomingMessage): St
 export async function openAppend(edge: Needs, ctx: Context): Promise<void> {
   const settings = settingsNow(edge, ctx.req);
   if (settings instanceof HttpError) return refuse(ctx, settings);
+  const denial = edge.access.keyRefusalOf(ctx.req, settings.session);
+  if (denial) return refuse(ctx, denial);
   const webSocket = acceptWebSocket(edge.webSockets, ctx);
   if (!webSocket) return;
   const stream = new AppendStream(edge, webSocket, settings);

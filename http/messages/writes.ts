@@ -21,7 +21,7 @@ import {
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'bodyRoom' | 'turns'>;
 
-const batchRules = { parameters: ['timeout'], timeouts, isKeyed: true };
+const batchRules = { timeouts, isKeyed: true };
 const singleRules = { ...batchRules, parameters: ['message', 'timeout'] };
 
 /** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */

@@ -23,8 +23,8 @@ export type WriteHead = WriteOptions & { readonly query: Query };
 export type Call = WriteOptions & { readonly body: Buffer };
 
 export interface WriteRules {
-  /** The accepted query parameters. Without this list, unknown ones are ignored. */
-  readonly parameters?: readonly string[];
+  /** The accepted query parameters. Default: `timeout`. With `any`, unknown ones are ignored, as the stream protocol asks. */
+  readonly parameters?: readonly string[] | 'any';
   readonly timeouts?: { readonly min: number; readonly max: number; readonly otherwise: number };
   /** Whether the call accepts an idempotency key. */
   readonly isKeyed?: boolean;
@@ -37,11 +37,11 @@ const streamTimeouts = { min: 1, max: maxTimeoutMs, otherwise: maxTimeoutMs };
 export function writeHeadOf(
   node: NodeFacade,
   req: IncomingMessage,
-  { parameters, timeouts = streamTimeouts, isKeyed = false }: WriteRules,
+  { parameters = ['timeout'], timeouts = streamTimeouts, isKeyed = false }: WriteRules,
 ): WriteHead | HttpError {
   const busy = node.writeRefusal();
   if (busy) return refusalOf(busy);
-  const query = parameters ? parametersOf(req.url ?? '', parameters) : parseQuery(req.url ?? '');
+  const query = parameters === 'any' ? parseQuery(req.url ?? '') : parametersOf(req.url ?? '', parameters);
   if (query instanceof HttpError) return query;
   const timeoutMs = integerOf(query, 'timeout', timeouts);
   if (timeoutMs instanceof HttpError) return timeoutMs;
@@ -66,7 +66,10 @@ export async function callOf(
   const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
   const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, bounds));
   if (body === undefined) return void abandon(ctx);
-  return body instanceof HttpError ? void refuse(ctx, body) : { body, timeoutMs, lamportTime, key, keySince };
+  if (body instanceof HttpError) return void refuse(ctx, body);
+  if (body.length > 0 && ctx.req.method === 'DELETE')
+    return void refuse(ctx, new HttpError('PARAMETER_INVALID', 'DELETE takes no body, so nothing was deleted'));
+  return { body, timeoutMs, lamportTime, key, keySince };
 }
 
 /** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */

@@ -42,6 +42,16 @@ export function answer(ctx: Exchange, status: number, headers: HeaderValues, bod
   ctx.res.end(body);
 }
 
+/** Identifies the messages of a stream between two offsets. A prefix has no ETag, because a deletion changes what it returns. */
+export const etagOf = (ctx: Exchange, row: StreamRow | null, after: Lamport, upTo: Lamport): string | null =>
+  row && `"${ctx.logId()}:${row.id}:${after}:${upTo}${row.isClosed ? ':c' : ''}"`;
+
+/** Evaluates If-None-Match, which is a list and is compared weakly (RFC 9110 §13.1.2). */
+export function isUnchanged({ req }: Exchange, etag: string | null): boolean {
+  const given = req.headers['if-none-match']?.split(',').map((tag) => tag.trim().replace(/^W\//, '')) ?? [];
+  return etag !== null && (given.includes(etag) || given.includes('*'));
+}
+
 export const positionHeaders = (offset: Lamport, isClosed: boolean): HeaderValues => ({
   'Stream-Next-Offset': offsetText(offset),
   'Stream-Closed': isClosed && 'true',

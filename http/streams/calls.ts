@@ -13,7 +13,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
 import { viewAt } from './views.ts';
 
-export type WriteNeeds = Pick<Edge, 'node' | 'access' | 'limits' | 'bodyRoom' | 'turns'>;
+export type WriteNeeds = Pick<Edge, 'node' | 'access' | 'limits' | 'bodyRoom' | 'turns' | 'log'>;
 
 export interface Result {
   /** The first logged operation and its time. There is no operation if the write repeated an idempotency key. */

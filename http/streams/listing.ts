@@ -29,7 +29,10 @@ export async function listStreams(edge: Pick<Edge, 'node' | 'limits' | 'access'>
   const view = requireRights(edge, ctx, [`read:${prefix}`]) ?? (await viewFor(edge.node, ctx, query));
   if (view instanceof HttpError) return refuse(ctx, view);
   const page = pageOf(view.table.rows, { prefix, after, limit, hasFolders: delimiter === '/' });
-  const sources = page.map((entry) => ('id' in entry ? view.table.sourceOf(entry) : undefined));
+  const sources = page.map((entry) => {
+    const source = 'id' in entry ? view.table.sourceOf(entry) : undefined;
+    return source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
+  });
   const pieceAt = (at: number): string =>
     page
       .slice(at, at + pageRows)

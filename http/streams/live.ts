@@ -3,14 +3,17 @@ import type { Context } from 'koa';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { withArchiveWait } from '../answer/archiveWait.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
 import { offsetText } from '../request/offsets.ts';
-import { parseInteger } from '../request/query.ts';
-import { answer, beginAnswer, pieceHeaders, streamHeaders } from './answers.ts';
+import { defaultTimeoutMs, parseInteger } from '../request/query.ts';
+import { answer, beginAnswer, etagOf, isUnchanged, pieceHeaders, streamHeaders } from './answers.ts';
+import { EventText, maxCarriedBytes, mayContinue } from './eventText.ts';
 import type { Reader } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
+import { messagesBefore } from './scrollback.ts';
 import { bodyOf, type Form, isJson } from './values.ts';
 
 export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'liveCalls' | 'touches' | 'liveReaders'>;
@@ -44,6 +47,7 @@ async function follow(
     () => response.full,
   );
   const leave = edge.liveCalls.enter('readers', response.ctx, end);
+  const release = reader.row && touches ? edge.touches.hold(reader.row) : undefined;
   try {
     await use(async () => {
       while (!isOver && !response.closed) {
@@ -63,6 +67,7 @@ async function follow(
     clearTimeout(timer);
     unwatch();
     leave();
+    release?.();
   }
 }
 
@@ -78,14 +83,22 @@ export function longPoll(
   ctx: Context,
   reader: Reader,
   form: Form,
-  { cursor, touches }: ReadQuery,
+  { cursor, touches, offset }: ReadQuery,
 ): Promise<void> {
   const response = new ResponseStream(edge, ctx);
+  const after = reader.offset;
   return follow(edge, response, reader, { forMs: edge.limits.longPollMs, touches }, async (next) => {
     const messages = await next();
     if (messages instanceof HttpError) return refuse(ctx, messages);
-    const headers = { ...pieceHeaders(ctx, reader), 'Stream-Id': reader.row?.id, 'Stream-Cursor': cursorAfter(cursor) };
+    const etag = offset === 'now' ? null : etagOf(ctx, reader.row, after, reader.offset);
+    const headers = {
+      ...pieceHeaders(ctx, reader),
+      ETag: etag,
+      'Stream-Id': reader.row?.id,
+      'Stream-Cursor': cursorAfter(cursor),
+    };
     if (messages.length === 0) return answer(ctx, 204, headers);
+    if (isUnchanged(ctx, etag)) return answer(ctx, 304, headers);
     const body = bodyOf(form, messages);
     answer(ctx, 200, { ...streamHeaders(reader.row, form), ...headers }, body);
     void edge.liveReaders.hold(body.length, untilClosed(response), () => response.fail());
@@ -109,27 +122,42 @@ export function sendEvents(
     'Stream-SSE-Data-Encoding': !isText && 'base64',
   };
   const response = new ResponseStream(edge, ctx);
+  const text = isText && !isJson(contentType) ? new EventText() : undefined;
+  let hasBegun = false;
+  /** The reader may have started in the middle of a character, so the decoder first sees the bytes before its first message. */
+  const begin = async ([first]: readonly StreamMessage[]): Promise<HttpError | undefined> => {
+    if (hasBegun || !first) return undefined;
+    hasBegun = true;
+    const earlier = text && mayContinue(first.value) ? await bytesBefore(edge, first) : undefined;
+    if (earlier instanceof HttpError) return earlier;
+    if (earlier) text?.next(earlier);
+    return undefined;
+  };
+  const read = async (next: NextNews): ReturnType<NextNews> => {
+    const messages = await next();
+    return messages instanceof HttpError ? messages : ((await begin(messages)) ?? messages);
+  };
   /** A data event and its control event go out in one piece, so that a client never has messages without their offset. */
   const send = (messages: readonly StreamMessage[]): Promise<void> => {
     const state = reader.isAtEnd ? '"streamClosed":true' : `"streamCursor":"${cursorAfter(cursor)}"`;
     const control = `{"streamNextOffset":"${offsetText(reader.offset)}",${state}${reader.isUpToDate ? ',"upToDate":true' : ''}}`;
-    const data =
-      messages.length > 0 ? eventOf('data', bodyOf(form, messages).toString(isText ? 'utf8' : 'base64')) : '';
-    const events = Buffer.from(data + eventOf('control', control));
+    const bytes = messages.length > 0 ? bodyOf(form, messages) : Buffer.alloc(0);
+    const data = text?.next(bytes, reader.isAtEnd) ?? bytes.toString(isText ? 'utf8' : 'base64');
+    const events = Buffer.from((data && eventOf('data', data)) + eventOf('control', control));
     return edge.liveReaders.hold(events.length, response.write(events), () => response.fail());
   };
   // Each piece is sent by a call of its own, so that an idle reader keeps no reference to the previous one.
   const sendFirst = async (): Promise<boolean> => {
-    const first = await nextPiece(edge, response, reader);
+    const first = await read(() => nextPiece(edge, response, reader));
     if (first instanceof HttpError) refuse(ctx, first);
     else {
-      beginAnswer(ctx, 200, headers);
+      beginAnswer(ctx, 200, { ...headers, ...(first.length === 0 && reader.isAtEnd && pieceHeaders(ctx, reader)) });
       await send(first);
     }
     return !(first instanceof HttpError);
   };
   const sendNext = async (next: NextNews): Promise<boolean> => {
-    const messages = await next();
+    const messages = await read(next);
     if (messages instanceof HttpError) return false; // The client gets the error when it reconnects.
     await send(messages);
     return messages.length > 0;
@@ -139,6 +167,16 @@ export function sendEvents(
     for (let goesOn = true; goesOn && !reader.isAtEnd; ) goesOn = await sendNext(next);
     response.end('');
   });
+}
+
+/** The last bytes before a message. There are none if they have been trimmed. */
+async function bytesBefore({ node }: LiveNeeds, { row, offset }: StreamMessage): Promise<Buffer | HttpError> {
+  const view = node.streams.view();
+  if (view.kind === 'trouble') return refusalOf(view);
+  const streams = withArchiveWait(node.streams, defaultTimeoutMs);
+  const found = await messagesBefore(streams, view, view.table.get(row.id) ?? row, offset, maxCarriedBytes);
+  if (found instanceof HttpError) return found.code === 'OFFSET_GONE' ? Buffer.alloc(0) : found;
+  return Buffer.concat(found.map(({ value }) => value.subarray(-maxCarriedBytes)));
 }
 
 /** A client drops one space after the colon, so a line that begins with a space needs another one. */

@@ -41,6 +41,7 @@ export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpEr
   if (before === undefined || (query.has('before') && count === 0))
     return invalid('before must be an offset from an earlier response, and needs last');
   if (isPrefix && (count > 0 || offset === 'last')) return invalid('only a single stream can be read from its end');
+  if (isPrefix && query.get('touch') === 'true') return invalid('a prefix read cannot restart a time to live');
   if (count > 0 && (!hasEnvelopes || query.has('offset'))) return invalid('last needs envelope=true, and no offset');
   return { offset, live, cursor: query.get('cursor'), hasEnvelopes, touches, last: count || undefined, before };
 }

@@ -9,7 +9,7 @@ import { HttpError } from '../answer/errors.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { offsetText } from '../request/offsets.ts';
 import { parseQuery, timeoutOf } from '../request/query.ts';
-import { answer, beginAnswer, pieceHeaders, positionHeaders, streamHeaders } from './answers.ts';
+import { answer, beginAnswer, etagOf, isUnchanged, pieceHeaders, positionHeaders, streamHeaders } from './answers.ts';
 import { type LiveNeeds, longPoll, sendEvents } from './live.ts';
 import { PrefixReader } from './prefixReader.ts';
 import { type Reader, StreamReader } from './reader.ts';
@@ -86,9 +86,13 @@ async function read(edge: LiveNeeds, ctx: Context, reader: Reader, form: Form, w
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
   }
   if (reader.row && !form.hasEnvelopes) return sendAll(edge, ctx, reader, reader.row, form, wanted.offset === 'now');
+  const after = reader.offset;
   const messages = await reader.next();
   if (messages instanceof HttpError) return refuse(ctx, messages);
-  answer(ctx, 200, { ...streamHeaders(reader.row, form), ...pieceHeaders(ctx, reader) }, bodyOf(form, messages));
+  const etag = wanted.offset === 'now' ? null : etagOf(ctx, reader.row, after, reader.offset);
+  const headers = { ...streamHeaders(reader.row, form), ...pieceHeaders(ctx, reader), ETag: etag };
+  if (isUnchanged(ctx, etag)) answer(ctx, 304, headers);
+  else answer(ctx, 200, headers, bodyOf(form, messages));
 }
 
 /** Sends all that the stream had when the read began, because a client that is not live stops after one answer. */
@@ -100,14 +104,14 @@ async function sendAll(
   form: Form,
   isFromNow: boolean,
 ): Promise<void> {
-  const etag = `"${ctx.logId()}:${row.id}:${reader.offset}:${row.tail}${row.isClosed ? ':c' : ''}"`;
+  const etag = isFromNow ? null : etagOf(ctx, row, reader.offset, row.tail);
   const headers = {
     ...streamHeaders(row, form),
     ...positionHeaders(row.tail, row.isClosed),
     'Stream-Up-To-Date': 'true',
     ...(!isFromNow && { ETag: etag, 'Cache-Control': 'private, no-cache' }),
   };
-  if (!isFromNow && ctx.get('If-None-Match') === etag) return answer(ctx, 304, headers);
+  if (isUnchanged(ctx, etag)) return answer(ctx, 304, headers);
   const first = await reader.next();
   if (first instanceof HttpError) return refuse(ctx, first);
   if (reader.isUpToDate) return answer(ctx, 200, headers, bodyOf(form, first));

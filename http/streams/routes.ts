@@ -1,11 +1,12 @@
 /** The routes of named streams: those of the Durable Streams protocol, and our additions. Rights are checked for each stream. */
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { DirectRoute, Exchange } from '../answer/exchange.ts';
-import { requireRights } from '../auth/routeRights.ts';
+import { grantFor } from '../auth/covers.ts';
+import { type AddRoute, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
+import { optionCheck } from '../request/options.ts';
 import { nameOf, streamsPath } from './headers.ts';
 import { listStreams } from './listing.ts';
 import { getStream } from './reads.ts';
@@ -24,22 +25,34 @@ function named<Call extends Exchange>(
   const isRead = ctx.req.method === 'GET' || ctx.req.method === 'HEAD';
   const name = nameOf(path, { allowsPrefix: isRead });
   if (name instanceof HttpError) return refuse(ctx, name);
-  const refusal = requireRights(edge, ctx, [isRead ? `read:${name.replace('*', '')}` : `write:${name}`]);
+  const refusal = requireRights(edge, ctx, [grantFor(isRead ? 'read' : 'write', name)]);
   return refusal ? refuse(ctx, refusal) : handle(edge, ctx, name);
 }
 
+function directRoute(pattern: string): (handle: DirectRoute['handle']) => DirectRoute {
+  const optionErrorOf = optionCheck('POST', pattern);
+  return (handle) => ({
+    pattern,
+    handle: (ctx) => {
+      const error = optionErrorOf(ctx.req);
+      return error ? refuse(ctx, error) : handle(ctx);
+    },
+  });
+}
+const [toSeveral, toOne] = [directRoute('/v1/append'), directRoute(streamRoute)];
+
 /** Finds the handler of an append, so that it can bypass the router. */
 export function directStreamRoute(edge: Edge, path: string): DirectRoute | undefined {
-  if (path === '/v1/append') return { pattern: path, handle: (ctx) => postAppend(edge, ctx) };
+  if (path === '/v1/append') return toSeveral((ctx) => postAppend(edge, ctx));
   if (!path.startsWith(streamsPath) || path === streamsPath) return undefined;
-  return { pattern: streamRoute, handle: (ctx) => named(edge, ctx, path, postStream) };
+  return toOne((ctx) => named(edge, ctx, path, postStream));
 }
 
-export function addStreamRoutes(router: Router, edge: Edge): void {
-  router.get('/v1/streams', (ctx) => listStreams(edge, ctx));
-  router.post('/v1/append', (ctx) => postAppend(edge, ctx));
-  router.get(streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, getStream));
-  router.put(streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));
-  router.post(streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, postStream));
-  router.delete(streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, deleteStream));
+export function addStreamRoutes(add: AddRoute, edge: Edge): void {
+  add('GET', '/v1/streams', (ctx) => listStreams(edge, ctx));
+  add('POST', '/v1/append', (ctx) => postAppend(edge, ctx));
+  add('GET', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, getStream));
+  add('PUT', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));
+  add('POST', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, postStream));
+  add('DELETE', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, deleteStream));
 }

@@ -13,6 +13,13 @@ export class Touches {
     this.#streams = streams;
   }
 
+  /** Reports a live reader until the returned function is called, because its stream must not expire while it waits. */
+  hold(row: StreamRow): () => void {
+    const { ttlSeconds } = row.settings;
+    const timer = ttlSeconds ? setInterval(() => this.read(row), slackMsOf(ttlSeconds) / 2) : undefined;
+    return () => clearInterval(timer);
+  }
+
   /** The read does not wait for the report. If that fails, the next read tries again. */
   read({ id, settings: { ttlSeconds } }: StreamRow): void {
     const now = performance.now();

@@ -7,7 +7,8 @@ import { type Appends, appendsIn } from '../request/appends.ts';
 import { offsetText } from '../request/offsets.ts';
 import { callOf } from '../request/writes.ts';
 import { type FailureReason, failureOf } from './answers.ts';
-import { submit, type WriteNeeds } from './calls.ts';
+import { type Result, submit, type WriteNeeds } from './calls.ts';
+import { tableAfter } from './conditions.ts';
 
 export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
@@ -20,11 +21,36 @@ export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void>
   if (!result) return;
   const { head } = result;
   if (head?.kind === 'refused') return refuse(ctx, failureOf(head.reason as FailureReason, head.name, head.stream));
-  sendJson(ctx, 200, { offsets: offsetsOf(steps, result.at) });
+  sendJson(ctx, 200, { offsets: offsetsOf(steps, result.at), not_kept: await notKept(edge, steps, result) });
 }
 
 export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
-  return steps.map(({ head }) => access.refusalOf(req, [`write:${head.name}`])).find((refusal) => refusal);
+  return steps.map(({ head }) => access.refusalOf(req, [`write=${head.name}`])).find((refusal) => refusal);
+}
+
+/** The settings of the streams that the node has already warned about. */
+const warned = new WeakSet<object>();
+
+/**
+ * The streams for which `keep` had no effect, because they already existed without it. This is a notice rather than a refusal,
+ * because replicas send `keep` with every append, and could never write to such a stream again.
+ */
+export async function notKept(
+  { node, log }: WriteNeeds,
+  steps: Appends,
+  result: Result,
+): Promise<string[] | undefined> {
+  const asked = steps.filter(({ head }) => head.ifMissing?.keep);
+  const table = asked.length > 0 ? await tableAfter(node, result) : undefined;
+  const rows = asked.flatMap(({ head }) => table?.named(head.name) ?? []).filter(({ settings }) => !settings.keep);
+  for (const { id, settings } of rows) {
+    if (warned.has(settings)) continue;
+    warned.add(settings);
+    const message =
+      'a client asked to keep a stream that was created without keep, so retention can still remove its messages';
+    log.write('warn', 'stream_not_kept', message, { stream_id: id });
+  }
+  return rows.length > 0 ? rows.map(({ name }) => name) : undefined;
 }
 
 /** The new tail of each stream, given the time of the first append's operation. */

@@ -5,7 +5,7 @@
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { rights } from '../../http/auth/rights.ts';
-import { makeToken, nameAccepted, namePattern, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
+import { makeToken, nameAccepted, namePattern, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { Arguments, reportFaults } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
@@ -21,8 +21,11 @@ export const token: Command = {
 
 Prints a new token, which is shown only once. For nodes to accept it, add its line to the file named by their TOKENS_FILE.
 
-  --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas; read:PREFIX and write:PREFIX
-                        open only the streams whose names begin with PREFIX
+  --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas, or of these:
+                          read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX
+                          read=NAME, write=NAME       only this stream; write=dead/GROUP opens one consumer group
+                          key:PREFIX/                 reserves the idempotency keys that begin with PREFIX/
+                          no-fork                     may fork only the streams that it may write
   --file FILE           append the line to this file instead of printing it
   --json                print JSON: {"name":"anna","may":["read"],"token":"…","line":"…"}`,
   run: async (args, io) => {
@@ -36,9 +39,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
     if (!namePattern.test(who) || more.length > 0)
       given.faults.push(`NAME: ${[who, ...more].join(' ') || '(nothing given)'}; accepted: ${nameAccepted}`);
     if (may === undefined)
-      given.faults.push(
-        `--may: ${given.text('may') ?? '(nothing given)'}; accepted: one or more of ${rights.join(', ')}`,
-      );
+      given.faults.push(`--may: ${given.text('may') ?? '(nothing given)'}; accepted: ${rightsAccepted}`);
     if (given.faults.length > 0 || may === undefined) return reportFaults(name, given.faults, io.stderr);
     const { token, line } = makeToken(who, may);
     const file = given.text('file');
@@ -58,6 +59,8 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
       return exitCodes.failed;
     }
     io.stderr.write(`This token will not be shown again. ${where}\n`);
+    if (may.some((grant) => /^(?:\w+=|key:|no-fork)/.test(grant)))
+      io.stderr.write('Nodes of release 0.8.0 or older refuse a file with these rights, so update all nodes first.\n');
     return exitCodes.done;
   },
 };

@@ -96,7 +96,7 @@ const routesOf = (page: string): string[] =>
 Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);
   const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts'].map(textOf).join('');
-  const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:router\.\w+\(|Route = )'(\/[^']*)'/g)].map(
+  const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:add\('\w+', |Route = )'(\/[^']*)'/g)].map(
     ([, a, b]) => a ?? b ?? '',
   );
   assert.equal([...new Set(listed)].sort(), [...new Set(there)].sort());

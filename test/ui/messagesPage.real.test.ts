@@ -108,7 +108,7 @@ test('lets a token see only its streams, and says why it may not write', async (
     await see(page, 'Your token may not read this stream.');
     await page.evaluate(`location.hash = 'messages/stream/orders/1'`);
     await showsRows(page, ['"orders/1"']);
-    await see(page, 'The token billing lacks the “write:orders/1” permission');
+    await see(page, 'The token billing lacks the “write=orders/1” permission');
     assert.ok(await page.getByLabel('Message', { exact: true }).isDisabled());
     await page.evaluate(`location.hash = 'messages/stream/orders/new/2'`);
     await see(page, 'This stream does not exist.');

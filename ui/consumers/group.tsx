@@ -50,7 +50,7 @@ export function Group({ summary, samples, isOld }: Props & { readonly samples: r
           <Title text={w.dead} count={summary.dead} />
           {summary.dead === 0 && <p class="faint">{w.noLetters}</p>}
           {summary.dead > 0 &&
-            (may(`read:dead/${group}`) ? <Letters summary={summary} isOld={isOld} /> : <p>{w.mayNotRead(group)}</p>)}
+            (may(`read=dead/${group}`) ? <Letters summary={summary} isOld={isOld} /> : <p>{w.mayNotRead(group)}</p>)}
         </section>
       </div>
     </>

@@ -179,7 +179,7 @@ export function MessagesPage() {
         )}
         <StreamTree selected={stream} />
       </nav>
-      {!may(stream === null ? 'read' : `read:${stream}`) ? (
+      {!may(stream === null ? 'read' : `read=${stream}`) ? (
         <p class="panel empty">{stream === null ? w.chooseStream : w.notReadable}</p>
       ) : (
         <Messages key={stream ?? ''} stream={stream} id={id} />

@@ -160,7 +160,7 @@ function History({ target }: { readonly target: Target }) {
 export function SendBox({ target = theLog() }: { readonly target?: Target }) {
   const { text, outcome } = formOf(target);
   const w = words.value;
-  const grant = target.stream === null ? 'write' : (`write:${target.stream}` as const);
+  const grant = target.stream === null ? 'write' : (`write=${target.stream}` as const);
   const refusal = !may(grant) && (session.value ? w.mayNotWrite(session.value.name, grant) : w.signInToWrite);
   const obstacle = refusal || target.obstacle;
   return (

@@ -97,6 +97,8 @@ const change: Operation = {
   errors: [
     'CLUSTER_REFUSED',
     'CLUSTER_CHANGED',
+    'LOG_REPLACED',
+    'LOG_NOT_CAUGHT_UP',
     'OUTCOME_UNKNOWN',
     'IDENTITY_LOST',
     'STARTING',

@@ -2,6 +2,7 @@
 import { type ErrorCode, errors, HttpError } from '../../answer/errors.ts';
 import { isOpen } from '../../auth/access.ts';
 import { type Right, rights, rightsFor } from '../../auth/rights.ts';
+import { refusesParameters } from '../../request/options.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import type { Operation } from './vocabulary.ts';
 
@@ -71,6 +72,7 @@ export function errorsOf(
 ): readonly ErrorCode[] {
   const { errors: own, writes } = operation;
   const codes = new Set([...own, ...everyCall, ...(writes ? everyWrite : [])]);
+  if (refusesParameters(operation.method, operation.path)) codes.add('UNKNOWN_PARAMETER');
   if (mayNeedToken(operation)) {
     codes.add('TOKEN_REQUIRED');
     if (rightsOf(operation).length > 0) codes.add('RIGHT_MISSING');

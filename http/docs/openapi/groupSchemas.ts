@@ -5,7 +5,7 @@ import { namePattern } from '../../auth/tokenFile.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
-import { envelopeContent, envelopePlace, streamName } from './streamSchemas.ts';
+import { envelopeContent, envelopePlace, notKept, streamName } from './streamSchemas.ts';
 
 export const groupName: Schema = { type: 'string', pattern: namePattern.source };
 
@@ -131,7 +131,11 @@ export const groupSchemas = {
     { receipt: receipt("The message that failed, or the lease's own receipt if that is unknown.") },
     { error: cutText('What went wrong.'), appends },
   ),
-  ResultOffsets: object('The result of a call with a receipt.', {
-    offsets: { type: 'array', items: ref('Offset'), description: 'The new tail of each stream in `appends`.' },
-  }),
+  ResultOffsets: object(
+    'The result of a call with a receipt.',
+    {
+      offsets: { type: 'array', items: ref('Offset'), description: 'The new tail of each stream in `appends`.' },
+    },
+    { not_kept: notKept },
+  ),
 } as const satisfies Properties;

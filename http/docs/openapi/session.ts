@@ -25,7 +25,7 @@ const look: Operation = {
           name: { type: 'string', description: "The token's name." },
           may: {
             type: 'array',
-            items: { type: 'string', pattern: `^(${rights.join('|')}|(read|write):.+)$` },
+            items: { type: 'string', pattern: `^(${rights.join('|')}|(read|write)[:=].+|key:.+|no-fork)$` },
             description: "The token's rights.",
           },
         },

@@ -9,6 +9,12 @@ export const offsetOr = (...words: readonly string[]): Schema => ({
   pattern: `^(${[offsetForm, ...words].join('|')})$`,
 });
 export const streamName: Schema = { type: 'string', minLength: 1, maxLength: maxTextBytes };
+export const notKept: Schema = {
+  type: 'array',
+  items: streamName,
+  description:
+    'The streams that already existed without the `keep` that was asked for. Retention can remove their messages.',
+};
 
 const stream: Schema = { ...streamName, description: 'The name of the stream.' };
 const keep: Schema = { type: 'boolean', description: 'Whether the messages outlive retention.' };
@@ -39,9 +45,15 @@ export const streamSchemas = {
   StreamAppends: object('An atomic write to several streams.', {
     appends: { ...list(ref('StreamAppend'), 'Each stream is named once.'), maxItems: maxStreamsInWrite },
   }),
-  StreamOffsets: object('The result of an atomic write.', {
-    offsets: list(ref('Offset'), 'The new tail of each stream, in the order of the request.'),
-  }),
+  StreamOffsets: object(
+    'The result of an atomic write.',
+    {
+      offsets: list(ref('Offset'), 'The new tail of each stream, in the order of the request.'),
+    },
+    {
+      not_kept: notKept,
+    },
+  ),
   Stream: object(
     'A named stream.',
     {
@@ -57,7 +69,7 @@ export const streamSchemas = {
     {
       ttl_seconds: whole('Its `Stream-TTL`.'),
       expires_at: { type: 'string', description: 'Its `Stream-Expires-At`.' },
-      forked_from: { ...streamName, description: 'The source of a fork.' },
+      forked_from: { ...streamName, description: 'The source of a fork, if the caller may read it.' },
     },
   ),
   Folder: object('The totals of the streams whose names begin with a common prefix.', {

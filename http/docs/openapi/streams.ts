@@ -46,7 +46,7 @@ export const readErrors: readonly ErrorCode[] = [
 ];
 export const writeErrors: readonly ErrorCode[] = [
   ...readErrors,
-  ...ofWrites.filter((code) => code !== 'UNKNOWN_PARAMETER'),
+  ...ofWrites,
   'BODY_TOO_LARGE',
   'MEDIA_TYPE_UNSUPPORTED',
   'STREAM_NOT_FOUND',
@@ -82,7 +82,7 @@ const create: Operation = {
     'Creates a stream of the given `Content-Type` (default: `application/octet-stream`). The body holds its first messages.',
   parameters: [
     name,
-    header('Stream-Keep', boolean, 'Makes the messages outlive retention.'),
+    header('Stream-Keep', boolean, 'Makes the messages outlive retention. A fork inherits this from its source.'),
     header('Stream-TTL', whole, 'Deletes the stream after this many seconds without a read or write.'),
     header('Stream-Expires-At', string, 'Deletes the stream at this time (RFC 3339). It excludes `Stream-TTL`.'),
     closed,
@@ -113,7 +113,7 @@ const append: Operation = {
   summary: { en: 'Append to a stream', es: 'Añadir a un flujo' },
   description:
     'The `Content-Type` must be that of the stream. In a JSON stream, each element of an array is a message, and any other ' +
-    'value is one. In other streams, the whole body is one message.',
+    'value is one. In other streams, the whole body is one message. Headers that set up a stream, such as `Stream-TTL`, must match its settings.',
   parameters: [
     name,
     header('Stream-Expected-Offset', offsetOr('-1'), 'Appends only if this is the tail. `-1` means no message yet.'),
@@ -136,7 +136,14 @@ const append: Operation = {
       'Producer-Seq',
     ),
   ],
-  errors: [...appendErrors, 'STREAM_NAME_INVALID', 'BATCH_EMPTY', 'SEQUENCE_CONFLICT', 'PRODUCER_FENCED'],
+  errors: [
+    ...appendErrors,
+    'STREAM_NAME_INVALID',
+    'BATCH_EMPTY',
+    'SEQUENCE_CONFLICT',
+    'PRODUCER_FENCED',
+    'PRODUCER_UNKNOWN',
+  ],
   examples: [
     { path: tea, body: jsonBody('{"text":"hello"}'), status: 204 },
     refused(tea, 'OFFSET_CONFLICT', 'the stream "chat/tea" does not end at the expected offset', {
@@ -247,7 +254,8 @@ const list: Operation = {
   id: 'listStreams',
   path: '/v1/streams',
   summary: { en: 'List streams', es: 'Listar los flujos' },
-  description: 'Returns the streams as they are at the `Lamport-Time` of the response, sorted by name.',
+  description:
+    'Returns one JSON object per line: the streams as they are at the `Lamport-Time` of the response, sorted by name.',
   parameters: [
     query('prefix', string, 'Return only names that begin with this text.'),
     query(
@@ -294,10 +302,11 @@ const remove: Operation = {
   method: 'DELETE',
   path,
   summary: { en: 'Delete a stream', es: 'Borrar un flujo' },
-  description: 'Its forks stay readable. Its messages stay on disk until retention removes them.',
+  description:
+    'Its forks stay readable. Its messages stay on disk until retention removes them. It has no conditions: to delete a stream only at a known tail, first close it with `Stream-Expected-Offset`.',
   parameters: [name, ...writeParameters, ...keyParameters],
   answers: [{ status: 204, description: 'The stream was deleted.', headers: ['Lamport-Time', 'Log-Id'] }],
-  errors: [...writeErrors, 'STREAM_NAME_INVALID', 'STREAM_GONE'],
+  errors: [...writeErrors, 'STREAM_NAME_INVALID', 'STREAM_GONE', 'STREAM_CONFLICT'],
   examples: [{ path: tea, status: 204 }],
 };
 
