@@ -1,7 +1,7 @@
 /** Parses the JSON bodies of calls to consumer groups. Pure. */
 import type { ClaimRequest, PutGroupRequest, ReceiptRequest } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/protocol/groups/rows.ts';
-import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import { maxTextBytes, nameError, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
@@ -50,10 +50,6 @@ class Fields {
   }
 }
 
-/** Shortens a text to the limit, without splitting a character. */
-const cut = (text: string): string =>
-  text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxTextBytes)).read);
-
 export function putRequestIn(name: string, body: Buffer): PutGroupRequest | HttpError {
   const fields = new Fields(body, ['streams', 'from', 'lease_ms', 'backoff_ms', 'tries']);
   const streams = fields.text('streams') ?? '';
@@ -83,7 +79,7 @@ export function streamsError(group: string, streams: string): string | null {
 
 export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | HttpError {
   const fields = new Fields(body, ['worker', 'max']);
-  const worker = cut(fields.text('worker') ?? '');
+  const worker = shortened(fields.text('worker') ?? '');
   const max = fields.integer('max', 1, groupLimits.leaseMessages) ?? defaultLeaseMessages;
   return fields.error ?? { worker, max };
 }
@@ -104,5 +100,5 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   const list = json ? (elementsOf(json) ?? fields.fail('"appends" must be a list')) : [];
   if (!receipt || !list || fields.error) return fields.error as HttpError;
   const appends = appendsOf(list, { otherOperations: 1 });
-  return appends instanceof HttpError ? appends : { receipt, error: error && cut(error), appends };
+  return appends instanceof HttpError ? appends : { receipt, error: error && shortened(error), appends };
 }

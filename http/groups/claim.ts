@@ -87,10 +87,13 @@ export class Claim {
         const group = yield* ports.findGroup(isLastTry);
         if (group instanceof HttpError) return group;
         const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max }, messages: [] }] as const;
+        const { leaseMs } = group.row;
         const logged = yield* queue.inTurn(group.row.id, signal, () => ports.write(steps));
         if (logged instanceof HttpError) return logged;
         if (logged?.kind === 'position') {
-          const attempt = yield* this.#use(group.row, logged.position);
+          // The setting may have changed before or after the grant, and the shorter time is the safe one.
+          const row = { ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) };
+          const attempt = yield* this.#use(row, logged.position);
           if (!attempt) continue;
           if ('answer' in attempt) return attempt.answer;
           outage = attempt.postponedBy;
@@ -115,7 +118,8 @@ export class Claim {
     const lease = stream && new GrantedLease(group, stream, position);
     const outcome = lease && (yield* this.#read(lease, group));
     if (!lease || !outcome) return null;
-    if (outcome.kind === 'deliver' && !ports.isWorkerGone()) return { answer: lease.answerWith(outcome.messages) };
+    if (outcome.kind === 'deliver' && !ports.isWorkerGone())
+      return { answer: lease.answerWith(outcome.messages, group.leaseMs) };
     if (outcome.kind === 'trouble' && outcome.code === 'ARCHIVE_UNAVAILABLE') {
       const logged = yield* ports.write(lease.request('postpone'));
       return logged instanceof HttpError ? { answer: refusalOf(outcome) } : { postponedBy: refusalOf(outcome) };

@@ -52,11 +52,11 @@ export class GrantedLease {
     }
   }
 
-  answerWith(messages: readonly LeasedMessage[]): string {
+  answerWith(messages: readonly LeasedMessage[], leaseMs: number): string {
     const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
     const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(message)}}`);
     const { failures } = this.#position;
-    return `{"lease":${this.#number},${receipt(this.#position)},"failures":${failures},"messages":[${list.join(',')}]}\n`;
+    return `{"lease":${this.#number},${receipt(this.#position)},"failures":${failures},"lease_ms":${leaseMs},"messages":[${list.join(',')}]}\n`;
   }
 
   /** The write that gives the lease back without moving the position. */

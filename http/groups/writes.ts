@@ -1,6 +1,6 @@
 /** Creating, changing and deleting a group, and `ack`, `fail` and `renew`. Each is one write, together with its results (R54). */
 import type { Context } from 'koa';
-import type { GroupId } from '../../actors/protocol/groups/rows.ts';
+import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
@@ -38,9 +38,17 @@ export async function postReceipt(edge: WriteNeeds, ctx: Context, name: string, 
   const { receipt, error, appends } = wanted;
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
+  const before = leaseMsOf(edge, name);
   const result = await writeTo(edge, ctx, name, call, (group) => ({ kind, group, receipt, error }), appends);
   if (!result) return;
+  if (kind === 'renew') return sendJson(ctx, 200, { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });
   sendJson(ctx, 200, { offsets: offsetsOf(appends, result.at + 1), not_kept: await notKept(edge, appends, result) });
+}
+
+/** The setting may change before or after a renewal, so the caller takes the shorter time. */
+function leaseMsOf({ node }: WriteNeeds, name: string): number {
+  const view = node.streams.view();
+  return (view.kind === 'view' && view.table.groups.named(name)?.row.leaseMs) || groupLimits.minLeaseMs;
 }
 
 /** If the write fails or is refused, this answers the client and resolves to undefined. */

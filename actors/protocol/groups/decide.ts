@@ -1,5 +1,6 @@
 /** Decides a request to a consumer group against the table at the end of the leader's log (R52, R53, R55). No clock takes part. */
 import type { Lamport } from '../epoch.ts';
+import { shortened } from '../streams/limits.ts';
 import type { StreamRow } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
@@ -95,5 +96,10 @@ export function afterDeadline(settings: GroupSettings, position: Position): Posi
   if (!position.lease) return { ...position, isBackingOff: false };
   // No worker got this lease: a node was going to write the dead letter (R56). That must still name the worker's last error.
   if (hasUsedAllTries(settings, position.failures)) return { ...position, lease: null };
-  return failed(settings, position, 'the lease ran out');
+  return failed(settings, position, ranOutAfter(position.error));
 }
+
+const ranOut = 'the lease ran out';
+/** The handler's last error usually says more, so it is kept. */
+const ranOutAfter = (error: string | null): string =>
+  !error ? ranOut : error.startsWith(ranOut) ? error : shortened(`${ranOut}; before that: ${error}`);

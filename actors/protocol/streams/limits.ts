@@ -5,6 +5,11 @@ export const formatOfStreams = 5;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
+/** Cuts a text to that limit, without splitting a character, and marks the cut. */
+export const shortened = (text: string): string =>
+  Buffer.byteLength(text) <= maxTextBytes
+    ? text
+    : `${text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxTextBytes - 3)).read)}…`;
 export const maxStreamsInWrite = 100;
 
 /** The bounds that the leader enforces. Tests lower them, so that they can reach them. */

@@ -47,6 +47,7 @@ const summary = {
   backing_off: whole('The number of streams that wait after a failure.'),
   dead: whole('The number of messages in `dead/GROUP`: dead letters, and notes of lost messages.'),
 };
+const granted = whole('The time that was granted, in milliseconds. Renew the lease after a third of it.');
 const failures = whole('How often the first unacknowledged message has failed.');
 const appends: Schema = {
   type: 'array',
@@ -108,6 +109,7 @@ export const groupSchemas = {
     lease: whole('The number of the lease. A later lease always has a higher one.'),
     receipt: receipt("The lease's own receipt, which stands before its first message."),
     failures,
+    lease_ms: granted,
     messages: {
       type: 'array',
       items: ref('LeasedMessage'),
@@ -120,6 +122,10 @@ export const groupSchemas = {
     { ...envelopePlace, receipt: receipt('Names this message in `ack` or `fail`.') },
     envelopeContent,
   ),
+  Renewed: object('A lease that starts again.', {
+    offsets: { type: 'array', maxItems: 0, description: 'Always empty.' },
+    lease_ms: granted,
+  }),
   Renewal: object('A request for more time.', { receipt: receipt('Any receipt of the lease.') }),
   Acknowledgement: object(
     'The end of a lease.',

@@ -43,7 +43,7 @@ function leaseOn(stream: string, offset: number, value: number, lease: number) {
   const receiptAt = (at: number, count: number): string =>
     receiptText({ stream: offset - 1, lease, offset: at, count });
   const message = { stream, offset: offsetText(offset), value, receipt: receiptAt(offset, 1) };
-  return { lease, receipt: receiptAt(0, 0), failures: 0, messages: [message] as const };
+  return { lease, receipt: receiptAt(0, 0), failures: 0, lease_ms: 30_000, messages: [message] as const };
 }
 const [first, second] = [leaseOn('bank/a', 431, -10, 450), leaseOn('bank/b', 433, 10, 455)];
 
@@ -107,9 +107,9 @@ const renew: Operation = {
   summary: { en: 'Renew a lease', es: 'Renovar una concesión' },
   description: 'Starts `lease_ms` again. A lease that runs out counts as a failure.',
   body: jsonContent(schema('Renewal')),
-  answers: [answerOf(200, 'The lease was renewed.', 'ResultOffsets')],
+  answers: [answerOf(200, 'The lease was renewed.', 'Renewed')],
   errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'LEASE_LOST'],
-  examples: [example(`${audit}/renew`, { receipt: first.receipt }, 200, { offsets: [] })],
+  examples: [example(`${audit}/renew`, { receipt: first.receipt }, 200, { offsets: [], lease_ms: 30_000 })],
 };
 
 const acknowledgement = { receipt: first.messages[0].receipt, appends: [{ stream: 'checked/a', values: ['ok'] }] };

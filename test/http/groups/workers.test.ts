@@ -63,7 +63,10 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   const behind = [{ stream: 'orders/17', lag: 3, worker: 'w1', failures: 0 }];
   const lists = { behind, leases: behind, backoffs: [] };
   assert.equal(await look(two, 'billing'), { ...settings, lag: 3, leased: 1, backing_off: 0, dead: 0, ...lists });
-  assert.equal((await post(three, 'billing/renew', { receipt: lease.receipt })).json, { offsets: [] });
+  assert.equal((await post(three, 'billing/renew', { receipt: lease.receipt })).json, {
+    offsets: [],
+    lease_ms: 30_000,
+  });
 
   const ack = { receipt: lease.messages[1]?.receipt, appends: [{ stream: 'invoices/17', values: [{ due: 30 }] }] };
   const first = await post(two, 'billing/ack', ack, { 'Idempotency-Key': 'ack' });
@@ -93,7 +96,7 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   const { messages } = await claim(one, 'picky');
   await post(one, 'picky/fail', { receipt: messages[1]?.receipt, error: 'é'.repeat(200) });
   assert.equal((await look(two, 'picky')).behind, [
-    { stream: 'picky', lag: 2, worker: null, failures: 1, error: 'é'.repeat(127) },
+    { stream: 'picky', lag: 2, worker: null, failures: 1, error: `${'é'.repeat(126)}…` },
   ]);
   await cluster.advance(1_000);
   const second = await claim(two, 'picky'); // This worker never answers.
@@ -102,7 +105,8 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   const third = await claim(one, 'picky');
   assert.equal([valuesIn(third), third.failures], [[3], 0]);
   assert.is(errorOf(await post(two, 'picky/renew', { receipt: second.receipt })), '409 LEASE_LOST');
-  const letter = { stream: 'picky', offset: messages[1]?.offset, value: 2, failures: 2, error: 'the lease ran out' };
+  const error = `the lease ran out; before that: ${'é'.repeat(110)}…`;
+  const letter = { stream: 'picky', offset: messages[1]?.offset, value: 2, failures: 2, error };
   assert.equal([await read(two, 'dead/picky'), (await look(two, 'picky')).dead], [[letter], 1]);
 });
 
