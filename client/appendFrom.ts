@@ -5,22 +5,21 @@
  *
  * - Frame n has the idempotency key `<session>:<n>`, so it is one write no matter who sends it, how often, or by which transport.
  * - Frames are buffered until they are acknowledged. A new connection resumes at the first unacknowledged frame.
+ * - Frames that may have been sent before go with a time, so that nodes refuse them if they have forgotten the keys since (R10d).
  * - The source is read only while there is room for more frames in flight (backpressure), however slow the log is.
  */
 import { type Answer, AppendSocket, type End, type OpenSocket } from './appendSocket.ts';
 import { LogError } from './errors.ts';
 import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from './limits.ts';
-import type { SessionPosition } from './memory.ts';
-import type { Nodes } from './nodes.ts';
+import { register } from './sessionRegister.ts';
+import type { StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { Codec, Position, StreamOptions, Tally } from './types.ts';
 import { onAbort } from './waiting.ts';
 import { refusalOf, withBomIfAmbiguous, write } from './write.ts';
 import type { Busy } from './writer.ts';
 
-export interface StreamParts<T> {
-  readonly nodes: Nodes;
-  readonly memory: SessionPosition;
+export interface StreamParts<T> extends StreamSource {
   readonly codec: Codec<T>;
   readonly openSocket: OpenSocket;
 }
@@ -42,9 +41,14 @@ export class Stream<T> implements Busy {
   /** When the last acknowledgement arrived, or when the first frame after an idle period was queued. */
   #answeredAt = Date.now();
   #hasOpened = false;
-  #abandoned: { readonly reason: unknown } | undefined;
+  /** Aborts when the caller or `close()` gives up. */
+  readonly #abandoned = new AbortController();
   /** Frames up to this number were sent over connections that ended, so they may still be committed. */
   #doubtfulTo = 0;
+  /** An earlier run of this session may have sent any of the frames. */
+  #isRerun = false;
+  /** No unacknowledged frame was committed before this Lamport time. It is undefined for a session that is not in the register. */
+  #since: number | undefined;
   #wake: () => void = () => {};
   #change: Promise<void> = Promise.resolve();
 
@@ -63,7 +67,7 @@ export class Stream<T> implements Busy {
   }
 
   abandon(reason: unknown): void {
-    this.#abandoned = { reason };
+    this.#abandoned.abort(reason);
     this.#changed();
   }
 
@@ -71,14 +75,18 @@ export class Stream<T> implements Busy {
     const { nodes } = this.#parts;
     const { signal } = this.#options;
     const timer = setInterval(this.#changed, socketCheckMs);
-    const unsubscribe = onAbort(signal, this.#changed);
+    const unsubscribe = onAbort(signal, () => this.abandon(signal?.reason));
+    if (signal?.aborted) this.abandon(signal.reason);
     const tried = new Set<string>();
     try {
+      // A caller who gives `from` says that the values from there on are not in the log.
+      if (this.#next === 1 && !(await this.#isDone())) await this.#register();
       while (!(await this.#isDone())) {
         const before = this.#next;
         const url = await nodes.next(tried, signal);
         const end = await this.#through(url);
         if (end === undefined) break;
+        if (end.error.code === 'KEY_EXPIRED' && this.#next > before) continue; // A later time is known by now.
         if (end.isFinal) throw end.error;
         nodes.failed(url, end.error);
         if (this.#next > before) tried.clear();
@@ -91,6 +99,13 @@ export class Stream<T> implements Busy {
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       const { code, message, cause, hint = '' } = error;
+      if (code === 'KEY_EXPIRED') {
+        const forgotten = `the session ${this.#options.session} has run before, and the log no longer knows which of its values it has`;
+        throw new LogError(code, forgotten, {
+          outcome: 'unknown',
+          hint: 'Append the missing values in a new session.',
+        });
+      }
       const outcome = this.#doubtfulTo >= this.#next ? 'unknown' : error.outcome;
       if (outcome === 'not_done') throw error;
       throw new LogError(code, message, { outcome, cause, hint: `${hint} Resume with from: ${this.#next}.`.trim() });
@@ -99,6 +114,14 @@ export class Stream<T> implements Busy {
       unsubscribe();
       void this.#values.return?.();
     }
+  }
+
+  async #register(): Promise<void> {
+    const { session, timeoutMs } = this.#options;
+    const { signal } = this.#abandoned;
+    const first = await register({ ...this.#parts, closing: signal }, session, { timeoutMs, signal });
+    this.#since = first?.since;
+    this.#isRerun = first?.isNew === false;
   }
 
   get #tally(): Tally {
@@ -124,9 +147,9 @@ export class Stream<T> implements Busy {
   /** Throws when the source has failed, the caller has given up, or a frame has waited too long. */
   #throwIfOver(): void {
     if (this.#sourceFailure) throw this.#sourceFailure.error;
-    const { signal, timeoutMs } = this.#options;
-    const end = signal?.aborted ? signal : this.#abandoned;
-    if (end) throw new Attempts('write').aborted(end.reason);
+    const { timeoutMs } = this.#options;
+    const { aborted, reason } = this.#abandoned.signal;
+    if (aborted) throw new Attempts('write').aborted(reason);
     if (this.#frames.length > 0 && Date.now() > this.#answeredAt + timeoutMs)
       throw new LogError('TIMEOUT', `no answer within ${timeoutMs} ms`, { outcome: 'not_done' });
   }
@@ -160,6 +183,7 @@ export class Stream<T> implements Busy {
     for (const { length } of this.#frames.splice(0, n - this.#next + 1)) this.#length -= length;
     this.#next = n + 1;
     this.#count += count;
+    this.#since &&= lamport;
     this.#answeredAt = Date.now();
     this.#parts.memory.noteTime(lamport + count - 1);
     this.#options.progress?.(this.#tally);
@@ -171,7 +195,8 @@ export class Stream<T> implements Busy {
     const { nodes, memory, openSocket } = this.#parts;
     const { session } = this.#options;
     const address = `${url.replace(/^http/, 'ws')}/append?session=${encodeURIComponent(session)}&from=${this.#next}`;
-    const opened = openSocket(address, await nodes.headersFor(memory));
+    const resent = this.#since ? `&since=${this.#since}${this.#isRerun ? '' : `&sent=${this.#doubtfulTo}`}` : '';
+    const opened = openSocket(address + resent, await nodes.headersFor(memory));
     if (opened === undefined) return cannotOpen;
     const socket = new AppendSocket(opened, this.#next, {
       answer: (answer) => this.#note(answer),
@@ -214,6 +239,7 @@ export class Stream<T> implements Busy {
       const batch = { texts: [text], jsons: [JSON.stringify(text)], key: `${session}:${this.#next}` };
       const [position] = await write(nodes, memory, {
         batch: () => batch,
+        since: this.#since,
         until: this.#answeredAt + timeoutMs,
         signal,
         tries: new Attempts('write'),

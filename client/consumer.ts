@@ -8,19 +8,26 @@
  */
 import { LogError } from './errors.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
+import { reasonOf } from './reasons.ts';
 import { Results } from './results.ts';
 import type { StreamSource } from './streamCalls.ts';
 import { envelopeOf } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type { Consumer, Handler, WorkerOptions } from './types.ts';
 import { onAbort, sleep, within } from './waiting.ts';
+import type { Busy } from './writer.ts';
 
 /** Handlers that never wait would starve the event loop, and with it the renewals, so a worker yields this often. */
 const yieldEveryMs = 100;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
-const passingCodes = /^(LEASE_LOST|STREAM_|BODY_TOO_LARGE)/;
-/** An acknowledgement with one of these errors is not followed by `fail`. Other errors that also hit the `fail` end the consumer. */
-const notAboutResults = ['LEASE_LOST', 'TIMEOUT'];
+const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|BODY_TOO_LARGE)/;
+/** An acknowledgement that is refused with one of these would succeed once an operator has made room. */
+const noRoomCodes = /^STREAM_(LIMIT|FULL)/;
+/** With these, the results themselves are wrong, or too large for a proxy. No other refusal is the fault of a message. */
+const isAboutResults = ({ code, message }: LogError): boolean =>
+  /^(STREAM_|OFFSET_|PARAMETER_|MALFORMED_|NOT_UTF8)|_TOO_LARGE/.test(code) || message.startsWith('HTTP 413');
+/** The pauses between attempts to acknowledge start at about 1.6 s, the sixth step of the client's back-off. */
+const noRoomPauses = 5;
 
 export type Consume = <V>(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<V>) => Consumer;
 
@@ -40,6 +47,8 @@ function consume<V>(source: StreamSource, group: string, options: WorkerOptions,
   const abandoned = new AbortController();
   const calls = new GroupCalls(source, group, stopping.signal, abandoned.signal);
   const stop = (): void => stopping.abort();
+  /** The calls of the handler that are running, except those that were left behind. */
+  const running = new Set<Promise<unknown>>();
   const report = (error: Error): void => nodes.notice(`group ${group}: ${error.message}`, error);
 
   /** Handles a lease's messages and settles it. `cancel` aborts if the lease is lost, or if a handler takes too long. */
@@ -70,9 +79,10 @@ function consume<V>(source: StreamSource, group: string, options: WorkerOptions,
     };
 
     let failure: string | undefined;
+    const handling = Promise.resolve().then(handleAll);
+    running.add(handling);
     try {
       // One timer serves the whole lease. A handler that ignores its signal is left behind.
-      const handling = handleAll();
       while (!(await within(Math.max(deadline - performance.now(), 0), handling, signal)) && !signal.aborted) {
         if (performance.now() < deadline) continue;
         cancel.abort(new LogError('TIMEOUT', `the handler took more than ${handlerMs} ms`));
@@ -81,20 +91,33 @@ function consume<V>(source: StreamSource, group: string, options: WorkerOptions,
     } catch (error) {
       // Closing the client makes a handler's own calls fail, and that is not the message's fault.
       if (!closing.aborted || Object(error).code !== 'CLOSED') {
-        failure = String(Object(error).message ?? error);
+        failure = reasonOf(error);
         handled = current;
         report(new Error(`a message of ${messages[0]?.stream} failed: ${failure}`, { cause: error }));
       }
     }
+    running.delete(handling);
     if (signal.aborted && failure === undefined) throw signal.reason;
 
-    await calls.settle(handled, results.joined(), failure).catch(async (error: LogError) => {
-      if (notAboutResults.includes(error.code)) throw error;
-      // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
-      await calls.settle(receipt, [], error.message);
-      if (error.code === 'RIGHT_MISSING') throw error;
-      report(error);
-    });
+    for (;;) {
+      const error = await calls.settle(handled, results.joined(), failure).then(
+        () => {},
+        (refusal: LogError) => refusal,
+      );
+      if (!error) return;
+      if (/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)/.test(error.code)) throw error;
+      if (noRoomCodes.test(error.code) && !stopping.signal.aborted) {
+        report(new Error(`the results of ${messages[0]?.stream} wait for room: ${error.message}`, { cause: error }));
+        await nodes.pause(noRoomPauses, stopping.signal);
+      } else if (isAboutResults(error) && !noRoomCodes.test(error.code)) {
+        // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
+        await calls.settle(receipt, [], reasonOf(error));
+        return report(error);
+      } else {
+        await calls.settle(receipt, []); // This gives the messages back without a failure.
+        throw error;
+      }
+    }
   }
 
   async function loop(leaseMs: number): Promise<void> {
@@ -125,7 +148,14 @@ function consume<V>(source: StreamSource, group: string, options: WorkerOptions,
     busy.delete(task);
     unsubscribe();
   });
-  const task = { idle: done, abandon: (reason: unknown) => abandoned.abort(new Attempts('read').aborted(reason)) };
+  const task: Busy = {
+    idle: done,
+    abandon: (reason) => abandoned.abort(new Attempts('read').aborted(reason)),
+    drain: () => {
+      stop();
+      return [...running];
+    },
+  };
   busy.add(task);
   done.catch(report); // This also keeps the rejection from being unhandled.
   return {

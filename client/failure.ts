@@ -58,7 +58,10 @@ export function failureOfThrow(
   // fetch wraps the error that says what happened.
   const reason = Object(cause).cause ?? cause;
   const { code, message } = Object(reason);
-  const details = { outcome: isDone ? 'done' : neverSent?.test(code) ? 'not_done' : 'unknown', cause } as const;
+  const details = {
+    outcome: isDone ? 'done' : neverSent?.test(code ?? message) ? 'not_done' : 'unknown',
+    cause,
+  } as const;
   const error =
     lateAfterMs === undefined
       ? new LogError('UNREACHABLE', message || String(code ?? reason), details)

@@ -1,6 +1,6 @@
 /** The requests of a consumer group. By default each is retried through any outage. It leaves a node that is paused or cut off. */
 import { InvalidAnswer, LogError } from './errors.ts';
-import { appendsJson, ask, type EncodedAppend, type StreamSource } from './streamCalls.ts';
+import { appendsJson, ask, type EncodedAppend, noticeNotKept, type StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { WorkerOptions } from './types.ts';
 import { onAbort, sleep, within } from './waiting.ts';
@@ -12,13 +12,13 @@ import { randomName } from './writer.ts';
 const claimTryMs = 30_000;
 /** A younger claim is probably being granted. To abort it could lose the answer, and leave the lease to run out. */
 const claimGraceMs = 1_000;
-/** Nodes cut an error text at 255 bytes. */
-const maxErrorLength = 255;
 
 export interface Lease {
   readonly lease: number;
   readonly receipt: string;
   readonly failures: number;
+  /** The time that was granted. Nodes of 0.8.0 do not say. */
+  readonly lease_ms?: number;
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
@@ -62,14 +62,15 @@ export class GroupCalls {
   }
 
   /** Renews the lease while `work` runs. `cancel` aborts if a renewal is refused, or the calls are abandoned. */
-  async holding<R>({ receipt }: Lease, leaseMs: number, work: (cancel: AbortController) => Promise<R>): Promise<R> {
+  async holding<R>(lease: Lease, leaseMs: number, work: (cancel: AbortController) => Promise<R>): Promise<R> {
+    const body = JSON.stringify({ receipt: lease.receipt });
     const cancel = new AbortController();
     const ended = new AbortController();
     const keepRenewing = async (): Promise<void> => {
-      for (;;) {
-        await sleep(leaseMs / 3, ended.signal);
+      for (let granted: Pick<Lease, 'lease_ms'> | undefined = lease; ; ) {
+        await sleep((granted?.lease_ms ?? leaseMs) / 3, ended.signal);
         if (ended.signal.aborted) return;
-        await this.#call('/renew', JSON.stringify({ receipt }), 'offsets', ended.signal);
+        granted = await this.#call('/renew', body, 'offsets', ended.signal);
       }
     };
     keepRenewing().catch((error) => cancel.abort(error));
@@ -82,7 +83,7 @@ export class GroupCalls {
 
   /** Sends `ack`, or with an error, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
   settle(receipt: string, results: readonly EncodedAppend[], error?: string): Promise<unknown> {
-    const fields = JSON.stringify({ receipt, error: error?.slice(0, maxErrorLength) });
+    const fields = JSON.stringify({ receipt, error });
     const body = `${fields.slice(0, -1)},${appendsJson(results)}}`;
     return this.#call(error === undefined ? '/ack' : '/fail', body, 'offsets', this.#stopping, true);
   }
@@ -118,8 +119,9 @@ export class GroupCalls {
       read: async ({ response }) => {
         activeAt = Date.now();
         if (isClaim && response.status === 204) return undefined;
-        const json = await response.json();
-        if (!Object(json)[expectedField]) throw new InvalidAnswer('a confirmation of this write');
+        const json = Object(await response.json());
+        if (!json[expectedField]) throw new InvalidAnswer('a confirmation of this write');
+        noticeNotKept(source, json.not_kept);
         return json as R;
       },
     });

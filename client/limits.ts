@@ -10,6 +10,8 @@ export const shortestTryMs = 100;
 export const healthFreshMs = 1_000;
 /** For this long, a node that has failed is tried after the others. */
 export const rememberMs = 60_000;
+/** How many notices are remembered, so that they are not repeated. */
+export const maxNoticed = 1_000;
 /** The pause after all nodes have failed. It doubles with each round. */
 export const pauseMsMin = 50;
 export const pauseMsMax = 2_000;
@@ -63,3 +65,7 @@ export const eventsPerSnapshot = 1_000;
 /** The follower usually delivers an event along with its acknowledgement. After this long, a send reads the event itself. */
 export const followerWaitMs = 50;
 export const maxConflictPauseMs = 100;
+/** How often a replica checks on a copy of its state that `reduce` does not modify it. */
+export const modificationChecks = 100;
+/** A send whose key has been used looks for its event among this many of the newest. */
+export const repeatWindow = 10_000;

@@ -15,6 +15,7 @@ const maxHeld = 64;
 export const openSocket: OpenSocket = (url, headers) => {
   const webSocket = new WebSocket(url, { headers, perMessageDeflate: false, handshakeTimeout: 5_000 });
   webSocket.once('upgrade', ({ socket }) => {
+    if (!socket) return; // Bun has its own `ws`, which does not hand over the socket.
     const send = webSocket.send.bind(webSocket);
     let held = 0;
     const letGo = (): void => {

@@ -10,6 +10,7 @@ import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
 import {
   firstTryMs,
   healthFreshMs,
+  maxNoticed,
   networkAllowanceMs,
   pauseMsMax,
   pauseMsMin,
@@ -77,6 +78,7 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   readonly #transport: Transport;
+  readonly #noticed = new Set<string>();
   #met: Promise<void> | undefined;
   #haveMet = false;
   #token: string | undefined;
@@ -160,6 +162,13 @@ export class Nodes {
   }
   notice(text: string, error: unknown): void {
     this.#options.notice?.(text, error);
+  }
+
+  noticeOnce(text: string): void {
+    if (this.#noticed.has(text)) return;
+    if (this.#noticed.size === maxNoticed) this.#noticed.clear();
+    this.#noticed.add(text);
+    this.notice(text, new Error(text));
   }
 
   /** Waits with exponential backoff. Jitter keeps clients from retrying in step. */

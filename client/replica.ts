@@ -4,33 +4,31 @@
  * - The state changes only by events read from the log, each once and in order. A replica that cannot go on fails; it never skips.
  * - A send is appended only if the stream still ends where the state that accepted it came from (optimistic concurrency).
  * - The follower and a send may read at the same time, so their pages can overlap.
- * - Snapshots are a cache: whatever goes wrong with them is reported to `notice`, and has no other effect.
+ * - A state is frozen before anyone else sees it, so that neither a caller nor `reduce` can change it.
  */
 import { json } from './codec.ts';
 import { LogError, type Outcome } from './errors.ts';
-import { eventsPerSnapshot, followerWaitMs, maxConflictPauseMs, missingPollMs } from './limits.ts';
-import { appendAll, isOffset, type StreamSource } from './streamCalls.ts';
+import {
+  eventsPerSnapshot,
+  followerWaitMs,
+  maxConflictPauseMs,
+  missingPollMs,
+  modificationChecks,
+  repeatWindow,
+} from './limits.ts';
+import { Snapshots } from './snapshots.ts';
+import { differenceOf, frozen, modifies } from './states.ts';
+import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource } from './streamCalls.ts';
 import { type Page, readPages } from './streamReader.ts';
 import { Attempts } from './tries.ts';
-import type { Append, CallOptions, Command, Logic, Replica, StreamReadOptions } from './types.ts';
+import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from './types.ts';
 import { onAbort, sleep, within } from './waiting.ts';
-
-/** The offset of a stream that has not been seen yet. It sorts before all others. */
-const start = '-1';
-
-interface Snapshot {
-  readonly version: string;
-  readonly logId: string;
-  readonly streamId: string;
-  readonly offset: string;
-  readonly state: unknown;
-}
 
 /** What a send appends, and the state that this leads to. */
 type Decision<S> = readonly [Append, S];
 
-/** Whether a conditional append failed because another append, or a deletion, came first. */
-const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
+/** No stream ends here, so an append that expects this offset only finds out whether its key has been used. */
+const unreachedOffset = '4000000000000000_0000000000000000';
 
 export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #source: StreamSource;
@@ -40,11 +38,12 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #ended = new AbortController();
   readonly #subscribers = new Set<(state: S) => void>();
   #state: S;
-  #offset = start;
+  #offset = noOffset;
   /** The headers of the first page, which identify the log and the stream. */
   #origin: Headers | undefined;
   #eventsSinceSnapshot = 0;
-  #snapshotsTail = start;
+  readonly #snapshots: Snapshots<S> | undefined;
+  #checksLeft = modificationChecks;
   /** Resolves when all sends so far have settled. */
   #queue: unknown;
   /** Ends the wait for the next page. The follower waits only while the stream is missing, and a send only while it is not. */
@@ -55,14 +54,17 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     this.#source = source;
     this.#stream = stream;
     this.#logic = logic;
-    this.#state = logic.initial;
+    this.#state = frozen(logic.initial);
+    if (logic.version !== undefined)
+      this.#snapshots = new Snapshots({ ...source, closing: this.#ended.signal }, stream, logic as Logic<S, never>);
     const unsubscribe = onAbort(source.closing, () => this.close());
     onAbort(this.#ended.signal, unsubscribe);
   }
 
   /** Resolves when the replica is up to date, and leaves it following. */
   async open(): Promise<this> {
-    if (this.#logic.version !== undefined) await this.#loadSnapshot().catch((error) => this.#noticeSnapshot(error));
+    const saved = await this.#snapshots?.load();
+    if (saved) ({ state: this.#state, offset: this.#offset, headers: this.#origin } = saved);
     await this.#read(false).catch((error) => {
       this.close();
       throw error;
@@ -72,10 +74,13 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   }
 
   get state(): S {
-    return this.#state;
+    return frozen(this.#state);
+  }
+  get offset(): string {
+    return this.#offset;
   }
 
-  async send(command: Command<S, E>, options: CallOptions = {}): Promise<S> {
+  async send(command: Command<S, E>, options: AppendOptions = {}): Promise<S> {
     const [state] = await StreamReplica.sendAll(this.#source, [[this, command]], options);
     return state as S;
   }
@@ -103,7 +108,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   static sendAll<S, E>(
     source: StreamSource,
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],
-    { signal, timeoutMs = source.timeoutMs }: CallOptions,
+    { key, signal, timeoutMs = source.timeoutMs }: AppendOptions,
   ): Promise<S[]> {
     const replicas = sends.map(([replica]) => {
       const own = replica as StreamReplica<S, E>;
@@ -118,6 +123,41 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
       });
 
+    // The same key may be used for sends to other streams.
+    const keyed =
+      key === undefined ? {} : { key: `${key}@${hashOf(`${replicas.map((each) => each.#stream).sort()}`)}` };
+    const append = (appends: readonly Append[]): Promise<string[] | LogError> =>
+      appendAll(source, appends, { ...options(), ...keyed }).catch((error: LogError) => error);
+    /**
+     * Resolves with the newest states if a send with this key is committed. A repeat expects a later offset than the first send did,
+     * so nodes take it for another write. They also say KEY_REUSED while a write that they refuse is in flight, so we ask twice.
+     */
+    const repeated = async (): Promise<S[] | undefined> => {
+      const probe = replicas.map((each) => ({ stream: each.#stream, values: [null], expected: unreachedOffset }));
+      for (const isLast of [false, true]) {
+        const answer = (await append(probe)) as LogError;
+        if (/^(OFFSET|STREAM)_/.test(answer.code)) break;
+        if (answer.code !== 'KEY_REUSED') throw answer;
+        await catchUp(replicas, 'unknown');
+        if (!isLast) continue;
+        for (const [i, each] of replicas.entries())
+          if (!(await each.#hasRecently(commands[i] as Command<S, E>, options()))) throw answer;
+        return replicas.map(({ state }) => state);
+      }
+      return undefined;
+    };
+
+    /** The state may refuse an event only because an earlier attempt has appended it. */
+    const repeatedOr = async (refusal: unknown): Promise<S[]> =>
+      (key !== undefined && (await repeated())) || Promise.reject(refusal);
+    const outcomeSoFar = key === undefined ? 'not_done' : 'unknown';
+
+    const readUpTo = async (offsets: readonly string[]): Promise<void> => {
+      const behind = (): typeof replicas => replicas.filter((replica, i) => replica.#offset < (offsets[i] as string));
+      await Promise.all(behind().map((replica) => replica.#offset !== noOffset && replica.#nextPage(followerWaitMs)));
+      await catchUp(behind(), 'done');
+    };
+
     // A send joins all its queues at once, so two sends can never wait for each other.
     const turn = Promise.all(replicas.map((replica) => replica.#queue));
     const run = async (): Promise<S[]> => {
@@ -128,21 +168,21 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         try {
           decisions = replicas.map((replica, i) => replica.#decide(commands[i] as Command<S, E>));
         } catch (error) {
-          if (round > 0) throw error; // The state was up to date during this call, so the refusal stands.
-          await catchUp(replicas, 'not_done');
+          if (round > 0) return repeatedOr(error); // The state was up to date during this call, so the refusal stands.
+          await catchUp(replicas, outcomeSoFar);
           continue;
         }
-        const appends = decisions.map(([append]) => append);
-        const result = await appendAll(source, appends, options()).catch((error: LogError) => error);
+        const appends = decisions.map(([each]) => each);
+        const result = await append(appends);
         if (Array.isArray(result)) {
-          const behind = (): typeof replicas =>
-            replicas.filter((replica, i) => replica.#offset < (result[i] as string));
-          await Promise.all(behind().map((replica) => replica.#offset !== start && replica.#nextPage(followerWaitMs)));
-          await catchUp(behind(), 'done');
+          await readUpTo(result);
           return decisions.map(([, state]) => state);
         }
+        const isReused = result.code === 'KEY_REUSED';
+        const states = isReused && (await repeated());
+        if (states) return states;
         // An attempt just before the deadline would only leave the outcome unknown.
-        if (!isOvertaken(result) || until - Date.now() < 2 * maxConflictPauseMs) throw result;
+        if (!(isOvertaken(result) || isReused) || until - Date.now() < 2 * maxConflictPauseMs) throw result;
         for (const [i, replica] of replicas.entries())
           if (replica.#stream === result.stream) replica.#checkTail(result.tail, appends[i]?.expected as string);
         await catchUp(replicas, result.outcome);
@@ -157,13 +197,30 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
   #decide(command: Command<S, E>): Decision<S> {
     this.#ended.signal.throwIfAborted();
-    const [logic, state, stream] = [this.#logic, this.#state, this.#stream];
+    const [logic, state, stream] = [this.#logic, this.state, this.#stream];
     const made = typeof command === 'function' ? (command as (state: S) => E)(state) : command;
-    // The event is tried as readers will get it. Otherwise one with a Date, say, could pass here and then fail every replica.
-    const event: E = made instanceof Uint8Array ? made : JSON.parse(json().encode(made));
+    const event = asRead(made);
     if (logic.accepts && !logic.accepts(state, event))
       throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
-    return [{ stream, values: [made], expected: this.#offset, keep: true }, logic.reduce(state, event)];
+    return [{ stream, values: [made], expected: this.#offset, keep: true }, frozen(this.#reduce(state, event))];
+  }
+
+  /** A `reduce` that returns its argument has either ignored the event or modified the state. Only the first few are checked. */
+  #reduce(state: S, event: E): S {
+    const next = this.#logic.reduce(state, event);
+    const isSuspect = next === state && typeof state === 'object' && this.#checksLeft-- > 0;
+    if (isSuspect && modifies(state, (copy) => this.#logic.reduce(copy, event)))
+      this.#fail('REDUCE_FAILED', 'reduce modifies its argument; it must return a new state instead');
+    return next;
+  }
+
+  /** Whether an earlier send of this command may be among the newest events. There is no telling what a function made then. */
+  async #hasRecently(command: Command<S, E>, options: CallOptions): Promise<boolean> {
+    if (typeof command === 'function') return true;
+    const event = asRead(command);
+    for await (const { messages } of this.#pages({ ...options, last: repeatWindow }))
+      if (messages.some(({ value }) => !differenceOf(value, event))) return true;
+    return false;
   }
 
   #nextPage(ms: number): Promise<void> {
@@ -175,7 +232,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
   /** Ends when the stream or the replica is closed, and rejects when the replica fails. */
   async #follow(): Promise<void> {
-    do if (this.#offset === start) await this.#nextPage(missingPollMs);
+    do if (this.#offset === noOffset) await this.#nextPage(missingPollMs);
     while (!(await this.#read(true)));
   }
 
@@ -184,14 +241,14 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const { signal } = this.#ended;
     let after = this.#offset;
     try {
-      for await (const page of this.#pages<E>(this.#stream, { ...options, after }, follows)) {
+      for await (const page of this.#pages({ ...options, after }, follows)) {
         this.#checkTail(page.next, after);
         this.#fold(page);
         after = page.next;
       }
     } catch (error) {
       const { code, message } = error as LogError;
-      if (code === 'STREAM_NOT_FOUND' && after === start) return false;
+      if (code === 'STREAM_NOT_FOUND' && after === noOffset) return false;
       // A send that cannot reach the cluster leaves the replica intact. The follower retries outages without end.
       if (follows || /^STREAM_|_GONE|_REPLACED/.test(code)) this.#fail(code, message, error);
       throw signal.aborted ? signal.reason : error;
@@ -199,8 +256,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     return true;
   }
 
-  #pages<V>(stream: string, options: StreamReadOptions, follows = false): AsyncIterable<Page<V>> {
-    return readPages({ ...this.#source, closing: this.#ended.signal }, stream, options, follows);
+  #pages(options: StreamReadOptions, follows = false): AsyncIterable<Page<E>> {
+    return readPages({ ...this.#source, closing: this.#ended.signal }, this.#stream, options, follows);
   }
 
   #fold({ messages, next, headers }: Page<E>): void {
@@ -210,22 +267,19 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     for (const { offset, value } of messages) {
       if (offset <= this.#offset) continue;
       try {
-        this.#state = this.#logic.reduce(this.#state, value);
+        this.#state = this.#reduce(this.#state, value);
       } catch (error) {
         this.#fail('REDUCE_FAILED', `reduce threw ${error}`, error, offset);
       }
       this.#offset = offset;
       this.#eventsSinceSnapshot++;
-      for (const subscriber of this.#subscribers) subscriber(this.#state);
+      for (const subscriber of this.#subscribers) subscriber(this.state);
     }
     if (next > this.#offset) this.#offset = next; // An empty stream has a tail too.
     this.#wake?.();
-    const isDue = this.#eventsSinceSnapshot >= eventsPerSnapshot && headers.has('stream-up-to-date');
-    if (isDue && this.#logic.version !== undefined)
-      this.#saveSnapshot(headers).catch((error) => {
-        if (isOvertaken(error)) this.#snapshotsTail = error.tail ?? start;
-        else this.#noticeSnapshot(error);
-      });
+    if (this.#eventsSinceSnapshot < eventsPerSnapshot || !headers.has('stream-up-to-date')) return;
+    this.#eventsSinceSnapshot = 0;
+    this.#snapshots?.save({ state: this.state, offset: this.#offset, headers });
   }
 
   /** A tail goes back only when a rescue has lost events that the state already includes. */
@@ -243,48 +297,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     }
     throw ended.signal.reason;
   }
-
-  async #lastPage<V>(stream: string, after: string): Promise<Page<V>> {
-    let last: Page<V> | undefined;
-    for await (last of this.#pages<V>(stream, { after }));
-    return last as Page<V>;
-  }
-
-  async #loadSnapshot(): Promise<void> {
-    const logic = this.#logic;
-    const name = `snapshots/${this.#stream}`;
-    const { messages, next } = await this.#lastPage<Snapshot | null>(name, 'last').catch((error) => {
-      if (error.code !== 'OFFSET_GONE') throw error;
-      return this.#lastPage<null>(name, 'now'); // All snapshots were trimmed, but writing the next one needs the tail.
-    });
-    this.#snapshotsTail = next;
-    const saved = messages.at(-1)?.value;
-    if (!saved || saved.version !== logic.version) return;
-    const { headers, next: tail } = await this.#lastPage(this.#stream, 'now');
-    const isOurs = saved.logId === headers.get('log-id') && saved.streamId === headers.get('stream-id');
-    if (!isOurs || !isOffset(saved.offset) || saved.offset > tail) return;
-    this.#state = logic.load ? logic.load(saved.state) : (saved.state as S);
-    this.#offset = saved.offset;
-    this.#origin = headers;
-  }
-
-  /** All replicas try this at about the same time. They expect the same tail, so only one of them succeeds. */
-  async #saveSnapshot(headers: Headers): Promise<void> {
-    const logic = this.#logic;
-    this.#eventsSinceSnapshot = 0;
-    const snapshot = {
-      version: logic.version,
-      logId: headers.get('log-id'),
-      streamId: headers.get('stream-id'),
-      offset: this.#offset,
-      state: logic.save ? logic.save(this.#state) : this.#state,
-    };
-    const append = { stream: `snapshots/${this.#stream}`, values: [snapshot], expected: this.#snapshotsTail };
-    [this.#snapshotsTail = start] = await appendAll(this.#source, [append], {});
-  }
-
-  #noticeSnapshot(error: LogError): void {
-    if (error.code !== 'STREAM_NOT_FOUND')
-      this.#source.nodes.notice(`snapshots/${this.#stream}: ${error.message}`, error);
-  }
 }
+
+/** An event is tried as readers will get it. Otherwise one with a Date, say, could pass at its sender and fail every replica. */
+const asRead = <E>(event: E): E => (event instanceof Uint8Array ? event : JSON.parse(json().encode(event)));

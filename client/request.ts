@@ -59,7 +59,9 @@ const followingRedirects: SendRequest = async (send, firstUrl, outgoing) => {
 export const browserTransport: Transport = { request: refusingRedirects };
 export const serverTransport: Transport = {
   request: followingRedirects,
-  neverSent: /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION/,
+  // Bun has a code of its own for a refused connection, and Deno only a message.
+  neverSent:
+    /ECONNREFUSED|^ConnectionRefused$|client error \(Connect\)|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION/,
 };
 
 /** Nodes never redirect, so no node has seen the request. */

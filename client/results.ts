@@ -18,7 +18,10 @@ export class Results {
 
   /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
   add(appends: readonly Append[]): boolean {
-    const encoded = appends.map((append) => ({ ...append, ...encodeAppend(append) }));
+    const isEmpty = ({ values, expected }: Append): boolean => values?.length === 0 && expected === undefined;
+    const encoded = appends
+      .filter((append) => !isEmpty(append))
+      .map((append) => ({ ...append, ...encodeAppend(append) }));
     for (const { stream, expected, values, head, items } of encoded) {
       const isBinary = values[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);

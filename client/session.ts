@@ -64,12 +64,12 @@ export interface Shared<T> extends Platform {
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
   readonly #memory: SessionPosition;
-  readonly #writer: Writer;
+  /** There is only one, except in a Cloudflare Worker, where each request needs its own. */
+  #writers: Writer[] = [];
 
   constructor(shared: Shared<T>, bookmark: string | undefined) {
     this.#shared = shared;
     this.#memory = new SessionPosition(bookmark);
-    this.#writer = new Writer(shared.nodes, this.#memory, shared);
   }
 
   get bookmark(): string {
@@ -82,7 +82,7 @@ class ClientSession<T> implements Session<T> {
   }
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
     const { codec } = this.#source();
-    return this.#writer.append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
+    return this.#writer().append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
     const { timeoutMs, busy } = this.#source();
@@ -136,7 +136,7 @@ class ClientSession<T> implements Session<T> {
   }
   async sendAll<S, E>(
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],
-    options: CallOptions = {},
+    options: AppendOptions = {},
   ): Promise<void> {
     await StreamReplica.sendAll(this.#source(), sends, options);
   }
@@ -173,6 +173,15 @@ class ClientSession<T> implements Session<T> {
     });
   }
 
+  #writer(): Writer {
+    const shared = this.#shared;
+    const known = this.#writers.find((writer) => writer.isOfThisRequest());
+    if (known) return known;
+    const writer = new Writer(shared.nodes, this.#memory, shared);
+    this.#writers = [writer, ...this.#writers.filter((each) => shared.busy.has(each))];
+    return writer;
+  }
+
   /** What a call needs from its session. Throws if the client is closed. */
   #source(): Source<T> & StreamSource & StreamParts<T> {
     if (this.#shared.closing.signal.aborted)
@@ -200,8 +209,11 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
 
   async close({ signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<void> {
     const { busy, closing } = this.#shared;
+    const until = Date.now() + timeoutMs;
+    const handlers = [...busy].flatMap((each) => each.drain?.() ?? []);
+    if (handlers.length > 0) await within(timeoutMs, Promise.allSettled(handlers), signal);
     closing.abort();
-    await within(timeoutMs, Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
+    await within(Math.max(0, until - Date.now()), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
     for (const each of busy) each.abandon(new Error('the client was closed'));
   }
 }

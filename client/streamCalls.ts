@@ -16,6 +16,16 @@ export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
 /** Offsets have a fixed width, so they compare as text. */
 export const isOffset = (text: unknown): text is string => /^\d{16}_\d{16}$/.test(text as string);
 
+/** The offset of a stream that has not been seen yet. It sorts before all others. */
+export const noOffset: string = '-1';
+
+/** Whether a conditional append failed because another append, or a deletion, came first. */
+export const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
+
+/** The 32-bit FNV-1a hash. Its results are stored in the log, so it must never change. */
+export const hashOf = (text: string): number =>
+  new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x0100_0193), 0x811c_9dc5) >>> 0;
+
 /** The node checks names, but it would never see these: a URL resolves `a/../b` to another stream. */
 export function pathOf(name: string): string {
   if (/\/\.{0,2}\//.test(`/${name}/`)) throw new TypeError(`${JSON.stringify(name)} is not a stream name`);
@@ -62,11 +72,19 @@ export function appendAll(source: StreamSource, appends: readonly Append[], opti
   return write(source, options, {
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body }),
     read: async ({ response }) => {
-      const { offsets } = Object(await response.json());
+      const { offsets, not_kept: notKept } = Object(await response.json());
+      noticeNotKept(source, notKept);
       if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
       throw new InvalidAnswer('a confirmation of this write');
     },
   });
+}
+
+export function noticeNotKept({ nodes }: StreamSource, streams: readonly string[] = []): void {
+  for (const stream of streams)
+    nodes.noticeOnce(
+      `${stream} was created without keep, so retention can remove its messages; copy them to a kept stream`,
+    );
 }
 
 /** An append as JSON, in pieces, so that more values can be added to it. */

@@ -38,7 +38,8 @@ export interface Session<T> {
   appendBatch(values: readonly T[], options?: AppendOptions): Promise<Position[]>;
   /**
    * Appends every value of `source`, as fast as the log accepts them. After a crash, call it again with the same `session`
-   * and values: those already committed are not duplicated while the log remembers their keys (at least ten minutes).
+   * and values: those already committed are skipped. If the log has forgotten their keys, which takes at least ten minutes, the
+   * call rejects with KEY_EXPIRED.
    */
   appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally>;
   /** Iterates over the messages that are in the log now, oldest first. The loop ends normally only after the last of them. */
@@ -76,7 +77,7 @@ export interface Session<T> {
    */
   state<S, E>(stream: string, logic: Logic<S, E>): Promise<Replica<S, E>>;
   /** Like `Replica.send`, for up to 100 replicas of different streams atomically: either all events are appended, or none is. */
-  sendAll<S, E>(sends: readonly (readonly [Replica<S, E>, Command<S, E>])[], options?: CallOptions): Promise<void>;
+  sendAll<S, E>(sends: readonly (readonly [Replica<S, E>, Command<S, E>])[], options?: AppendOptions): Promise<void>;
   /**
    * A string that stands for everything this session has read and written. Pass it to `connect()` or `session()`, in any process,
    * to see at least as much there. A session that began without a bookmark has an empty one until its first response.
@@ -90,7 +91,8 @@ export interface Log<T> extends Session<T> {
   session(bookmark?: string): Session<T>;
   /**
    * Closes the client and all its sessions. Waits up to `timeoutMs` for pending appends, and rejects those that take longer.
-   * `follow()` ends; an unfinished `read()` fails with CLOSED. Consumers are stopped, and get the same time to finish.
+   * `follow()` ends; an unfinished `read()` fails with CLOSED. Consumers are stopped first, and the client stays
+   * open for as long as their handlers run, within the same timeout.
    */
   close(options?: CallOptions): Promise<void>;
 }
@@ -152,7 +154,10 @@ export interface Append {
   readonly values: readonly unknown[];
   /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
   readonly expected?: string | undefined;
-  /** If this append creates the stream, the stream keeps its messages when the log is trimmed. Default: false. */
+  /**
+   * If this append creates the stream, the stream keeps its messages when the log is trimmed. If the stream exists and is not kept,
+   * that is reported to `notice`. Default: false.
+   */
   readonly keep?: boolean | undefined;
 }
 
@@ -178,6 +183,8 @@ export interface Logic<S, E> {
   save?(state: S): unknown;
   /** The inverse of `save`. */
   load?(saved: unknown): S;
+  /** A snapshot is saved only if this part of the state is the same after `save` and `load`. Default: the whole state. */
+  essence?(state: S): unknown;
 }
 
 /** An event, or a pure function that makes one from the newest state. The function may be called several times. */
@@ -185,14 +192,18 @@ export type Command<S, E> = E | ((state: S) => E);
 
 /** A local copy of a stream's state, as returned by `state()`. */
 export interface Replica<S, E> {
-  /** The state after all events read so far. It may lag behind the sends of other replicas. */
+  /** The state after all events read so far. It may lag behind the sends of other replicas. It is frozen. */
   readonly state: S;
+  /** The offset of the last event in `state`, or `'-1'` while the stream does not exist. */
+  readonly offset: string;
   /**
    * Appends an event if the newest state accepts it, and decides again whenever another write comes first. Creates a missing stream
    * as a kept one. Resolves, once this replica has read the event, with the state directly after it. Rejects with EVENT_REFUSED, or
    * with what the command or the logic threw. A replica's sends run one at a time, in the order of the calls.
+   *
+   * With a `key` of up to 100 characters, a repeat of a committed send appends nothing, and resolves with the newest state.
    */
-  send(command: Command<S, E>, options?: CallOptions): Promise<S>;
+  send(command: Command<S, E>, options?: AppendOptions): Promise<S>;
   /** Calls `changed` after each later event, and `failed` once if the replica cannot go on. Returns the function that unsubscribes. */
   subscribe(changed: (state: S) => void, failed?: (error: Error) => void): () => void;
   /** Stops following. Unfinished and later sends reject with CLOSED, and their `outcome` says whether the event was appended. */
@@ -254,7 +265,8 @@ export interface WorkerOptions {
   readonly worker?: string | undefined;
 }
 /**
- * Handles one message, and may return results, which are appended in the write that acknowledges it. If it throws, the message is
+ * Handles one message, and may return results, which are appended in the write that acknowledges it. A result without values is
+ * left out. If it throws, the message is
  * delivered again after a back-off. The results must fit in one write: just under 4 MiB, 100 streams, and 9,999 values and streams.
  */
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without results need not return anything

@@ -13,14 +13,15 @@ export interface Batch {
 interface Write extends Pick<RetriedCall<unknown>, 'until' | 'signal' | 'tries'> {
   /** Called before each attempt. */
   readonly batch: () => Batch;
+  /** A Lamport time before the key's first use. Default: the session's current time. */
+  readonly since?: number | undefined;
 }
 
 export function write(
   nodes: Nodes,
   memory: SessionPosition,
-  { batch, until, signal, tries }: Write,
+  { batch, until, signal, tries, since = memory.lamport }: Write,
 ): Promise<readonly Position[]> {
-  const since = memory.lamport;
   let count = 0;
   return nodes.ask({
     memory,

@@ -13,6 +13,7 @@ import type { Nodes } from './nodes.ts';
 import { Attempts } from './tries.ts';
 import type { AppendOptions, Position } from './types.ts';
 import { onAbort } from './waiting.ts';
+import { sameRequest } from './workerRequest.ts';
 import { type Batch, byteLength, refusalOf, write } from './write.ts';
 
 /** One call of `append` or `appendBatch`. Its messages are committed atomically, with consecutive ids. */
@@ -32,6 +33,8 @@ export interface Busy {
   readonly idle: Promise<unknown>;
   /** Rejects all pending work now. */
   abandon(reason: unknown): void;
+  /** Stops taking new work. Returns the work that still needs an open client. */
+  drain?(): readonly Promise<unknown>[];
 }
 
 export interface WriterLimits {
@@ -43,6 +46,7 @@ export interface WriterLimits {
 }
 
 export class Writer implements Busy {
+  readonly isOfThisRequest = sameRequest();
   readonly #nodes: Nodes;
   readonly #memory: SessionPosition;
   readonly #limits: WriterLimits;

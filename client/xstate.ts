@@ -24,13 +24,17 @@ export function fromMachine<M extends AnyStateMachine>(
 ): Logic<SnapshotFrom<M>, EventFromLogic<M>>;
 export function fromMachine(machine: AnyStateMachine, version?: string): Logic<AnyMachineSnapshot, never> {
   checkHasNoEffects(machine.root);
+  if (version !== undefined && hasHistory(machine.root) && !savesHistory(machine))
+    throw new TypeError('this version of XState loses history states in snapshots; update it to 5.19.3 or later');
+  const save = (snapshot: AnyMachineSnapshot): unknown => machine.getPersistedSnapshot(snapshot);
   return {
     initial: checked(initialTransition(machine)[0]),
     // On their own, `transition` and `can` still take the events of the root state after the machine is done.
     reduce: (snapshot, event) => (snapshot.status === 'active' ? transition(machine, snapshot, event)[0] : snapshot),
     accepts: (snapshot, event) => snapshot.status === 'active' && snapshot.can(event),
     version,
-    save: (snapshot) => machine.getPersistedSnapshot(snapshot),
+    save,
+    essence: save,
     // The actor is never started, so it runs no action.
     load: (saved) => checked(createActor(machine, { snapshot: saved as AnyMachineSnapshot }).getSnapshot()),
   };
@@ -43,6 +47,29 @@ function checkHasNoEffects(node: AnyStateNode): void {
       `the state ${node.id} uses \`${feature}\`, which a replica cannot run; move timers and effects to a consumer group`,
     );
   for (const child of Object.values(node.states)) checkHasNoEffects(child);
+}
+
+const hasHistory = (node: AnyStateNode): boolean =>
+  node.type === 'history' || Object.values(node.states).some(hasHistory);
+
+/**
+ * The machine comes from the application's copy of XState, which may be older than ours, and does not tell its version. So we try a
+ * small machine of the same class. See https://github.com/statelyai/xstate/pull/5269.
+ */
+function savesHistory(machine: AnyStateMachine): boolean {
+  const inner = {
+    initial: 'first',
+    states: { first: { on: { next: 'second' } }, second: {}, last: { type: 'history' } },
+  };
+  const states = { in: { ...inner, on: { leave: 'out' } }, out: { on: { back: 'in.last' } } };
+  const probe: AnyStateMachine = Reflect.construct(machine.constructor, [{ initial: 'in', states }]);
+  const left = ['next', 'leave'].reduce((at, type) => transition(probe, at, { type })[0], initialTransition(probe)[0]);
+  const snapshot = JSON.parse(JSON.stringify(probe.getPersistedSnapshot(left)));
+  try {
+    return transition(probe, createActor(probe, { snapshot }).getSnapshot(), { type: 'back' })[0].matches('in.second');
+  } catch {
+    return false;
+  }
 }
 
 /** XState reports an error during a start or a restore in the snapshot, instead of throwing it. */

@@ -3,7 +3,7 @@
  * disks are in memory, the peers need no sockets, and tests can advance the clock.
  *
  *   const cluster = await TestCluster.start();
- *   const log = connect({ nodes: cluster.urls });
+ *   const log = connect(cluster.urls);
  *   await cluster.advance(30_000); // Leases, back-offs and times to live run out at once.
  *   await cluster.leader.kill();
  *

@@ -77,7 +77,7 @@ export const runsOn = (platform: NodeJS.Platform, path: string): boolean =>
 
 /** With a developer's own archive settings, test nodes would reach a real bucket or metadata server. */
 const storeSettings = /^(?:ARCHIVE_URL|AWS_|GOOGLE_OAUTH_|GCE_|STORAGE_EMULATOR_)/;
-const downloadsPackages = /^test\/(?:bench\/peers|image|package)\/|\/(?:readme|windows)\./;
+const downloadsPackages = /^test\/(?:bench\/peers|image|package)\/|\/(?:readme|runtimes|windows)\./;
 
 /** Node.js parses all extra certificates at every start, which can take longer than a small test file. Only downloads need them. */
 export function environmentFor(path: string, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

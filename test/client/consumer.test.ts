@@ -195,6 +195,89 @@ test('refused results fail the lease, and only the culprit becomes a dead letter
   assert.match(letters[0]?.error ?? '', 'a stream name must be');
 });
 
+test('keep on a stream that is not kept is reported once, for appends and for results', async (world) => {
+  const { log, notices, drained } = world;
+  await log.appendAll(['plain/a', 'plain/b', 'toKeep'].map((stream) => ({ stream, values: [0] })));
+  for (const value of [1, 2]) await log.stream('plain/a', { keep: true }).append([value]);
+  log.consume('toKeep', { streams: 'toKeep' }, () => [{ stream: 'plain/b', values: [1], keep: true }]);
+  await drained('toKeep');
+  await log.close();
+  assert.equal(
+    notices.map((text) => text.split(',')[0]),
+    ['plain/a', 'plain/b'].map((name) => `${name} was created without keep`),
+  );
+});
+
+test('a result without values is left out', async ({ log, drained, values }) => {
+  await log.stream('baskets').append([[], ['tea']]);
+  log.consume<string[]>('baskets', { streams: 'baskets' }, ({ value }) => [{ stream: 'items', values: value }]);
+  await drained('baskets');
+  assert.equal(await values('items'), ['tea']);
+});
+
+test('results for which there is no room wait, and fail nothing', async (world) => {
+  const { drained, values, status } = world;
+  let isFull = true;
+  const refusal = { code: 'STREAM_LIMIT', error: 'Too many streams', outcome: 'not_done' };
+  const { log, notices, sent } = aWorker(world, {
+    intercept: async ({ action, body }, send) =>
+      action === 'ack' && isFull && body.appends.length > 0 ? Response.json(refusal, { status: 409 }) : send(),
+  });
+  await log.stream('roomless').append([1]);
+  const first = log.consume('roomless', { streams: 'roomless' }, copyTo('room'));
+  await untilTrue('the notice', () =>
+    notices.join().includes('the results of roomless wait for room: Too many streams'),
+  );
+  await first.stop();
+  assert.equal((await status('roomless')).behind, [{ stream: 'roomless', lag: 1, worker: null, failures: 0 }]);
+  let calls = 0;
+  notices.length = 0;
+  log.consume('roomless', { streams: 'roomless' }, (message) => (++calls ? copyTo('room')(message) : []));
+  await untilTrue('another notice', () => notices.length > 0);
+  isFull = false;
+  await drained('roomless');
+  assert.equal([await values('room'), calls, sent('fail')], [[1], 1, []]);
+});
+
+test('a dead letter says what was thrown', async ({ log, drained, values }) => {
+  const withoutMessage = (error: Error) => Object.assign(error, { message: '' });
+  const thrown = [
+    { status: 410 },
+    new TypeError('fetch failed', {
+      cause: withoutMessage(new AggregateError([new Error('connect ECONNREFUSED')], 'any')),
+    }),
+    new Error('é'.repeat(300)),
+    withoutMessage(new RangeError('any')),
+    null,
+  ];
+  await log.stream('reasons').append(numbers(thrown.length));
+  log.consume<number>('reasons', { streams: 'reasons', tries: 2, backoffMs: 0 }, ({ value }) =>
+    Promise.reject(thrown[value]),
+  );
+  await drained('reasons');
+  assert.equal(
+    (await values<{ error: string }>('dead/reasons')).map(({ error }) => error),
+    [
+      '{"status":410}',
+      'fetch failed: AggregateError: connect ECONNREFUSED',
+      `${'é'.repeat(126)}…`,
+      'RangeError',
+      'null',
+    ],
+  );
+});
+
+test('it renews by the time that was granted, not by the setting at its start', async (world) => {
+  const { log, cluster, sent, drained } = world;
+  log.consume('lowered', { streams: 'lowered', leaseMs: 600_000 }, () =>
+    untilTrue('a renewal', () => sent('renew').length > 0),
+  );
+  await untilTrue('a claim', () => sent('claim').length > 0);
+  await callAt(cluster.leader, '/v1/groups/lowered', { method: 'PUT', body: '{"streams":"lowered","lease_ms":1000}' });
+  await log.stream('lowered').append([1]);
+  await drained('lowered');
+});
+
 test('a refused dead letter is reported, and the worker goes on', async ({ log, cluster, notices }) => {
   const headers = { 'Stream-Closed': 'true' };
   await callAt(cluster.node(1), '/v1/stream/dead/shut', { method: 'PUT', body: '', headers });
@@ -314,9 +397,10 @@ test('stop() and close() finish the current message, and give the others back', 
   const { log } = aWorker(world);
   await log.consume('stops', { streams: 'stops' }, async () => {
     void log.close();
-    await log.append('too late');
+    for (const value of ['first', 'second']) await log.stream('duringClose').append([value]);
   }).done;
-  assert.equal((await status('stops')).behind, [{ stream: 'stops', lag: 2, worker: null, failures: 0 }]);
+  assert.equal((await status('stops')).behind, [{ stream: 'stops', lag: 1, worker: null, failures: 0 }]);
+  assert.equal(await values('duringClose'), ['first', 'second']);
   assert.throws(() => log.consume('stops', { streams: 'stops' }, () => {}), /the client was closed/);
 });
 
@@ -426,7 +510,7 @@ test(
     for (const group of ['forbidden', 'allowed'])
       assert.is((await failureOf(log.consume(group, { streams: 'in' }, copyTo('out')).done)).code, 'RIGHT_MISSING');
     const { json } = await callAt(cluster.leader, '/v1/groups/allowed', { headers: bearer(token) });
-    assert.equal([json.lag, json.leased], [1, 0]);
+    assert.equal([json.leased, json.behind], [0, [{ stream: 'in', lag: 1, worker: null, failures: 0 }]]);
   },
   guarded,
 );

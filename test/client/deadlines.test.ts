@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { OpenSocket } from '../../client/appendSocket.ts';
 import { connect, LogError, type Tally } from '../../client/index.ts';
 import { aSocket, connectWith } from './connectWith.ts';
-import { fakeNodes, never, raw, says, takes } from './falseNodes.ts';
+import { fakeNodes, hasNoStreams, never, raw, says, takes } from './falseNodes.ts';
 import { failureOf } from './outcomes.ts';
 
 const Ends = suite('client: calls that end early');
@@ -85,7 +85,7 @@ const socketThatAnswers =
   };
 
 Ends('during a stream: the outcome of unacknowledged frames is unknown', async () => {
-  const log = connectWith(socketThatAnswers(2))(a, { fetch: fakeNodes(never).fetch });
+  const log = connectWith(socketThatAnswers(2))(a, { fetch: fakeNodes(hasNoStreams).fetch });
   assert.is(await endOf(log.appendFrom(['1', '2', '3'], { session: 's', timeoutMs: 50 })), 'TIMEOUT unknown');
   const stop = new AbortController();
   const progress = (): void => void setImmediate(() => stop.abort());
@@ -96,7 +96,7 @@ Ends('during a stream: the outcome of unacknowledged frames is unknown', async (
 });
 
 Ends('during a stream whose source has not yielded anything yet', async () => {
-  const log = connectWith(socketThatAnswers(1))(a, { fetch: fakeNodes(never).fetch });
+  const log = connectWith(socketThatAnswers(1))(a, { fetch: fakeNodes(hasNoStreams).fetch });
   const stop = new AbortController();
   const silent = { [Symbol.asyncIterator]: () => ({ next: never }) };
   const streaming = endOf(log.appendFrom(silent, { session: 's', signal: stop.signal }));
@@ -106,7 +106,8 @@ Ends('during a stream whose source has not yielded anything yet', async () => {
 });
 
 Ends('when the client closes: it waits for a stream, but not forever', async () => {
-  const client = (answers: number) => connectWith(socketThatAnswers(answers))(a, { fetch: fakeNodes(never).fetch });
+  const client = (answers: number) =>
+    connectWith(socketThatAnswers(answers))(a, { fetch: fakeNodes(hasNoStreams).fetch });
   const [log, other] = [client(2), client(1)];
   let written = 0;
   const progress = ({ count }: Tally): void => {

@@ -15,6 +15,8 @@ export const says = (status: number, body: unknown, headers: Record<string, stri
     headers: { 'Log-Id': 'log-1', 'Lamport-Time': '7', ...headers },
   });
 
+export const hasNoStreams = (): Response => says(404, { code: 'NOT_FOUND', error: 'Not found' });
+
 export const refuses = (): never => {
   throw new TypeError('fetch failed', { cause: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });
 };

@@ -245,4 +245,38 @@ test('stops when it or its client is closed, and says what became of each send',
   assert.equal([replica.state, told, await valuesIn(log, 'closed')], [1, [], [1, 2]]);
 });
 
+test('lets neither a reducer nor a caller change its state', async (log) => {
+  type Deposits = { items: number[] };
+  const pure = await log.state<Deposits, number>('frozen', {
+    initial: { items: [] },
+    reduce: ({ items }, amount) => ({ items: [...items, amount] }),
+  });
+  await pure.send(1);
+  const afterSend = await pure.send(2);
+  for (const { items } of [afterSend, pure.state]) assert.throws(() => items.reverse());
+
+  const pushing = (state: Deposits, amount: number) => (state.items.push(amount) ? state : state);
+  const strict = await log.state('pushed', { initial: { items: [] }, reduce: pushing });
+  assert.instance(await strict.send(100).catch((error) => error), TypeError);
+  const reduce = new Function('state', 'amount', 'state.sum += amount; return state') as () => { sum: number };
+  const sloppy = await log.state<{ sum: number }, number>('pushed', { initial: { sum: 0 }, reduce });
+  assert.match((await failureOf(sloppy.send(100))).message, 'reduce modifies its argument');
+  assert.is((await failureOf(valuesIn(log, 'pushed'))).code, 'STREAM_NOT_FOUND');
+});
+
+test('appends a send with a key once, even if the state would refuse it now, and shows its offset', async (log, client) => {
+  const replica = await log.state('keyed', account);
+  assert.is(replica.offset, '-1');
+  await replica.send(10, { key: 'in' });
+  await replica.send((sum) => -sum, { key: 'out' });
+  const other = await client().log.state('keyed', account);
+  assert.is(await other.send(10, { key: 'in' }), 0);
+  assert.is(await other.send((sum) => -sum - 1, { key: 'out' }), 0);
+  assert.is((await failureOf(other.send(11, { key: 'in' }))).code, 'KEY_REUSED');
+  assert.is((await failureOf(other.send(-1, { key: 'new' }))).code, 'EVENT_REFUSED');
+  assert.is(await (await log.state('alsoKeyed', account)).send(() => 5, { key: 'out' }), 5);
+  assert.equal(await valuesIn(log, 'keyed'), [10, -10]);
+  for await (const { offset } of log.stream('keyed').read({ last: 1 })) assert.is(other.offset, offset);
+});
+
 Replicas.run();

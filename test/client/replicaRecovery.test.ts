@@ -54,7 +54,7 @@ test('has one of many replicas write a snapshot after each 1,000 events', async 
     assert.is(many.appends.filter((status) => status === 200).length, round + 1);
   }
   const snapshots = await snapshotsOf(log, 'counted', 2);
-  assert.equal(Object.keys(snapshots[0] ?? {}), ['version', 'logId', 'streamId', 'offset', 'state']);
+  assert.equal(Object.keys(snapshots[0] ?? {}), ['version', 'logId', 'streamId', 'offset', 'state', 'checked']);
   assert.equal(
     snapshots.map(({ offset, state }) => [offset, state]),
     [
@@ -75,8 +75,15 @@ test('uses a snapshot only if its version, log and stream match', async (log, cl
   await stream.append([4]);
   const { headers } = await fetch(`${cluster.urls[0]}/v1/stream/checked`, { method: 'HEAD' });
   // The state is wrong on purpose, to show when the snapshot is used.
-  const good = { version: '1', logId: headers.get('log-id'), streamId: headers.get('stream-id'), offset, state: 100 };
-  const changes = [{ version: '0' }, { logId: 'other' }, { streamId: '1' }, { offset: offset.replace('0', '9') }];
+  const [logId, streamId] = [headers.get('log-id'), headers.get('stream-id')];
+  const good = { version: '1', logId, streamId, offset, state: 100, checked: true };
+  const changes = [
+    { version: '0' },
+    { logId: 'other' },
+    { streamId: '1' },
+    { offset: offset.replace('0', '9') },
+    { checked: undefined },
+  ];
   for (const bad of [null, 'text', ...changes.map((change) => ({ ...good, ...change }))]) {
     await log.stream('snapshots/checked').append([good, bad]);
     assert.equal(await started(log, 'checked', { version: '1' }), [7, 3], JSON.stringify(bad));
@@ -109,13 +116,40 @@ test('only reports a snapshot that cannot be written', async (log, client) => {
   for (const [save, reason] of [
     [() => JSON.parse(''), /JSON/],
     [() => 'x'.repeat(5_000_000), /large/i],
+    [() => 999, /not saved, because state changes from 1000 to 999/],
   ] as const) {
     const { log: own, notices } = client();
-    const replica = await own.state('unsaved', { ...account, version: '1', save });
+    const replica = await own.state('unsaved', {
+      ...account,
+      version: '1',
+      save,
+      load: (saved) => (saved === 999 ? 999 : 1_000),
+    });
     const notice = await until('a notice', () => notices.find((text) => text.startsWith('snapshots/unsaved: ')));
     assert.match(notice, reason);
     assert.is(await replica.send(0), 1_000);
   }
+});
+
+test('saves no snapshot of a machine whose context would not survive it', async (log, client) => {
+  const machine = createMachine({
+    context: { seats: new Set<number>() },
+    on: { book: { actions: assign({ seats: ({ context, event }) => new Set(context.seats).add(event.seat) }) } },
+  });
+  await log.stream('seats').append(ones(1_000).map((_, i) => ({ type: 'book', seat: i % 10 })));
+  const { log: own, notices } = client();
+  await own.state('seats', fromMachine(machine, '1'));
+  await untilTrue('the notice', () => notices.join().includes('state.context.seats changes from Set to Object'));
+  assert.is((await log.state('seats', fromMachine(machine, '1'))).state.context.seats.size, 10);
+});
+
+test('uses an unchecked snapshot of 0.8.0 if the events are gone', async (log, _, cluster) => {
+  const offset = await log.stream('old').append([1, 2]);
+  await trimAll(cluster.leader);
+  const { headers } = await fetch(`${cluster.urls[0]}/v1/stream/old`, { method: 'HEAD' });
+  const [logId, streamId] = [headers.get('log-id'), headers.get('stream-id')];
+  await log.stream('snapshots/old').append([{ version: '1', logId, streamId, offset, state: 3 }]);
+  assert.equal(await started(log, 'old', { version: '1' }), [3, 0]);
 });
 
 test('runs an XState machine, through a snapshot to its final state', async (log) => {

@@ -71,7 +71,9 @@ for (const [what, second, words] of [
         node.writeError = undefined;
         yield second();
       }
-      const error = await failureOf(connect(url, { notice: hasFailed }).appendFrom(source(), { session: 's' }));
+      const error = await failureOf(
+        connect(url, { notice: hasFailed }).appendFrom(source(), { session: 's', from: 2 }),
+      );
       assert.match(error.message, words);
     }),
   );

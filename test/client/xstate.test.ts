@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, emit, enqueueActions, fromCallback, log, raise, spawnChild } from 'xstate';
+import { createMachine as createOldMachine } from 'xstate-5.18';
 import { fromMachine } from '../../client/xstate.ts';
 
 const Machines = suite('client: fromMachine');
@@ -66,6 +67,14 @@ Machines('throws for a snapshot of another machine, and for a machine that canno
   assert.throws(() => logic.load?.(other.save?.(other.initial)), /elsewhere/);
   const needsInput = createMachine({ context: ({ input }: { input: { id: number } }) => ({ id: input.id }) });
   assert.throws(() => fromMachine(needsInput), /undefined/);
+});
+
+Machines('refuses an XState that would lose history states, where a snapshot could have one', () => {
+  const old = (states: object) =>
+    createOldMachine({ initial: 'a', states: { a: {}, ...states } }) as unknown as typeof order;
+  const withHistory = old({ last: { type: 'history' } });
+  assert.throws(() => fromMachine(withHistory, '1'), /loses history states/);
+  assert.equal([fromMachine(withHistory).initial.value, fromMachine(old({}), '1').initial.value], ['a', 'a']);
 });
 
 Machines('refuses `after` and `invoke` at any depth, and names the state', () => {
