@@ -38,7 +38,7 @@ const line: fc.Arbitrary<Line> = fc.oneof(
   record({ kind: fc.constantFrom('answer', 'replay', 'guess', 'other', 'text', 'ping', 'pong', 'pause') }),
   record({ ...kind('changed'), damages }),
   record({ ...kind('noise'), bytes: noise }),
-  record({ ...kind('raw'), bytes: noise }),
+  record({ ...kind('raw'), bytes: noise.filter(({ length }) => length > 0) }), // Writing no bytes would send nothing.
 ) as fc.Arbitrary<Line>;
 
 const Listener = suite('any handshake: a listener');

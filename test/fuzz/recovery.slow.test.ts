@@ -215,8 +215,13 @@ function judge(story: Story, frames: readonly Kept[], headers: ReadonlyMap<numbe
     isErased && frame.segment === bad.segment + 1 && frame.writeStart === 0 && !hasBeginning(frame.segment);
   const isProof = (frame: Kept): boolean =>
     (frame.segment > bad.segment || frame.writeStart > place) && isWhole(frame) && !looksTorn(frame);
+  // Without the next header, stray bytes after a segment's last frame could be the remains of a write that was durable.
+  const before = place === 0 ? frames[firstBad - 1] : undefined;
+  const rest = before && now.get(before.segment)?.subarray((before.offset + before.bytes.length + 7) & ~7);
+  const followsStrayBytes = rest?.some((byte) => byte !== 0) === true && frames.slice(firstBad).some(isWhole);
   const isProven =
     hasGap ||
+    followsStrayBytes ||
     frames.slice(firstBad).some(isProof) ||
     [...headers.keys()].some((segment) => segment > bad.segment && isHeaderWhole(segment));
   return { items: replayed(frames.slice(0, firstBad)), isProven };
