@@ -8,7 +8,7 @@
  * - Frames that may have been sent before go with a time, so that nodes refuse them if they have forgotten the keys since (R10d).
  * - The source is read only while there is room for more frames in flight (backpressure), however slow the log is.
  */
-import { type Answer, AppendSocket, type End, type OpenSocket } from './appendSocket.ts';
+import { type Answer, AppendSocket, type End } from './appendSocket.ts';
 import { LogError } from './errors.ts';
 import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from './limits.ts';
 import { register } from './sessionRegister.ts';
@@ -16,6 +16,7 @@ import type { StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { Codec, Position, StreamOptions, Tally } from './types.ts';
 import { onAbort } from './waiting.ts';
+import type { OpenSocket } from './webSocket.ts';
 import { refusalOf, withBomIfAmbiguous, write } from './write.ts';
 import type { Busy } from './writer.ts';
 

@@ -1,21 +1,8 @@
 /** One WebSocket connection of an append stream. It sends frames, parses acknowledgements and records why it closed. */
 import { LogError } from './errors.ts';
 import { objectIn } from './failure.ts';
+import type { Socket } from './webSocket.ts';
 import { isPosition } from './write.ts';
-
-/** The part of the WebSocket interface that browsers and `ws` have in common. */
-export interface Socket {
-  readonly readyState: number;
-  readonly bufferedAmount: number;
-  onopen: unknown;
-  onmessage: unknown;
-  onclose: unknown;
-  onerror: unknown;
-  send(text: string): void;
-  close(): void;
-}
-/** Returns undefined if this platform cannot open a WebSocket with these headers. */
-export type OpenSocket = (url: string, headers: Readonly<Record<string, string>>) => Socket | undefined;
 
 /** Acknowledges the frames up to number `n`, which were committed as `count` messages. */
 export interface Answer {

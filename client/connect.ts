@@ -2,7 +2,9 @@
 import { plainText } from './codec.ts';
 import { Nodes } from './nodes.ts';
 import { Client, type Platform } from './session.ts';
+import { Sockets } from './sockets.ts';
 import type { Codec, Log, Options } from './types.ts';
+import { isWorker } from './workerRequest.ts';
 
 export interface Connect {
   /**
@@ -27,9 +29,11 @@ export const connectBy =
     { codec, bookmark, ...options }: Options & { readonly codec?: Codec<T> } = {},
   ): Log<T> => {
     const { timeoutMs = 30_000, bufferBytes = 16 * 1024 * 1024 } = options;
+    // A custom `fetch` must see every request, and the requests of a Cloudflare Worker cannot share a connection.
+    const sockets = options.fetch || isWorker ? undefined : new Sockets(platform.openSocket);
     const shared = {
       ...platform,
-      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform.transport),
+      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform.transport, sockets),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
       timeoutMs,
       bufferLength: bufferBytes,

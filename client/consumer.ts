@@ -1,168 +1,277 @@
 /**
- * Implements `consume()`: the workers of a consumer group.
+ * Implements `consume()`: a worker of a consumer group.
  *
- *   claim --> handle one message after the other, and renew the lease --> ack or fail, with all results --> claim
+ *   claim --> waiting jobs --a free slot--> running (job.ts) --> settling: ack or fail, with all results
  *
- * Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
- * of a message are in the log once.
+ * - Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
+ *   of a message are in the log once, and the next job need not wait for an acknowledgement.
+ * - A worker claims ahead only what it can start within `aheadMs`, and gives back what waits much longer. So slow jobs spread over
+ *   all workers.
+ * - A job that is suspected of killing its workers runs while this one holds no other lease (R70).
  */
-import { LogError } from './errors.ts';
+import type { LogError } from './errors.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
-import { reasonOf } from './reasons.ts';
-import { Results } from './results.ts';
+import { Job, type Workshop } from './job.ts';
 import type { StreamSource } from './streamCalls.ts';
-import { envelopeOf } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type { Consumer, Handler, WorkerOptions } from './types.ts';
-import { onAbort, sleep, within } from './waiting.ts';
+import { onAbort, Stop, sleep, within } from './waiting.ts';
 import type { Busy } from './writer.ts';
 
+const aheadMs = 100;
+const maxAhead = 256;
+const averagedJobs = 16;
+const maxLeasesInClaim = 128;
 /** Handlers that never wait would starve the event loop, and with it the renewals, so a worker yields this often. */
-const yieldEveryMs = 100;
+const yieldEveryMs = 20;
+/** One timer checks the deadlines of all jobs. */
+const checkEveryMs = 25;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
 const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|BODY_TOO_LARGE)/;
-/** An acknowledgement that is refused with one of these would succeed once an operator has made room. */
-const noRoomCodes = /^STREAM_(LIMIT|FULL)/;
-/** With these, the results themselves are wrong, or too large for a proxy. No other refusal is the fault of a message. */
-const isAboutResults = ({ code, message }: LogError): boolean =>
-  /^(STREAM_|OFFSET_|PARAMETER_|MALFORMED_|NOT_UTF8)|_TOO_LARGE/.test(code) || message.startsWith('HTTP 413');
-/** The pauses between attempts to acknowledge start at about 1.6 s, the sixth step of the client's back-off. */
-const noRoomPauses = 5;
+
+/** A crash ends all consumers of a process, so only one of them may hold a suspect. This resolves when it is settled. */
+let suspectOfProcess: Promise<void> | undefined;
 
 export type Consume = <V>(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<V>) => Consumer;
 
 /** `nameOf` gives the default name of this process in consumer groups. */
 export const consumeAs =
   (nameOf: () => string): Consume =>
-  (source, group, options, handle) =>
-    consume(source, group, { ...options, worker: options.worker ?? nameOf() }, handle);
-
-function consume<V>(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
-  const { nodes, closing, busy } = source;
-  const { max, concurrency = 1, handlerMs = 300_000, worker = '' } = options;
-  if (!(Number.isInteger(concurrency) && concurrency > 0 && handlerMs > 0 && typeof handle === 'function'))
-    throw new TypeError('consume needs a handler, and concurrency and handlerMs must be positive');
-  const stopping = new AbortController();
-  /** Aborts when `close()` has waited long enough. */
-  const abandoned = new AbortController();
-  const calls = new GroupCalls(source, group, stopping.signal, abandoned.signal);
-  const stop = (): void => stopping.abort();
-  /** The calls of the handler that are running, except those that were left behind. */
-  const running = new Set<Promise<unknown>>();
-  const report = (error: Error): void => nodes.notice(`group ${group}: ${error.message}`, error);
-
-  /** Handles a lease's messages and settles it. `cancel` aborts if the lease is lost, or if a handler takes too long. */
-  async function work({ lease, failures, messages, receipt }: Lease, cancel: AbortController): Promise<void> {
-    const { signal } = cancel;
-    const results = new Results();
-    let handled = receipt;
-    let current = receipt;
-    let deadline = performance.now() + handlerMs;
-    const handleAll = async (): Promise<true> => {
-      let yieldedAt = performance.now();
-      for (const message of messages) {
-        current = message.receipt;
-        deadline = performance.now() + handlerMs;
-        if (performance.now() > yieldedAt + yieldEveryMs) {
-          await sleep(0);
-          yieldedAt = performance.now();
-        }
-        if (stopping.signal.aborted || signal.aborted) break;
-        const appends = (await handle({ ...envelopeOf<V>(message), lease, failures, signal })) ?? [];
-        if (signal.aborted) break;
-        if (!Array.isArray(appends)) throw new TypeError('a handler must return a list of appends, or nothing');
-        if (results.add(appends)) handled = current;
-        else if (handled === receipt) throw new Error('the results do not fit in one write');
-        else break;
-      }
-      return true;
+  (source, group, options, handle) => {
+    const worker = new Worker(source, group, { ...options, worker: options.worker ?? nameOf() }, handle);
+    return {
+      done: worker.idle,
+      stop: () => {
+        worker.drain();
+        return worker.idle;
+      },
     };
+  };
 
-    let failure: string | undefined;
-    const handling = Promise.resolve().then(handleAll);
-    running.add(handling);
+class Worker implements Busy {
+  readonly idle: Promise<void>;
+  readonly #options: WorkerOptions;
+  readonly #concurrency: number;
+  readonly #shop: Workshop;
+  readonly #stopping = new Stop();
+  /** Aborts when `close()` has waited long enough. */
+  readonly #abandoned = new Stop();
+  /** Ends the claims that are in flight. */
+  #claiming = new Stop();
+  /** The number of leases that those ask for. */
+  #asked = 0;
+  /** Nodes of 0.8.0 answer a claim with one lease. */
+  #leasesInClaim = maxLeasesInClaim;
+  /** All jobs whose lease has not been settled. */
+  readonly #held = new Set<Job>();
+  readonly #waiting = new Set<Job>();
+  /** The jobs that take up a slot, each with the promise of its handlers. */
+  readonly #running = new Map<Job, Promise<void>>();
+  #suspect: Job | undefined;
+  #suspectSettled = (): void => {};
+  #isResting = false;
+  #pausing: Promise<void> | undefined;
+  /** The moving average of the time that a job takes up its slot. */
+  #jobMs = 0;
+  /** The number of jobs that it is based on. */
+  #finished = 0;
+  #yieldedAt = performance.now();
+  #isDue = false;
+  #timer: ReturnType<typeof setInterval> | undefined;
+  #failure: Error | undefined;
+  #ended: (() => void) | undefined;
+
+  constructor(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<never>) {
+    const { nodes, closing, busy } = source;
+    const { concurrency = 1, handlerMs = 300_000 } = options;
+    if (!(Number.isInteger(concurrency) && concurrency > 0 && handlerMs > 0 && typeof handle === 'function'))
+      throw new TypeError('consume needs a handler, and concurrency and handlerMs must be positive');
+    const stopping = this.#stopping;
+    const report = (error: Error): void => nodes.notice(`group ${group}: ${error.message}`, error);
+    const calls = new GroupCalls(source, group, stopping, this.#abandoned);
+    const pause = this.#pause;
+    this.#shop = { calls, handle, handlerMs, stopping, closing, report, pause, yieldIfDue: this.#yieldIfDue };
+    this.#options = options;
+    this.#concurrency = concurrency;
+    const unsubscribe = onAbort(closing, () => this.drain());
+    busy.add(this);
+    this.idle = this.#run().finally(() => {
+      busy.delete(this);
+      unsubscribe();
+    });
+    this.idle.catch(report); // This also keeps the rejection from being unhandled.
+  }
+
+  drain(): Promise<void>[] {
+    this.#stopping.abort();
+    this.#claiming.abort();
+    this.#advanceSoon();
+    return [...this.#running.values()];
+  }
+  abandon(reason: unknown): void {
+    this.#abandoned.abort(new Attempts('read').aborted(reason));
+    for (const job of this.#held) job.abort(this.#abandoned.reason as Error);
+  }
+
+  async #run(): Promise<void> {
+    if (!(await this.#shop.calls.put(this.#options))) return;
+    await new Promise<void>((resolve) => {
+      this.#ended = resolve;
+      this.#advance();
+    });
+    if (this.#failure) throw this.#failure;
+  }
+
+  /** The first serious error stops the worker, and is thrown once it has settled its other leases. */
+  readonly #failed = (error: LogError): void => {
+    if (passingCodes.test(error.code)) return this.#shop.report(error);
+    this.#failure ??= error;
+    this.drain();
+  };
+
+  // ------------------------------------------------------------------------------------------------------- deciding
+
+  #advanceSoon(): void {
+    if (!this.#isDue) queueMicrotask(this.#advance);
+    this.#isDue = true;
+  }
+
+  /** Starts whatever may start now. It runs after every change. */
+  readonly #advance = (): void => {
+    this.#isDue = false;
+    if (!this.#ended) return;
+    const isStopping = this.#stopping.aborted;
+    const suspect = this.#suspect;
+    for (const job of this.#waiting) {
+      if (job === suspect && !isStopping) {
+        if (this.#held.size === 1 && this.#asked === 0) this.#start(job);
+      } else if (isStopping || suspect) this.#giveBack(job);
+      else if (this.#running.size < this.#concurrency) this.#start(job);
+      else break;
+    }
+    if (!isStopping && !suspect && !this.#isResting) this.#claimMore();
+    this.#keepChecking(this.#held.size > 0);
+    if (isStopping && this.#held.size + this.#asked === 0) this.#ended();
+  };
+
+  #claimMore(): void {
+    const slots = this.#concurrency;
+    // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the jobs that it is based on.
+    const fitting = this.#options.max === 1 ? 0 : Math.floor((slots * aheadMs) / (this.#jobMs || 0.01));
+    const ahead = Math.min(fitting, this.#finished, maxAhead);
+    const unfinished = this.#running.size + this.#waiting.size;
+    // Acknowledgements that cannot be written hold the worker back too.
+    let wanted = Math.min(slots + ahead - unfinished, 2 * (slots + ahead) - this.#held.size) - this.#asked;
+    // Small claims cost more for each lease, so they wait while there is enough to do.
+    if (wanted < Math.min(ahead / 4, this.#leasesInClaim)) return;
+    for (; wanted > 0; wanted -= this.#leasesInClaim) void this.#claim(Math.min(wanted, this.#leasesInClaim));
+  }
+
+  #keepChecking(isNeeded: boolean): void {
+    if (isNeeded) this.#timer ??= setInterval(this.#check, checkEveryMs);
+    else if (this.#timer !== undefined) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
+  }
+
+  readonly #check = (): void => {
+    const now = performance.now();
+    for (const job of this.#held) job.check(now);
+    for (const job of this.#waiting) {
+      if (job === this.#suspect || now - job.receivedAt < 2 * aheadMs) continue;
+      this.#finished = 0; // The jobs have become slower than we thought.
+      this.#giveBack(job);
+    }
+  };
+
+  readonly #yieldIfDue = (): Promise<void> | undefined => {
+    if (performance.now() < this.#yieldedAt + yieldEveryMs) return undefined;
+    return sleep(0).then(() => {
+      this.#yieldedAt = performance.now();
+    });
+  };
+
+  /** Each refusal is an entry in the log. So all jobs share one pause, and together repeat at most 100 a second. */
+  readonly #pause = (): Promise<void> =>
+    (this.#pausing ??= sleep(500 + 10 * this.#held.size, this.#stopping).then(() => {
+      this.#pausing = undefined;
+    }));
+
+  // --------------------------------------------------------------------------------------------------------- acting
+
+  async #claim(count: number): Promise<void> {
+    const { worker = '', max } = this.#options;
+    this.#asked += count;
     try {
-      // One timer serves the whole lease. A handler that ignores its signal is left behind.
-      while (!(await within(Math.max(deadline - performance.now(), 0), handling, signal)) && !signal.aborted) {
-        if (performance.now() < deadline) continue;
-        cancel.abort(new LogError('TIMEOUT', `the handler took more than ${handlerMs} ms`));
-        throw signal.reason;
-      }
+      const first = await this.#shop.calls.claim(worker, max, count, this.#claiming);
+      if (!first) return;
+      this.#yieldedAt = performance.now();
+      this.#leasesInClaim = first.more ? maxLeasesInClaim : 1;
+      for (const lease of [first, ...(first.more ?? [])]) this.#take(lease);
     } catch (error) {
-      // Closing the client makes a handler's own calls fail, and that is not the message's fault.
-      if (!closing.aborted || Object(error).code !== 'CLOSED') {
-        failure = reasonOf(error);
-        handled = current;
-        report(new Error(`a message of ${messages[0]?.stream} failed: ${failure}`, { cause: error }));
-      }
-    }
-    running.delete(handling);
-    if (signal.aborted && failure === undefined) throw signal.reason;
-
-    for (;;) {
-      const error = await calls.settle(handled, results.joined(), failure).then(
-        () => {},
-        (refusal: LogError) => refusal,
-      );
-      if (!error) return;
-      if (/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)/.test(error.code)) throw error;
-      if (noRoomCodes.test(error.code) && !stopping.signal.aborted) {
-        report(new Error(`the results of ${messages[0]?.stream} wait for room: ${error.message}`, { cause: error }));
-        await nodes.pause(noRoomPauses, stopping.signal);
-      } else if (isAboutResults(error) && !noRoomCodes.test(error.code)) {
-        // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
-        await calls.settle(receipt, [], reasonOf(error));
-        return report(error);
-      } else {
-        await calls.settle(receipt, []); // This gives the messages back without a failure.
-        throw error;
-      }
+      this.#failed(error as LogError);
+    } finally {
+      this.#asked -= count;
+      this.#advanceSoon();
     }
   }
 
-  async function loop(leaseMs: number): Promise<void> {
-    while (!stopping.signal.aborted) {
-      try {
-        const lease = await calls.claim(worker, max);
-        if (lease) await calls.holding(lease, leaseMs, (cancel) => work(lease, cancel));
-      } catch (error) {
-        if (!passingCodes.test((error as LogError).code)) throw error;
-        report(error as LogError);
-      }
-    }
+  #take(lease: Lease): void {
+    const job = new Job(lease, this.#shop);
+    this.#held.add(job);
+    this.#waiting.add(job);
+    if (!lease.alone || this.#suspect) return;
+    if (suspectOfProcess) return this.#leaveToOthers(job, suspectOfProcess);
+    this.#suspect = job;
+    this.#finished = 0;
+    suspectOfProcess = new Promise((resolve) => {
+      this.#suspectSettled = resolve;
+    });
+    this.#claiming.abort();
+    this.#claiming = new Stop();
   }
 
-  async function run(): Promise<void> {
-    const settings = await calls.put(options);
-    if (!settings) return;
-    const loops = Array.from({ length: concurrency }, () => loop(settings.lease_ms));
-    // The first error stops the other loops, and is thrown once they have settled their leases.
-    await Promise.all(loops).finally(() => {
-      stop();
-      return Promise.allSettled(loops);
+  /** The next claim might bring the same lease again, so the worker rests for a moment. */
+  #leaveToOthers(job: Job, until: Promise<void>): void {
+    this.#giveBack(job);
+    this.#isResting = true;
+    void within(1_000, until, this.#stopping).then(() => {
+      this.#isResting = false;
+      this.#advanceSoon();
     });
   }
 
-  const unsubscribe = onAbort(closing, stop);
-  const done = run().finally(() => {
-    busy.delete(task);
-    unsubscribe();
-  });
-  const task: Busy = {
-    idle: done,
-    abandon: (reason) => abandoned.abort(new Attempts('read').aborted(reason)),
-    drain: () => {
-      stop();
-      return [...running];
-    },
-  };
-  busy.add(task);
-  done.catch(report); // This also keeps the rejection from being unhandled.
-  return {
-    done,
-    stop: () => {
-      stop();
-      return done;
-    },
-  };
+  #start(job: Job): void {
+    const beganAt = performance.now();
+    const free = (): void => {
+      this.#jobMs += (performance.now() - beganAt - this.#jobMs) / Math.min(++this.#finished, averagedJobs);
+      this.#running.delete(job);
+      this.#advanceSoon();
+    };
+    const handling = job.run();
+    this.#waiting.delete(job);
+    this.#running.set(job, handling);
+    void handling.then(() => {
+      // The next handler may read what this one has written.
+      const keepsSlot = this.#options.max === 1 || job.results.hasConditions;
+      const settling = this.#settle(job);
+      return keepsSlot ? settling.then(free) : free();
+    });
+  }
+
+  #giveBack(job: Job): void {
+    this.#waiting.delete(job);
+    void this.#settle(job);
+  }
+
+  async #settle(job: Job): Promise<void> {
+    await job.settle().catch(this.#failed);
+    this.#held.delete(job);
+    if (job === this.#suspect) {
+      this.#suspect = suspectOfProcess = undefined;
+      this.#suspectSettled();
+    }
+    this.#advanceSoon();
+  }
 }

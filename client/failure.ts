@@ -1,5 +1,6 @@
 /** What a try that failed means: its error, what became of a write, and whether another try can help. */
 import { InvalidAnswer, LogError } from './errors.ts';
+import type { Reply } from './request.ts';
 
 export interface Failure {
   readonly error: LogError;
@@ -24,7 +25,7 @@ export function objectIn(text: string): ReturnType<typeof JSON.parse> {
 }
 
 /** An error answer from a node or a proxy. */
-export async function failureOfAnswer(response: Response): Promise<Failure> {
+export async function failureOfAnswer(response: Reply): Promise<Failure> {
   const { status, statusText, headers } = response;
   const said: Record<string, unknown> = objectIn(await response.text());
   const { code, outcome, hint, detail, stream, tail, retry_after_ms: retryAfterMs, first_id: firstId } = said;

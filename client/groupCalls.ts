@@ -1,12 +1,18 @@
 /** The requests of a consumer group. By default each is retried through any outage. It leaves a node that is paused or cut off. */
 import { InvalidAnswer, LogError } from './errors.ts';
-import { appendsJson, ask, type EncodedAppend, noticeNotKept, type StreamSource } from './streamCalls.ts';
+import {
+  appendsJson,
+  ask,
+  type EncodedAppend,
+  jsonHeaders,
+  jsonType,
+  noticeNotKept,
+  type StreamSource,
+} from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { WorkerOptions } from './types.ts';
-import { onAbort, sleep, within } from './waiting.ts';
+import { type Signal, Stop, sleep, within } from './waiting.ts';
 import { Watchdog } from './watchdog.ts';
-import { keyHeaders } from './write.ts';
-import { randomName } from './writer.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
@@ -19,6 +25,10 @@ export interface Lease {
   readonly failures: number;
   /** The time that was granted. Nodes of 0.8.0 do not say. */
   readonly lease_ms?: number;
+  /** The message may have killed its last workers, so it must run while this one holds no other lease. */
+  readonly alone?: true;
+  /** The other leases of the same claim. */
+  readonly more?: readonly Lease[];
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
@@ -31,18 +41,17 @@ export function groupPathOf(group: string): string {
 export class GroupCalls {
   readonly #source: StreamSource;
   readonly #path: string;
-  readonly #stopping: AbortSignal;
-  readonly #abandoned: AbortSignal;
+  readonly #stopping: Signal;
+  readonly #abandoned: Signal;
   readonly #waits: boolean;
-  /** Keys are numbered, because nodes need less memory for those than for random ones. */
-  readonly #name = randomName();
-  #keys = 0;
+  /** The group's setting when it was put. */
+  #leaseMs = 0;
 
   /**
    * Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. Without `waits`, a claim does
    * not wait for messages, and only renewals outlast the client's timeout.
    */
-  constructor(source: StreamSource, group: string, stopping: AbortSignal, abandoned: AbortSignal, waits = true) {
+  constructor(source: StreamSource, group: string, stopping: Signal, abandoned: Signal, waits = true) {
     this.#source = source;
     this.#path = groupPathOf(group);
     this.#stopping = stopping;
@@ -50,42 +59,38 @@ export class GroupCalls {
     this.#waits = waits;
   }
 
-  /** Creates or updates the group, and resolves with its settings, or with undefined if the consumer stops first. */
-  put({ streams, from, leaseMs, backoffMs, tries }: WorkerOptions): Promise<{ readonly lease_ms: number } | undefined> {
+  /** Creates or updates the group. Resolves with false if the consumer stops first. */
+  async put({ streams, from, leaseMs, backoffMs, tries }: WorkerOptions): Promise<boolean> {
     const body = JSON.stringify({ streams, from, lease_ms: leaseMs, backoff_ms: backoffMs, tries });
-    return this.#call('', body, 'lease_ms');
+    const settings = await this.#call<{ readonly lease_ms: number }>('', body, 'lease_ms');
+    this.#leaseMs = settings?.lease_ms ?? 0;
+    return settings !== undefined;
   }
 
-  /** Resolves with undefined if no message came in time, or the consumer stops first. */
-  claim(worker: string, max: number | undefined): Promise<Lease | undefined> {
-    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages');
+  /** Asks for up to `leases` leases. Resolves with undefined if no message came in time, or `until` aborts first. */
+  claim(worker: string, max: number | undefined, leases = 1, until = this.#stopping): Promise<Lease | undefined> {
+    // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
+    const query = `leases=${leases}${this.#waits ? '' : '&timeout=0'}`;
+    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', until, query);
   }
 
-  /** Renews the lease while `work` runs. `cancel` aborts if a renewal is refused, or the calls are abandoned. */
-  async holding<R>(lease: Lease, leaseMs: number, work: (cancel: AbortController) => Promise<R>): Promise<R> {
-    const body = JSON.stringify({ receipt: lease.receipt });
-    const cancel = new AbortController();
-    const ended = new AbortController();
-    const keepRenewing = async (): Promise<void> => {
-      for (let granted: Pick<Lease, 'lease_ms'> | undefined = lease; ; ) {
-        await sleep((granted?.lease_ms ?? leaseMs) / 3, ended.signal);
-        if (ended.signal.aborted) return;
-        granted = await this.#call('/renew', body, 'offsets', ended.signal);
-      }
-    };
-    keepRenewing().catch((error) => cancel.abort(error));
-    const unsubscribe = onAbort(this.#abandoned, () => cancel.abort(this.#abandoned.reason));
-    return work(cancel).finally(() => {
-      ended.abort(null);
-      unsubscribe();
-    });
+  leaseMsOf(granted: Pick<Lease, 'lease_ms'> | undefined, otherwise = this.#leaseMs): number {
+    return granted?.lease_ms ?? otherwise;
+  }
+
+  /** Renews the lease now, and again after each third of its time, until the signal aborts. Rejects if a renewal is refused. */
+  async keepRenewing({ receipt }: Lease, until: Signal, leaseMs?: number): Promise<void> {
+    while (!until.aborted) {
+      const granted = await this.#call<Lease>('/renew', JSON.stringify({ receipt }), 'offsets', until);
+      await sleep(this.leaseMsOf(granted, leaseMs) / 3, until);
+    }
   }
 
   /** Sends `ack`, or with an error, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
   settle(receipt: string, results: readonly EncodedAppend[], error?: string): Promise<unknown> {
     const fields = JSON.stringify({ receipt, error });
     const body = `${fields.slice(0, -1)},${appendsJson(results)}}`;
-    return this.#call(error === undefined ? '/ack' : '/fail', body, 'offsets', this.#stopping, true);
+    return this.#call(error === undefined ? '/ack' : '/fail', body, 'offsets');
   }
 
   async #call<R>(
@@ -93,28 +98,31 @@ export class GroupCalls {
     body: string,
     expectedField: string,
     leave = this.#stopping,
-    isSettling = false,
+    claimQuery?: string,
   ): Promise<R | undefined> {
     const source = this.#source;
     const isClaim = action === '/claim';
-    const headers = {
-      'Content-Type': 'application/json',
-      ...(isSettling && keyHeaders(`${this.#name}:${++this.#keys}`, source.memory.lamport)),
-    };
-    const cancel = new AbortController();
+    const isSettling = action === '/ack' || action === '/fail';
+    const headers = isSettling ? jsonHeaders(source) : jsonType;
+    const cancel = new Stop();
     const watchdog = new Watchdog(source.nodes);
     const tries = new Attempts('write');
     let activeAt = 0;
     const answer = ask(source, {
       until: this.#waits || action === '/renew' ? Infinity : Date.now() + source.timeoutMs,
-      signal: cancel.signal,
+      signal: cancel,
       tries,
-      ...(isClaim && { firstTryMs: claimTryMs, bareStatus: 204 }),
+      firstTryMs: isClaim ? claimTryMs : undefined,
+      bareStatus: isClaim ? 204 : undefined,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = Date.now();
-        const query = isClaim && this.#waits ? '' : `?timeout=${isClaim ? 0 : tryMs}`;
-        return { path: this.#path + action + query, method: action ? 'POST' : 'PUT', headers, body };
+        return {
+          path: `${this.#path}${action}?${claimQuery ?? `timeout=${tryMs}`}`,
+          method: action ? 'POST' : 'PUT',
+          headers,
+          body,
+        };
       },
       read: async ({ response }) => {
         activeAt = Date.now();

@@ -2,9 +2,9 @@
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
 import { listings } from './listings.ts';
+import { randomName } from './nodes.ts';
 import { serverTransport } from './request.ts';
 import { openWebSocket } from './webSocket.ts';
-import { randomName } from './writer.ts';
 
 export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';

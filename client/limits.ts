@@ -69,3 +69,13 @@ export const maxConflictPauseMs = 100;
 export const modificationChecks = 100;
 /** A send whose key has been used looks for its event among this many of the newest. */
 export const repeatWindow = 10_000;
+
+// ---------------------------------------------------------------------------------------------------------- sockets
+
+/** A node takes frames of 128 KiB, and a UTF-16 unit has at most three bytes. Larger calls go over HTTP. */
+export const frameLength = 43_000;
+/** Calls wait this long for a socket to open, and then go over HTTP. */
+export const handshakeWaitMs = 1_500;
+/** If HTTP works and a socket does not, the next one is tried after this long. */
+export const noSocketMs = 30_000;
+export const socketIdleMs = 2_000;

@@ -8,6 +8,7 @@ import type { CallOptions, GroupStatus, GroupSummary, ListedFolder, ListedStream
 /** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
 function askLines<T>(source: StreamSource, path: string, options: CallOptions, ...names: string[]): Promise<T[]> {
   return ask(source, {
+    overHttp: true,
     until: Date.now() + (options.timeoutMs ?? source.timeoutMs),
     signal: options.signal,
     tries: new Attempts('read'),

@@ -3,6 +3,7 @@
  * which gives read-your-writes and monotonic reads at any node.
  */
 import { LogError } from './errors.ts';
+import type { ReplyHeaders } from './request.ts';
 
 /** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */
 const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
@@ -27,13 +28,13 @@ export class SessionPosition {
     return this.#logId === undefined && this.#lamport === 0 ? '' : `${this.#logId ?? ''}@${this.#lamport}`;
   }
   get headers(): Record<string, string> {
-    return {
-      ...(this.#logId !== undefined && { 'Log-Id': this.#logId }),
-      ...(this.#lamport > 0 && { 'Lamport-Time': String(this.#lamport) }),
-    };
+    const headers: Record<string, string> = {};
+    if (this.#logId !== undefined) headers['Log-Id'] = this.#logId;
+    if (this.#lamport > 0) headers['Lamport-Time'] = String(this.#lamport);
+    return headers;
   }
 
-  noteAnswer(headers: Headers): void {
+  noteAnswer(headers: ReplyHeaders): void {
     const logId = headers.get('log-id');
     if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
       throw new LogError('LOG_REPLACED', 'the log was replaced', {

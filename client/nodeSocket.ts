@@ -4,18 +4,20 @@
  */
 import './lendRequire.ts'; // It must be evaluated just before ws.
 import { WebSocket } from 'ws';
-import type { OpenSocket } from './appendSocket.ts';
 import { takeBackRequire } from './lendRequire.ts';
+import type { OpenSocket } from './webSocket.ts';
 
 takeBackRequire();
 
 /** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
 const maxHeld = 64;
 
-export const openSocket: OpenSocket = (url, headers) => {
+export const openSocket: OpenSocket = (url, headers, isShared) => {
   const webSocket = new WebSocket(url, { headers, perMessageDeflate: false, handshakeTimeout: 5_000 });
   webSocket.once('upgrade', ({ socket }) => {
     if (!socket) return; // Bun has its own `ws`, which does not hand over the socket.
+    // Each call has a timer that keeps the program alive, and the calls of a tick share a frame already.
+    if (isShared) return void socket.unref();
     const send = webSocket.send.bind(webSocket);
     let held = 0;
     const letGo = (): void => {

@@ -18,10 +18,11 @@ import {
   shortestTryMs,
 } from './limits.ts';
 import { SessionPosition } from './memory.ts';
-import type { Transport } from './request.ts';
+import type { Reply, Transport } from './request.ts';
+import type { Cancel, Sockets } from './sockets.ts';
 import type { Attempts } from './tries.ts';
 import type { Options } from './types.ts';
-import { onAbort, sleep, within } from './waiting.ts';
+import { onAbort, type Signal, sleep, within } from './waiting.ts';
 
 export interface Call {
   readonly path: string;
@@ -30,28 +31,28 @@ export interface Call {
   readonly body?: string | Uint8Array<ArrayBuffer>;
 }
 
-export interface RetriedCall<R> {
+export interface RetriedCall<R, Res = Response> {
   /** Builds the request for an attempt that may take `tryMs`. */
   call(tryMs: number): Call;
   /** Extracts the result from a successful response. If this throws, it counts as a failure of the node. */
-  read(answer: Answer): Promise<R>;
+  read(answer: Answer<Res>): Promise<R>;
   /** Runs while an attempt waits for its response. If this rejects, it counts as a failure of the node. */
   watch?(url: string, ready: Promise<true>): unknown;
   readonly memory: SessionPosition;
   /** The deadline. It uses the wall clock, so that time during which the machine was suspended counts too. */
   readonly until: number;
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: Signal | undefined;
   readonly tries: Attempts;
-  readonly firstTryMs?: number;
+  readonly firstTryMs?: number | undefined;
   /** A status that nodes send without the Lamport-Time by which their answers are told from a proxy's. */
-  readonly bareStatus?: number;
+  readonly bareStatus?: number | undefined;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
 }
 
-export interface Answer {
+export interface Answer<Res = Response> {
   readonly url: string;
-  readonly response: Response;
+  readonly response: Res;
   /** Aborts the request, even while its body is being read. */
   readonly stop: AbortController;
 }
@@ -67,7 +68,7 @@ interface Node {
   readonly url: string;
   /** Measured once, by the initial health check. */
   roundTripMs: number;
-  failedAt: number[];
+  readonly failedAt: number[];
 }
 
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
@@ -78,12 +79,16 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   readonly #transport: Transport;
+  readonly #sockets: Sockets | undefined;
+  #keyPrefix: string | undefined;
+  #keys = 0;
   readonly #noticed = new Set<string>();
   #met: Promise<void> | undefined;
   #haveMet = false;
   #token: string | undefined;
 
-  constructor(urls: readonly string[], options: Options, transport: Transport) {
+  constructor(urls: readonly string[], options: Options, transport: Transport, sockets?: Sockets) {
+    this.#sockets = sockets;
     this.#transport = transport;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
@@ -91,22 +96,35 @@ export class Nodes {
     this.#options = options;
   }
 
-  async ask<R>(question: RetriedCall<R>): Promise<R> {
+  /** Keys are numbered, because nodes need less memory for those than for random ones. */
+  newKey(): string {
+    this.#keyPrefix ??= randomName();
+    return `${this.#keyPrefix}:${++this.#keys}`;
+  }
+  closeSockets(): void {
+    this.#sockets?.close();
+  }
+
+  /** With `maySocket`, the call goes over the node's socket if it has one. */
+  ask<R>(question: RetriedCall<R>): Promise<R>;
+  ask<R>(question: RetriedCall<R, Reply>, maySocket: boolean): Promise<R>;
+  async ask<R>(question: RetriedCall<R, never>, maySocket = false): Promise<R> {
     const { signal, until, tries } = question;
     const tried = new Set<string>();
-    const refusing = new Set<string>();
+    let refusing: Set<string> | undefined;
     let round = 0;
     let waitMs = 0;
     let isTokenNew = false;
     for (;;) {
-      const node = await this.#next(tried, until - Date.now(), signal, question.firstUrl);
+      if (!this.#haveMet) await this.#untilMet(until - Date.now(), signal);
+      const node = this.#best(tried, question.firstUrl);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       const leftMs = until - Date.now();
       // Skip a last attempt that has too little time: it would make the outcome unknown. Timers may also fire 1 ms early.
       if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
       const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
       tries.begin();
-      const result = await this.#try(node, question, Math.ceil(tryMs));
+      const result = await this.#try(node, question, Math.ceil(tryMs), maySocket);
       if ('value' in result) return result.value;
       const { error, retry } = result;
       tries.note(node.url, error);
@@ -116,8 +134,8 @@ export class Nodes {
         this.forgetToken();
         continue;
       }
-      if (retry === 'elsewhere') refusing.add(node.url);
-      if (retry === 'never' || refusing.size === this.#nodes.length) throw tries.refused(error);
+      if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
+      if (retry === 'never' || refusing?.size === this.#nodes.length) throw tries.refused(error);
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
@@ -130,11 +148,17 @@ export class Nodes {
 
   /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
   async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
-    return (await this.#next(tried, maxWaitMs, signal)).url;
+    await this.#untilMet(maxWaitMs, signal);
+    return this.#best(tried).url;
   }
   async headersFor(memory: SessionPosition): Promise<Record<string, string>> {
-    const token = await this.#tokenNow();
-    return { ...memory.headers, ...(token !== undefined && { Authorization: `Bearer ${token}` }) };
+    await this.#tokenNow();
+    return this.#headersWith(memory);
+  }
+  #headersWith(memory: SessionPosition, more?: Call['headers']): Record<string, string> {
+    const headers = Object.assign(memory.headers, more);
+    if (this.#token !== undefined) headers.Authorization = `Bearer ${this.#token}`;
+    return headers;
   }
   /** Drops a rejected token, so that an `auth` function is called again. */
   forgetToken(): void {
@@ -172,26 +196,23 @@ export class Nodes {
   }
 
   /** Waits with exponential backoff. Jitter keeps clients from retrying in step. */
-  pause(failures: number, signal?: AbortSignal, atLeastMs = 0): Promise<void> {
+  pause(failures: number, signal?: Signal, atLeastMs = 0): Promise<void> {
     const ms = Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + Math.random() / 2);
     return sleep(Math.max(ms, atLeastMs), signal);
   }
 
-  async #next(
-    tried: ReadonlySet<string>,
-    ms: number,
-    signal: AbortSignal | undefined,
-    firstUrl?: string,
-  ): Promise<Node> {
+  #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
     this.#met ??= this.#meet();
-    if (!this.#haveMet) await within(ms, this.#met, signal);
+    return within(ms, this.#met, signal);
+  }
+
+  #best(tried: ReadonlySet<string>, firstUrl?: string): Node {
     const since = Date.now() - rememberMs;
-    for (const node of this.#nodes) node.failedAt = node.failedAt.filter((at) => at > since);
+    for (const { failedAt } of this.#nodes) while ((failedAt[0] ?? Infinity) <= since) failedAt.shift();
     const priority = ({ url }: Node): number => (tried.has(url) ? 2 : url === firstUrl ? 0 : 1);
-    const [best] = [...this.#nodes].sort(
-      (a, b) => priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.roundTripMs - b.roundTripMs,
-    );
-    return best as Node;
+    const order = (a: Node, b: Node): number =>
+      priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.roundTripMs - b.roundTripMs;
+    return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
   }
 
   /** Waits until one node is healthy, or all have answered. */
@@ -209,31 +230,50 @@ export class Nodes {
     this.#haveMet = true;
   }
 
-  async #try<R>(node: Node, question: RetriedCall<R>, tryMs: number): Promise<{ readonly value: R } | Failure> {
+  async #try<R>(
+    { url }: Node,
+    question: RetriedCall<R, never>,
+    tryMs: number,
+    maySocket: boolean,
+  ): Promise<{ readonly value: R } | Failure> {
     const { memory, signal } = question;
-    const { url } = node;
     const call = question.call(tryMs);
     const stop = new AbortController();
-    const unsubscribe = onAbort(signal, () => stop.abort(signal?.reason));
+    let cancel: Cancel | undefined;
     let isLate = false;
+    const end = (): void => {
+      stop.abort(signal?.reason);
+      cancel?.(isLate);
+    };
+    const unsubscribe = onAbort(signal, end);
     const timer = setTimeout(() => {
       isLate = true;
-      stop.abort();
+      end();
     }, tryMs + networkAllowanceMs);
     let isAccepted = false;
     try {
-      const coming = this.#fetch(url, call, memory, stop.signal);
+      if (this.#token === undefined && this.#options.auth !== undefined) {
+        await this.#tokenNow();
+        stop.signal.throwIfAborted();
+      }
+      const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
+      const { path, body, method = body === undefined ? 'GET' : 'POST' } = call;
+      let coming: Promise<Reply>;
+      if (maySocket && this.#sockets) {
+        const headers = this.#headersWith(memory, call.headers);
+        [coming, cancel] = this.#sockets.send(url, { method, path, headers, body: `${body ?? ''}` }, overHttp);
+      } else coming = overHttp();
       const ready = (): true => true;
-      await question.watch?.(url, coming.then(ready, ready));
+      if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
       if (!response.ok) return await failureOfAnswer(response);
       if (response.status !== question.bareStatus && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
-      return { value: await question.read({ url, response, stop }) };
+      return { value: await question.read({ url, response: response as never, stop }) };
     } catch (error) {
-      stop.abort();
+      end();
       return failureOfThrow(error, isAccepted, isLate ? tryMs : undefined, this.#transport.neverSent);
     } finally {
       clearTimeout(timer);
@@ -263,3 +303,8 @@ function baseOf(text: string): string {
     throw new TypeError(`${url.host}: the URL must not have credentials; pass the token as auth`);
   return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
 }
+
+export const randomName = (): string => {
+  const bytes = crypto.getRandomValues(new Uint32Array(4));
+  return [...bytes].map((word) => word.toString(36)).join('');
+};

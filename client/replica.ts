@@ -6,6 +6,7 @@
  * - The follower and a send may read at the same time, so their pages can overlap.
  * - A state is frozen before anyone else sees it, so that neither a caller nor `reduce` can change it.
  */
+
 import { json } from './codec.ts';
 import { LogError, type Outcome } from './errors.ts';
 import {
@@ -16,6 +17,7 @@ import {
   modificationChecks,
   repeatWindow,
 } from './limits.ts';
+import type { ReplyHeaders } from './request.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource } from './streamCalls.ts';
@@ -40,7 +42,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   #state: S;
   #offset = noOffset;
   /** The headers of the first page, which identify the log and the stream. */
-  #origin: Headers | undefined;
+  #origin: ReplyHeaders | undefined;
   #eventsSinceSnapshot = 0;
   readonly #snapshots: Snapshots<S> | undefined;
   #checksLeft = modificationChecks;

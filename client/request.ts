@@ -18,6 +18,12 @@ export interface Outgoing {
   readonly signal: AbortSignal;
 }
 
+/** What the answers over HTTP and over a socket have in common. */
+export interface Reply extends Pick<Response, 'ok' | 'status' | 'statusText' | 'redirected' | 'text' | 'json'> {
+  readonly headers: ReplyHeaders;
+}
+export type ReplyHeaders = Pick<Headers, 'get' | 'has'>;
+
 type SendRequest = (send: typeof fetch, url: string, outgoing: Outgoing) => Promise<Response>;
 
 /** How requests are made on a platform. */

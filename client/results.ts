@@ -10,39 +10,43 @@ const maxStreams = 100;
 const maxCount = 9_999;
 
 export class Results {
-  readonly #appends: (Append & EncodedAppend)[] = [];
+  readonly #appends: { readonly stream: string; readonly encoded: EncodedAppend }[] = [];
   /** Whether each stream gets bytes or JSON. */
   readonly #isBinary = new Map<string, boolean>();
   #bytes = 0;
   #count = 0;
+  /** Whether any result expects an offset. */
+  hasConditions = false;
 
   /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
   add(appends: readonly Append[]): boolean {
     const isEmpty = ({ values, expected }: Append): boolean => values?.length === 0 && expected === undefined;
-    const encoded = appends
+    const added = appends
       .filter((append) => !isEmpty(append))
-      .map((append) => ({ ...append, ...encodeAppend(append) }));
-    for (const { stream, expected, values, head, items } of encoded) {
+      .map((append) => ({ stream: append.stream, append, encoded: encodeAppend(append) }));
+    for (const { stream, append, encoded } of added) {
+      const [{ expected, values }, { head, items }] = [append, encoded];
       const isBinary = values[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
       if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
+      this.hasConditions ||= expected !== undefined;
       this.#isBinary.set(stream, isBinary);
       this.#count += items.length + Number(isNew);
       this.#bytes += byteLength(isNew ? `${head}${items}]},` : `,${items}`);
     }
     if (this.#bytes > maxBytes || this.#count > maxCount || this.#isBinary.size > maxStreams) return false;
-    this.#appends.push(...encoded);
+    this.#appends.push(...added);
     return true;
   }
 
   /** One append for each stream. The first result for a stream decides `expected` and `keep`. */
   joined(): EncodedAppend[] {
     const byStream = new Map<string, EncodedAppend>();
-    for (const append of this.#appends) {
-      const first = byStream.get(append.stream);
-      if (first) first.items.push(...append.items);
-      else byStream.set(append.stream, { ...append, items: [...append.items] });
+    for (const { stream, encoded } of this.#appends) {
+      const first = byStream.get(stream);
+      if (first) first.items.push(...encoded.items);
+      else byStream.set(stream, { head: encoded.head, items: [...encoded.items] });
     }
     return [...byStream.values()];
   }

@@ -1,7 +1,6 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 
 import { Stream, type StreamParts } from './appendFrom.ts';
-import type { OpenSocket } from './appendSocket.ts';
 import type { Consume } from './consumer.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { listings } from './listings.ts';
@@ -40,6 +39,7 @@ import type {
   WorkerOptions,
 } from './types.ts';
 import { within } from './waiting.ts';
+import type { OpenSocket } from './webSocket.ts';
 import { type Busy, Writer } from './writer.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
@@ -64,12 +64,14 @@ export interface Shared<T> extends Platform {
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
   readonly #memory: SessionPosition;
+  readonly #parts: Source<T> & StreamSource & StreamParts<T>;
   /** There is only one, except in a Cloudflare Worker, where each request needs its own. */
   #writers: Writer[] = [];
 
   constructor(shared: Shared<T>, bookmark: string | undefined) {
     this.#shared = shared;
     this.#memory = new SessionPosition(bookmark);
+    this.#parts = { ...shared, memory: this.#memory, closing: shared.closing.signal };
   }
 
   get bookmark(): string {
@@ -184,9 +186,8 @@ class ClientSession<T> implements Session<T> {
 
   /** What a call needs from its session. Throws if the client is closed. */
   #source(): Source<T> & StreamSource & StreamParts<T> {
-    if (this.#shared.closing.signal.aborted)
-      throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
-    return { ...this.#shared, memory: this.#memory, closing: this.#shared.closing.signal };
+    if (this.#parts.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
+    return this.#parts;
   }
   #full(): NonNullable<Platform['full']> {
     const { full } = this.#shared;
@@ -215,5 +216,6 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
     closing.abort();
     await within(Math.max(0, until - Date.now()), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
     for (const each of busy) each.abandon(new Error('the client was closed'));
+    this.#shared.nodes.closeSockets();
   }
 }

@@ -1,5 +1,7 @@
 /** A replica's snapshots. They are a cache: whatever goes wrong with them is reported to `notice`, and has no other effect. */
+
 import type { LogError } from './errors.ts';
+import type { ReplyHeaders } from './request.ts';
 import { differenceOf } from './states.ts';
 import { appendAll, isOffset, isOvertaken, noOffset, type StreamSource } from './streamCalls.ts';
 import { type Page, readPages } from './streamReader.ts';
@@ -19,7 +21,7 @@ interface Snapshot {
 interface Point<S> {
   readonly state: S;
   readonly offset: string;
-  readonly headers: Headers;
+  readonly headers: ReplyHeaders;
 }
 
 export class Snapshots<S> {

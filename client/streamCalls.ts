@@ -3,11 +3,12 @@ import { json } from './codec.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { RetriedCall } from './nodes.ts';
 import type { Source } from './reader.ts';
+import type { Reply } from './request.ts';
 import { Attempts } from './tries.ts';
 import type { Append, AppendOptions, CallOptions } from './types.ts';
-import { onAbort } from './waiting.ts';
+import { onAbort, Stop } from './waiting.ts';
 import { keyHeaders } from './write.ts';
-import { type Busy, randomName } from './writer.ts';
+import type { Busy } from './writer.ts';
 
 export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
   readonly busy: Set<Busy>;
@@ -33,8 +34,11 @@ export function pathOf(name: string): string {
 }
 
 /** Nodes of older releases do not know the routes. They get the code that newer nodes use until the cluster is upgraded. */
-export const ask = <R>({ nodes, memory }: StreamSource, question: Omit<RetriedCall<R>, 'memory'>): Promise<R> =>
-  nodes.ask({ memory, ...question }).catch((error) => {
+export const ask = <R>(
+  { nodes, memory }: StreamSource,
+  question: Omit<RetriedCall<R, Reply>, 'memory'> & { readonly overHttp?: true },
+): Promise<R> =>
+  nodes.ask({ memory, ...question }, !question.overHttp).catch((error) => {
     if (error.code !== 'NOT_FOUND') throw error;
     throw new LogError('FORMAT_TOO_OLD', 'the node is too old and has no streams', {
       outcome: error.outcome,
@@ -46,14 +50,13 @@ export const ask = <R>({ nodes, memory }: StreamSource, question: Omit<RetriedCa
 function write<R>(
   source: StreamSource,
   { signal, timeoutMs = source.timeoutMs }: CallOptions,
-  question: Pick<RetriedCall<R>, 'call' | 'read'>,
+  { call, read }: Pick<RetriedCall<R, Reply>, 'call' | 'read'>,
 ): Promise<R> {
-  const stop = new AbortController();
+  const stop = new Stop();
   const abandon = (reason: unknown): void => stop.abort(reason);
   const unsubscribe = onAbort(signal, () => abandon(signal?.reason));
   if (signal?.aborted) abandon(signal.reason);
-  const tries = new Attempts('write');
-  const idle = ask(source, { until: Date.now() + timeoutMs, signal: stop.signal, tries, ...question });
+  const idle = ask(source, { until: Date.now() + timeoutMs, signal: stop, tries: new Attempts('write'), call, read });
   const busy = { idle, abandon };
   source.busy.add(busy);
   return idle.finally(() => {
@@ -62,13 +65,14 @@ function write<R>(
   });
 }
 
+export const jsonType = { 'Content-Type': 'application/json' };
+export const jsonHeaders = ({ nodes, memory }: StreamSource, key = nodes.newKey()): Record<string, string> =>
+  Object.assign(keyHeaders(key, memory.lamport), jsonType);
+
 export function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
   const { length } = appends;
   const body = `{${appendsJson(appends.map(encodeAppend))}}`;
-  const headers = {
-    'Content-Type': 'application/json',
-    ...keyHeaders(options.key ?? randomName(), source.memory.lamport),
-  };
+  const headers = jsonHeaders(source, options.key);
   return write(source, options, {
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body }),
     read: async ({ response }) => {
@@ -98,10 +102,11 @@ export function encodeAppend({ stream, values, expected, keep }: Append): Encode
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
-  const head = JSON.stringify({ stream, expected, keep, [isBinary ? 'base64' : 'values']: [] }).slice(0, -2);
+  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
-  return { head, items: Array.from(isBinary ? base64 : values, json().encode) };
+  return { head, items: [...(isBinary ? base64 : values)].map(encode) };
 }
+const { encode } = json();
 
 export const appendsJson = (appends: readonly EncodedAppend[]): string =>
   `"appends":[${appends.map(({ head, items }) => `${head}${items}]}`)}]`;
@@ -110,7 +115,7 @@ const base64Of = (bytes: Uint8Array): string => btoa(Array.from(bytes, (byte) =>
 
 export function deleteStream(source: StreamSource, name: string, options: CallOptions): Promise<void> {
   const path = pathOf(name);
-  const headers = keyHeaders(randomName(), source.memory.lamport);
+  const headers = keyHeaders(source.nodes.newKey(), source.memory.lamport);
   return write(source, options, {
     call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'DELETE', headers, body: '' }),
     read: async ({ response }) => {

@@ -6,9 +6,11 @@
  * - A follower that is up to date long-polls, which also works through proxies that buffer.
  * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
  */
+
 import { InvalidAnswer, LogError } from './errors.ts';
 import { iterate } from './iteration.ts';
 import { firstReadTryMs, longPollMs, maxLast } from './limits.ts';
+import type { Reply, ReplyHeaders } from './request.ts';
 import { ask, isOffset, pathOf, type StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { Envelope, StreamReadOptions } from './types.ts';
@@ -18,7 +20,7 @@ export interface Page<V> {
   readonly messages: Envelope<V>[];
   /** The offset after which the next page begins. */
   readonly next: string;
-  readonly headers: Headers;
+  readonly headers: ReplyHeaders;
 }
 
 type Reading = [source: StreamSource, name: string, options: StreamReadOptions, follows: boolean];
@@ -39,7 +41,7 @@ function read<V, Item>(
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
   let { after, before } = options;
-  let first: Headers | undefined;
+  let first: ReplyHeaders | undefined;
   let isLive = false;
   let isComplete = false;
 
@@ -89,7 +91,7 @@ function read<V, Item>(
       if (found.length === 0 || (error as LogError).code !== 'OFFSET_GONE') throw error;
     }
     isComplete = true;
-    return { messages: found, next: '', headers: first as Headers };
+    return { messages: found, next: '', headers: first as ReplyHeaders };
   }
 
   if (follows && last !== undefined) throw new TypeError('use `last` with read()');
@@ -105,7 +107,7 @@ function read<V, Item>(
 }
 
 /** Throws unless all messages belong to the stream or prefix, and their offsets increase between `after` and `before`. */
-async function pageIn<V>(response: Response, name: string, after?: string, before?: string): Promise<Page<V>> {
+async function pageIn<V>(response: Reply, name: string, after?: string, before?: string): Promise<Page<V>> {
   const { status, headers } = response;
   const next = headers.get('stream-next-offset');
   const list: unknown = status === 204 ? [] : await response.json();

@@ -13,7 +13,7 @@ export interface Options {
    * `append` and `appendBatch` reject with BUFFER_FULL. Default: 16 MiB.
    */
   readonly bufferBytes?: number;
-  /** A replacement for `fetch`, for example to use a custom agent, a proxy or a test double. Default: the global `fetch`. */
+  /** A replacement for `fetch`, for example to use a custom agent, a proxy or a test double. It turns the WebSocket off. */
   readonly fetch?: typeof fetch;
   /** Called whenever the client retries or switches nodes, with a line of text for your logs and the error that caused it. */
   readonly notice?: (text: string, error?: unknown) => void;
@@ -255,7 +255,7 @@ export interface WorkerOptions {
   readonly backoffMs?: number | undefined;
   /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 2 to 100, or 0 for no limit. Default: 10. */
   readonly tries?: number | undefined;
-  /** The most messages in one lease, up to 1,000. A handler that reads its own earlier results needs 1. Default: 100. */
+  /** The most messages in one lease, up to 1,000. With 1, a handler can read its own earlier results. Default: 100. */
   readonly max?: number | undefined;
   /** How many streams this consumer works on at once. Default: 1. */
   readonly concurrency?: number | undefined;

@@ -1,5 +1,20 @@
 /** Waiting for time to pass or for a signal to abort. */
 
+/** An `AbortController` and its signal in one. Making a real signal takes longer than all the rest of a call on a socket. */
+export class Stop {
+  aborted = false;
+  reason: unknown;
+  readonly callbacks = new Set<() => void>();
+
+  abort(reason?: unknown): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.reason = reason;
+    for (const callback of this.callbacks) callback();
+  }
+}
+export type Signal = AbortSignal | Stop;
+
 /** The callbacks for each signal. They share one listener, because Node warns when a signal has more than ten. */
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
 
@@ -8,8 +23,12 @@ function runCallbacks(this: AbortSignal): void {
 }
 
 /** Calls back when the signal aborts, but not if it has aborted already. Returns the function that unsubscribes. */
-export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+export function onAbort(signal: Signal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => {};
+  if (signal instanceof Stop) {
+    signal.callbacks.add(callback);
+    return () => signal.callbacks.delete(callback);
+  }
   const callbacks = callbacksOf.get(signal) ?? new Set();
   callbacksOf.set(signal, callbacks);
   if (callbacks.size === 0) signal.addEventListener('abort', runCallbacks);
@@ -20,11 +39,10 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
 }
 
 /** Resolves early, and does not reject, when the signal aborts. */
-export const sleep = (ms: number, signal?: AbortSignal): Promise<void> =>
-  within(ms, new Promise<void>(() => {}), signal);
+export const sleep = (ms: number, signal?: Signal): Promise<void> => within(ms, new Promise<void>(() => {}), signal);
 
 /** The promise's value, or undefined if that takes too long or the signal aborts. No timer is left behind. */
-export function within<R>(ms: number, promise: Promise<R>, signal?: AbortSignal): Promise<R | undefined> {
+export function within<R>(ms: number, promise: Promise<R>, signal?: Signal): Promise<R | undefined> {
   return new Promise((resolve, reject) => {
     const end = (): void => {
       clearTimeout(timer);

@@ -39,10 +39,8 @@ export function write(
 }
 
 /** `since` is the session's Lamport time before the first attempt. It lets a node tell a new key from one it has forgotten. */
-export const keyHeaders = (key: string, since: number): Record<string, string> => ({
-  'Idempotency-Key': key,
-  ...(since > 0 && { 'Key-Since': String(since) }),
-});
+export const keyHeaders = (key: string, since: number): Record<string, string> =>
+  since > 0 ? { 'Idempotency-Key': key, 'Key-Since': String(since) } : { 'Idempotency-Key': key };
 
 /** A single message can be too large as JSON, where a control character takes six bytes, but it always fits as a form. */
 function requestOf(texts: readonly string[], jsons: readonly string[]): Call & { readonly body: string } {

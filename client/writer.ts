@@ -9,7 +9,7 @@
 import { LogError } from './errors.ts';
 import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from './limits.ts';
 import type { SessionPosition } from './memory.ts';
-import type { Nodes } from './nodes.ts';
+import { type Nodes, randomName } from './nodes.ts';
 import { Attempts } from './tries.ts';
 import type { AppendOptions, Position } from './types.ts';
 import { onAbort } from './waiting.ts';
@@ -202,8 +202,3 @@ const bufferFull = (): LogError =>
     outcome: 'not_done',
     hint: 'Await appends before you send more, or use appendFrom, which waits.',
   });
-
-export const randomName = (): string => {
-  const bytes = crypto.getRandomValues(new Uint32Array(4));
-  return [...bytes].map((word) => word.toString(36)).join('');
-};

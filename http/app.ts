@@ -34,6 +34,8 @@ import { postMessage, postMessages } from './messages/writes.ts';
 import { getMetrics, resetMetrics } from './metrics/metrics.ts';
 import { discardRest } from './request/body.ts';
 import { optionCheck } from './request/options.ts';
+import type { ServeCall } from './socket/callSocket.ts';
+import { openSocket, socketRouteOf } from './socket/route.ts';
 import { addStreamRoutes, directStreamRoute } from './streams/routes.ts';
 
 type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
@@ -73,6 +75,8 @@ const chaosPosts: Routes = [
   ['/chaos/heal', heal],
 ];
 
+const withoutQuery = (url: string): string => (url.includes('?') ? url.slice(0, url.indexOf('?')) : url);
+
 export interface Handlers {
   handle(req: IncomingMessage, res: ServerResponse): void;
   /** Returns the route of a POST to this URL, if it can bypass Koa. */
@@ -94,7 +98,7 @@ export function createHandlers(edge: Edge): Handlers {
     },
   };
   const directRouteOf: Handlers['directRouteOf'] = (url) => {
-    const path = url.includes('?') ? url.slice(0, url.indexOf('?')) : url;
+    const path = withoutQuery(url);
     if (path.includes('#')) return undefined; // Only the router knows how to drop a fragment.
     return path === '/' ? root : directStreamRoute(edge, path);
   };
@@ -119,6 +123,17 @@ export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
   add('PATCH', '/cluster', (ctx) => patchCluster(edge, ctx));
   for (const [path, handler] of gets) add('GET', path, (ctx) => handler(edge, ctx));
   add('GET', '/health/ready', readinessRoute(edge.node));
+  const serveCall: ServeCall = (req, res, body) => {
+    const path = withoutQuery(req.url ?? '');
+    const { pattern, handle } = socketRouteOf(req, path);
+    const exchange = new DirectExchange(req, res, edge.node, body);
+    return care(
+      exchange,
+      () => handle(edge, exchange, path),
+      () => pattern,
+    );
+  };
+  add('GET', '/v1/socket', (ctx) => openSocket(edge, ctx, serveCall));
   addStreamRoutes(add, edge);
   addGroupRoutes(add, edge);
   const docs = new Docs(edge);

@@ -30,9 +30,10 @@ import { Listener, plainSocketOf } from './connections/tls.ts';
 import { Turns } from './connections/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './connections/upgrades.ts';
 import { version } from './docs/openapi/document.ts';
-import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
+import type { Edge } from './edge.ts';
 import { ClaimQueue } from './groups/claimQueue.ts';
 import { IncidentHistory } from './incidents/incidentHistory.ts';
+import { defaultLimits, type HttpLimits } from './limits.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
 import { maxWantBytes } from './live/want.ts';
@@ -42,6 +43,7 @@ import { HttpMetrics } from './metrics/httpMetrics.ts';
 import { isEventSource } from './request/accept.ts';
 import { BodyBudget } from './request/body.ts';
 import { maxBatchBodyBytes } from './request/writes.ts';
+import { maxFrameBytes } from './socket/frames.ts';
 import { LiveReaders } from './streams/liveReaders.ts';
 import { Touches } from './streams/touches.ts';
 
@@ -103,6 +105,16 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const access = new Access(options);
   const longTurns = new Turns();
   const longReads = new LimitedReads(maxLongReads, (begin) => longTurns.run(begin));
+  const admission: AdmissionControl = new AdmissionControl({
+    limits,
+    withClients: () => edge.bodyRoom.coming + edge.liveCalls.size,
+    tails: () => edge.liveCalls.size,
+    turnAway: (socket, isBrowser) => {
+      edge.metrics.observe('surplus', 503, 0, false);
+      if (isBrowser) socket.destroy();
+      else answerRaw(socket, 'OVERLOADED');
+    },
+  });
   const edge: Edge = {
     node: options.node,
     log: incidentHistory.listening(options.log),
@@ -125,6 +137,9 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     liveCalls: new LiveCalls(),
     webSockets: createWebSockets({ maxFrameBytes: maxBatchBodyBytes, stallMs: limits.stallMs }),
     streams: new Set(),
+    callSockets: new Set(),
+    callWebSockets: createWebSockets({ maxFrameBytes, stallMs: limits.stallMs }),
+    admission,
     feed: new Feed({
       node: options.node,
       release: version,
@@ -172,16 +187,6 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     takeOver(socket);
     surplus.add(socket);
     setTimeout(() => socket.destroy(), 1000).unref();
-  });
-  const admission = new AdmissionControl({
-    limits,
-    withClients: () => edge.bodyRoom.coming + edge.liveCalls.size,
-    tails: () => edge.liveCalls.size,
-    turnAway: (socket, isBrowser) => {
-      edge.metrics.observe('surplus', 503, 0, false);
-      if (isBrowser) socket.destroy();
-      else answerRaw(socket, 'OVERLOADED');
-    },
   });
   const plainPosts = new PlainPosts({
     keepAliveMs: limits.keepAliveMs,
@@ -243,11 +248,14 @@ export function createHttpServer(options: HttpOptions): HttpServer {
 
   const useTokens = (tokens: readonly NamedToken[]): number => {
     access.replace(tokens);
-    return connections.closeWhere((req) => req.needs !== undefined && access.refusalOf(req, req.needs) !== undefined);
+    const revoked = [...edge.callSockets].filter((socket) => socket.hasRevokedCall);
+    for (const socket of revoked) socket.terminate();
+    const isRevoked = (req: ClientRequest): boolean => req.needs !== undefined && !!access.refusalOf(req, req.needs);
+    return revoked.length + connections.closeWhere(isRevoked);
   };
   const endLongLivedRequests = (): void => {
     edge.liveCalls.endAll();
-    for (const stream of edge.streams) stream.end();
+    for (const stream of [...edge.streams, ...edge.callSockets]) stream.end();
     edge.feed.stop();
     edge.inspector?.stop();
     admission.release();

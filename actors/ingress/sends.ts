@@ -8,10 +8,10 @@
 
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Greeted } from '../protocol/formats/frames.ts';
+import { SortedNumberMap } from '../protocol/numbered.ts';
 import { Window } from '../protocol/window.ts';
 import type { ConnectionKey } from '../runtime/events.ts';
 import type { Route } from './lane.ts';
-import { SortedNumberMap } from './numbered.ts';
 import { numbersFor, type Pending, type Send } from './pending.ts';
 
 export class Sends {

@@ -10,3 +10,17 @@ export type Task<T = void> = Generator<Start, T, unknown>;
 export function* wait<T = void>(start: (done: (value: T) => void) => void): Task<T> {
   return (yield start as Start) as T;
 }
+
+/** Runs tasks side by side, like `Promise.all`. `spawn` starts one. */
+export function* all<T>(tasks: readonly Task<T>[], spawn: (task: Task) => void): Task<T[]> {
+  if (tasks.length < 2) return tasks[0] ? [yield* tasks[0]] : [];
+  const results: T[] = [];
+  let left = tasks.length;
+  return yield* wait<T[]>((done) => {
+    function* collect(task: Task<T>, i: number): Task {
+      results[i] = yield* task;
+      if (--left === 0) done(results);
+    }
+    for (const [i, task] of tasks.entries()) spawn(collect(task, i));
+  });
+}

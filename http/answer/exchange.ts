@@ -22,6 +22,20 @@ export interface Answer {
   writeContinue(): void;
 }
 
+/** What a response needs besides, if it waits for news or is sent in pieces. */
+export interface LiveAnswer extends Answer {
+  /** Whether the response has been sent, or its client has left. */
+  readonly closed: boolean;
+  readonly writableNeedDrain: boolean;
+  readonly writableLength: number;
+  getHeader(name: string): unknown;
+  write(data: string | Buffer): unknown;
+  on(event: 'close' | 'drain' | 'timeout', listener: () => void): unknown;
+}
+export interface LiveExchange extends Exchange {
+  readonly res: LiveAnswer;
+}
+
 /** The subset of Koa's context that the write routes and responses need. */
 export interface Exchange {
   readonly req: IncomingMessage;
@@ -42,15 +56,15 @@ export interface DirectRoute {
 }
 
 /** Used on the hot routes, where creating Koa's context would take longer than reading the request. */
-export class DirectExchange implements Exchange {
+export class DirectExchange<Res extends Answer = Answer> implements Exchange {
   readonly req: IncomingMessage;
-  readonly res: Answer;
+  readonly res: Res;
   readonly whole: Buffer | undefined;
   respond = false;
   readonly state: Exchange['state'] = {};
   readonly #node: Pick<NodeFacade, 'logId'>;
 
-  constructor(req: IncomingMessage, res: Answer, node: Pick<NodeFacade, 'logId'>, whole?: Buffer) {
+  constructor(req: IncomingMessage, res: Res, node: Pick<NodeFacade, 'logId'>, whole?: Buffer) {
     this.req = req;
     this.res = res;
     this.whole = whole;

@@ -1,5 +1,6 @@
 /** The calls that stay open until there is news. They do not count as load, and shutdown ends them at once. */
-import type { Context } from 'koa';
+import { ClientRequest } from '../connections/upgrades.ts';
+import type { Exchange } from './exchange.ts';
 
 export class LiveCalls {
   /** Live tails of the log, and the live readers of streams together with waiting claims. Each kind has its own limit. */
@@ -11,8 +12,9 @@ export class LiveCalls {
   }
 
   /** Returns the function to call once the call is over. */
-  enter(kind: keyof LiveCalls['counts'], ctx: Context, end: () => void): () => void {
+  enter(kind: keyof LiveCalls['counts'], ctx: Exchange, end: () => void): () => void {
     ctx.state.tail = true;
+    if (ctx.req instanceof ClientRequest) ctx.req.endWait = end;
     this.counts[kind]++;
     this.#ends.add(end);
     return () => {

@@ -1,7 +1,8 @@
 /** A streaming response, with backpressure. A client that reads nothing for `stallMs` is disconnected. */
-import type { Context } from 'koa';
+
 import type { Turns } from '../connections/turns.ts';
 import type { Edge } from '../edge.ts';
+import type { LiveExchange } from './exchange.ts';
 
 /** Messages that are encoded piece by piece, until `at` has reached `lastId`. */
 interface Pieces {
@@ -12,13 +13,13 @@ interface Pieces {
 
 export class ResponseStream {
   closed: boolean;
-  readonly ctx: Context;
+  readonly ctx: LiveExchange;
   #wake: (() => void) | undefined;
 
-  constructor(edge: Pick<Edge, 'limits'>, ctx: Context) {
+  constructor(edge: Pick<Edge, 'limits'>, ctx: LiveExchange) {
     this.ctx = ctx;
     const { res, req } = ctx;
-    this.closed = req.socket.destroyed; // The client may have left while the first read was waiting.
+    this.closed = req.socket.destroyed || res.closed; // The client may have left while the first read was waiting.
     res.on('drain', () => this.wake());
     res.on('close', () => {
       this.closed = true;

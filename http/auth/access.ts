@@ -50,6 +50,7 @@ const openPaths: ReadonlySet<string> = new Set([
   '/health/ready',
   '/session',
   '/dashboard',
+  '/v1/socket',
 ]);
 export const isOpen = (url: string): boolean => {
   const path = url.split('?', 1)[0] as string;

@@ -41,7 +41,7 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('PATCH', ['/cluster'], toChange),
   // The handlers of these routes check the rights to each stream that a call names.
   ...['GET', 'PUT', 'DELETE'].flatMap((method) => each(method, ['/v1/stream/*name', '/v1/groups/:name'], [])),
-  ...each('GET', ['/v1/streams', '/v1/groups'], []),
+  ...each('GET', ['/v1/streams', '/v1/groups', '/v1/socket'], []),
   ...each('POST', ['/v1/stream/*name', '/v1/append', ...groupCalls], []),
 ]);
 

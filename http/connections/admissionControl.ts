@@ -28,7 +28,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { HttpLimits } from '../edge.ts';
+import type { HttpLimits } from '../limits.ts';
 import { ClientRequest } from './upgrades.ts';
 
 /** Roughly the batch size of a busy node. The last read of a turn may add a few hundred more. */

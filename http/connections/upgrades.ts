@@ -19,6 +19,7 @@ import type { Grant } from '../auth/rights.ts';
 /** Whether opening each path counts as a read or a write. The guards treat a write like a POST. */
 const webSocketPaths: ReadonlyMap<string, 'read' | 'write'> = new Map([
   ['/append', 'write'],
+  ['/v1/socket', 'read'], // The guards check each of its calls.
   ['/live', 'read'],
   ['/inspect', 'read'],
 ]);
@@ -36,6 +37,8 @@ export class ClientRequest extends IncomingMessage {
    * The rights, any one of which admitted the request. They are checked again when the tokens change. Undefined if not routed.
    */
   needs: readonly Grant[] | undefined;
+  /** Makes a call that waits for news answer now. */
+  endWait: (() => void) | undefined;
   /** The bytes that followed the head of an accepted upgrade request. */
   rest: Buffer | undefined;
 

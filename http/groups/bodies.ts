@@ -6,7 +6,7 @@ import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
-import { checkedJson, elementsOf, membersOf } from '../request/json.ts';
+import { checkedJson, elementsOf, membersOf, parsed } from '../request/json.ts';
 import { nameIn } from '../request/query.ts';
 import { parseReceipt } from './receipts.ts';
 
@@ -17,7 +17,7 @@ export const defaultLeaseMessages = 100;
 
 /** Reads the fields of a body, and remembers the first error. An empty body has no fields, and `null` counts as absent. */
 class Fields {
-  readonly #members: ReadonlyMap<string, Buffer>;
+  readonly #members: ReadonlyMap<string, string>;
   error: HttpError | undefined;
 
   constructor(body: Buffer, known: readonly string[]) {
@@ -35,16 +35,16 @@ class Fields {
     this.error ??= new HttpError('PARAMETER_INVALID', detail);
     return null;
   }
-  raw(name: string): Buffer | undefined {
+  raw(name: string): string | undefined {
     const json = this.#members.get(name);
-    return json?.length === 4 && String(json) === 'null' ? undefined : json;
+    return json === 'null' ? undefined : json;
   }
   text(name: string): string | null {
-    const value: unknown = JSON.parse(String(this.raw(name) ?? null));
+    const value = parsed(this.raw(name)) ?? null;
     return value === null || typeof value === 'string' ? value : this.fail(`"${name}" must be a string`);
   }
   integer(name: string, min: number, max: number, accepted = `an integer from ${min} to ${max}`): number | null {
-    const value: unknown = JSON.parse(String(this.raw(name) ?? null));
+    const value = parsed(this.raw(name)) ?? null;
     const isValid = typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
     return value === null || isValid ? value : this.fail(`"${name}" must be ${accepted}`);
   }

@@ -1,11 +1,12 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
-import type { Context } from 'koa';
+
 import type { ReadRequest } from '../../actors/facade.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import type { Refusal } from '../../actors/protocol/streams/operations.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -17,18 +18,25 @@ type Needs = Pick<Edge, 'node' | 'access'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;
 
 /** If only writes need a token, anyone may read. The error does not name the streams, which the caller may not know. */
-export function denialToLook({ access }: Needs, { req }: Context, group: Named): HttpError | undefined {
+export function denialToLook({ access }: Needs, { req }: Exchange, group: Named): HttpError | undefined {
   const denial = access.tokenFor === 'all' ? access.refusalOf(req, [grantFor('read', group.streams)]) : undefined;
   if (denial?.code !== 'RIGHT_MISSING') return denial;
   return new HttpError(denial.code, `this needs read for all streams of the group ${JSON.stringify(group.name)}`);
 }
 
-export const denialToUse = (edge: Needs, ctx: Context, group: Named): HttpError | undefined =>
+export const denialToUse = (edge: Needs, ctx: Exchange, group: Named): HttpError | undefined =>
   denialToLook(edge, ctx, group) ?? requireRights(edge, ctx, [grantFor('write', deadLettersOf(group.name))]);
 
 /** Finds a group that the caller may use. Only a linearizable read can tell that there is none (R52). */
-export async function groupFor(edge: Needs, ctx: Context, name: string, read: ReadRequest): Promise<Group | HttpError> {
-  const view = await viewAt(edge.node, read);
+export async function groupFor(
+  edge: Needs,
+  ctx: Exchange,
+  name: string,
+  read: ReadRequest,
+): Promise<Group | HttpError> {
+  const now = edge.node.streams.view();
+  const isFresh = now.kind === 'view' && now.table.groups.named(name) && now.commit >= (read.lamportTime ?? 0);
+  const view = isFresh && !read.linearizable ? now : await viewAt(edge.node, read);
   if (view instanceof HttpError) return view;
   const group = view.table.groups.named(name);
   if (group) return denialToUse(edge, ctx, group.row) ?? group;

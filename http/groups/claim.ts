@@ -1,12 +1,13 @@
 /**
- * A claim: waits for a ready stream, gets a lease on its next messages, and delivers them (R52).
+ * A claim: waits for ready streams, gets a lease on the next messages of each, and delivers them (R52). Each lease is a write of its
+ * own, but they are submitted together, and so share a commit.
  *
  * It reaches the node and time only through `ClaimPorts`, so the HTTP route (claimRoute.ts) and the simulator run the same code.
  */
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
-import type { Outcome } from '../../actors/protocol/groups/delivery.ts';
+import { expectedBytesOf, type Outcome } from '../../actors/protocol/groups/delivery.ts';
 import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
@@ -15,7 +16,7 @@ import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { bytesOf, type Step } from '../../actors/protocol/streams/steps.ts';
-import type { Task } from '../../actors/protocol/task.ts';
+import { all, type Task } from '../../actors/protocol/task.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
@@ -41,13 +42,19 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
 export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max'> {
   /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
   readonly timeoutMs: number;
+  /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
+  readonly leases?: number | undefined;
 }
 
-/** The lease and its messages as JSON, an error, or null if there is nothing to deliver. */
+/** The leases and their messages as JSON, an error, or null if there is nothing to deliver. */
 export type ClaimAnswer = string | HttpError | null;
 
-/** What came of one lease. Without an answer for the worker, the claim may try another stream. */
-type Attempt = { readonly answer: string | HttpError } | { readonly postponedBy: HttpError } | null;
+/** What came of one lease: its fields for the worker, or an error. Without either, the claim may try another stream. */
+type Attempt = string | HttpError | { readonly postponedBy: HttpError } | null;
+
+/** A claim asks for no more leases than probably fit into this, and gives back those that make it several times as large. */
+const answerBytes = 1024 * 1024;
+const maxAnswerBytes = 8 * answerBytes;
 
 /** Any message that a client wrote fits, even in base64. Only a dead letter of dead letters can be larger. */
 const maxLetterBytes = (maxBatchBytes * 3) / 4;
@@ -63,6 +70,9 @@ export class Claim {
   readonly #ports: ClaimPorts;
   readonly #options: ClaimOptions;
   readonly #waiting = new AbortController();
+  /** The leases that have been granted, and neither delivered nor ended yet. */
+  readonly #held = new Set<GrantedLease>();
+  #bytes = 0;
 
   constructor(ports: ClaimPorts, options: ClaimOptions) {
     this.#ports = ports;
@@ -75,7 +85,7 @@ export class Claim {
   *run(): Task<ClaimAnswer> {
     const ports = this.#ports;
     const { clock, queue } = ports;
-    const { worker, max, timeoutMs } = this.#options;
+    const { timeoutMs, leases } = this.#options;
     const { signal } = this.#waiting;
     const timer = clock.setTimeout(this.stopWaiting, timeoutMs);
     const giveUpAt = clock.now() + timeoutMs + archiveWaitMs;
@@ -86,21 +96,21 @@ export class Claim {
         const isLastTry = signal.aborted;
         const group = yield* ports.findGroup(isLastTry);
         if (group instanceof HttpError) return group;
-        const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max }, messages: [] }] as const;
         const { leaseMs } = group.row;
-        const logged = yield* queue.inTurn(group.row.id, signal, () => ports.write(steps));
-        if (logged instanceof HttpError) return logged;
-        if (logged?.kind === 'position') {
-          // The setting may have changed before or after the grant, and the shorter time is the safe one.
-          const row = { ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) };
-          const attempt = yield* this.#use(row, logged.position);
-          if (!attempt) continue;
-          if ('answer' in attempt) return attempt.answer;
+        const granted = yield* queue.inTurn(group.row.id, leases ?? 1, signal, (count) => this.#ask(group, count));
+        if (granted instanceof HttpError) return granted;
+        // While a stream waits for the archive, "nothing" would tell the worker that the group has caught up.
+        if (!granted?.length && isLastTry) return group.postponed > 0 ? outage : null;
+        if (!granted?.length) continue;
+        // The setting may have changed before or after the grant, and the shorter time is the safe one.
+        const attempts = yield* this.#useAll({ ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) }, granted);
+        const [first, ...more] = attempts.filter((attempt) => typeof attempt === 'string');
+        if (first) return `{${first}${leases ? `,"more":[${more.map((fields) => `{${fields}}`)}]` : ''}}\n`;
+        for (const attempt of attempts) {
+          if (attempt instanceof HttpError) return attempt;
+          if (typeof attempt === 'string' || !attempt) continue;
           outage = attempt.postponedBy;
           if (clock.now() > giveUpAt) return outage;
-        } else if (isLastTry) {
-          // While a stream waits for the archive, "nothing" would tell the worker that the group has caught up.
-          return group.postponed > 0 ? outage : null;
         }
       }
       return null;
@@ -109,53 +119,101 @@ export class Claim {
     }
   }
 
-  /** Delivers the messages of a committed lease, or ends the lease in the way that its messages call for. */
+  /** Asks the leader for up to `count` leases. It is an error only if none was granted. */
+  *#ask(group: Group, count: number): Task<Position[] | HttpError> {
+    const ports = this.#ports;
+    const { worker, max } = this.#options;
+    const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max }, messages: [] }] as const;
+    const writes = Array.from({ length: this.#fitting(group, count) }, () => ports.write(steps));
+    const logged = yield* all(writes, ports.spawn);
+    const granted = logged.flatMap((one) =>
+      !(one instanceof HttpError) && one.kind === 'position' ? one.position : [],
+    );
+    return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
+  }
+
+  /** How many of the next `count` ready streams fit into an answer, and at least one. */
+  #fitting({ ready, lags }: Group, count: number): number {
+    const view = this.#ports.view();
+    let [fitting, bytes] = [0, 0];
+    for (const id of ready) {
+      const row = view.kind === 'view' ? view.table.get(id) : undefined;
+      bytes += row ? expectedBytesOf(row, Math.min(this.#options.max, lags.get(id) ?? 1)) : 0;
+      if (bytes > answerBytes || ++fitting === count) break;
+    }
+    return Math.max(1, fitting);
+  }
+
+  /** Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). */
+  *#useAll(group: GroupRow, granted: readonly Position[]): Task<Attempt[]> {
+    const ports = this.#ports;
+    const { clock } = ports;
+    const renew = (): void => {
+      timer = clock.setTimeout(renew, group.leaseMs / 3);
+      for (const lease of this.#held) ports.spawn(ports.write(lease.request('renew')));
+    };
+    let timer = clock.setTimeout(renew, group.leaseMs / 3);
+    try {
+      const attempts = yield* all(
+        granted.map((position) => this.#use(group, position)),
+        ports.spawn,
+      );
+      if (!ports.isWorkerGone()) return attempts;
+      // If this fails, the leases run out instead.
+      yield* all(
+        [...this.#held].map((lease) => ports.write(lease.release())),
+        ports.spawn,
+      );
+      return [];
+    } finally {
+      clock.clearTimeout(timer);
+      this.#held.clear();
+    }
+  }
+
+  /** Prepares the messages of a committed lease for the worker, or ends the lease in the way that its messages call for. */
   *#use(group: GroupRow, position: Position): Task<Attempt> {
     const ports = this.#ports;
     const view = ports.view();
-    if (view.kind === 'trouble') return { answer: refusalOf(view) };
+    if (view.kind === 'trouble') return refusalOf(view);
     const stream = view.table.get(position.stream);
-    const lease = stream && new GrantedLease(group, stream, position);
-    const outcome = lease && (yield* this.#read(lease, group));
-    if (!lease || !outcome) return null;
-    if (outcome.kind === 'deliver' && !ports.isWorkerGone())
-      return { answer: lease.answerWith(outcome.messages, group.leaseMs) };
+    if (!stream) return null;
+    const lease = new GrantedLease(group, stream, position);
+    this.#held.add(lease);
+    const outcome = yield* this.#read(lease);
+    if (outcome?.kind === 'deliver' && this.#bytes < maxAnswerBytes) {
+      const fields = lease.fieldsWith(outcome.messages);
+      this.#bytes += fields.length;
+      return fields;
+    }
+    this.#held.delete(lease);
+    if (!outcome) return null;
     if (outcome.kind === 'trouble' && outcome.code === 'ARCHIVE_UNAVAILABLE') {
       const logged = yield* ports.write(lease.request('postpone'));
-      return logged instanceof HttpError ? { answer: refusalOf(outcome) } : { postponedBy: refusalOf(outcome) };
+      return logged instanceof HttpError ? refusalOf(outcome) : { postponedBy: refusalOf(outcome) };
     }
     if (outcome.kind !== 'dead' && outcome.kind !== 'lost') {
       yield* ports.write(lease.release()); // If this fails, the lease runs out instead.
       if (outcome.kind === 'deliver') return null;
-      return { answer: outcome.kind === 'trouble' ? refusalOf(outcome) : unreadable };
+      return outcome.kind === 'trouble' ? refusalOf(outcome) : unreadable;
     }
     // If the dead letter is refused, the lease stays, so that this stream fails only one claim in each lease time (R56).
     const skip = lease.skip(outcome);
     if (skip.some(({ messages }) => bytesOf(messages) > maxLetterBytes))
-      return { answer: new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`) };
+      return new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`);
     const logged = yield* ports.write(skip);
-    if (logged instanceof HttpError) return { answer: logged };
+    if (logged instanceof HttpError) return logged;
     if (logged.kind !== 'refused' || logged.reason === 'leaseLost' || logged.reason === 'groupNotFound') return null;
-    return { answer: errorFor(logged, group.name) };
+    return errorFor(logged, group.name);
   }
 
-  /** Renews the lease while the read takes its time, because a lease that runs out counts as a failure (R55). */
-  *#read(lease: GrantedLease, { leaseMs }: GroupRow): Task<Outcome | RequestError | null> {
+  *#read(lease: GrantedLease): Task<Outcome | RequestError | null> {
     const ports = this.#ports;
     const { clock, queue } = ports;
     const beganAt = clock.now();
     const waitMs = beganAt < queue.archiveHungAt + afterHang.forMs ? afterHang.waitMs : archiveWaitMs;
-    const renew = (): void => {
-      timer = clock.setTimeout(renew, leaseMs / 3);
-      ports.spawn(ports.write(lease.request('renew')));
-    };
-    let timer = clock.setTimeout(renew, leaseMs / 3);
-    try {
-      const outcome = yield* lease.read(ports, (range) => ports.read(range, waitMs));
-      if (outcome?.kind === 'trouble' && clock.now() - beganAt > archiveWaitMs / 2) queue.archiveHungAt = clock.now();
-      return outcome;
-    } finally {
-      clock.clearTimeout(timer);
-    }
+    const outcome = yield* lease.read(ports, (range) => ports.read(range, waitMs));
+    if (outcome?.kind === 'trouble' && clock.now() - beganAt > archiveWaitMs / 2) queue.archiveHungAt = clock.now();
+    return outcome;
   }
 }

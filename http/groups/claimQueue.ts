@@ -7,8 +7,8 @@ import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 
 interface Line {
-  /** Each is told whether its turn has come. */
-  readonly waiting: Set<(hasTurn: boolean) => void>;
+  /** Each claim with the number of leases that it wants. It is told how many it may ask for. */
+  readonly waiting: Map<(count: number) => void, number>;
   submitted: number;
   readonly unwatch: () => void;
 }
@@ -24,27 +24,28 @@ export class ClaimQueue {
   }
 
   /**
-   * Calls `submit` once a stream is ready for it. Returns null without calling it if the group is deleted or `until` aborts.
+   * Calls `submit` with the number of streams that are ready for it, from 1 to `wanted`.
+   * Returns null without calling it if the group is deleted or `until` aborts.
    * A claim whose signal has already aborted is still submitted if it need not wait.
    */
-  *inTurn<T>(group: GroupId, until: AbortSignal, submit: () => Task<T>): Task<T | null> {
+  *inTurn<T>(group: GroupId, wanted: number, until: AbortSignal, submit: (count: number) => Task<T>): Task<T | null> {
     const line = this.#lineOf(group);
-    const hasTurn = yield* wait<boolean>((resume) => {
-      const giveUp = (): void => tell(false);
-      const tell = (hasTurn: boolean): void => {
+    const count = yield* wait<number>((resume) => {
+      const giveUp = (): void => tell(0);
+      const tell = (count: number): void => {
         if (!line.waiting.delete(tell)) return;
         until.removeEventListener('abort', giveUp);
-        resume(hasTurn);
+        resume(count);
       };
-      line.waiting.add(tell);
+      line.waiting.set(tell, wanted);
       until.addEventListener('abort', giveUp);
       this.#advance(group, line);
       if (until.aborted) giveUp();
     });
     try {
-      return hasTurn ? yield* submit() : null;
+      return count > 0 ? yield* submit(count) : null;
     } finally {
-      if (hasTurn) line.submitted--;
+      line.submitted -= count;
       this.#advance(group, line);
       if (line.waiting.size + line.submitted === 0 && this.#lines.get(group) === line) {
         this.#lines.delete(group);
@@ -55,7 +56,7 @@ export class ClaimQueue {
 
   #lineOf(group: GroupId): Line {
     const line: Line = this.#lines.get(group) ?? {
-      waiting: new Set(),
+      waiting: new Map(),
       submitted: 0,
       unwatch: this.#streams.watch('*', () => this.#advance(group, line)),
     };
@@ -66,10 +67,11 @@ export class ClaimQueue {
   #advance(group: GroupId, line: Line): void {
     const view = this.#streams.view();
     const ready = view.kind === 'view' ? view.table.groups.get(group)?.ready : undefined;
-    for (const tell of line.waiting) {
-      if (ready && line.submitted >= ready.size) return;
-      if (ready) line.submitted++;
-      tell(ready !== undefined);
+    for (const [tell, wanted] of line.waiting) {
+      const count = Math.min(wanted, (ready?.size ?? 0) - line.submitted);
+      if (ready && count <= 0) return;
+      if (ready) line.submitted += count;
+      tell(ready ? count : 0);
     }
   }
 }

@@ -1,24 +1,31 @@
 /** `POST /v1/groups/NAME/claim`: runs a claim (claim.ts) on the node's facade and real timers. */
-import type { Context } from 'koa';
+
 import type { Clock } from '../../actors/ports.ts';
+import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
-import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
+import { defaultTimeoutMs, integerOf, maxTimeoutMs } from '../request/query.ts';
 import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { claimIn } from './bodies.ts';
 import { groupFor } from './calls.ts';
-import { Claim, type ClaimPorts } from './claim.ts';
+import { Claim, type ClaimAnswer, type ClaimPorts } from './claim.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 
 /** The options of each read and write on a claim's way. */
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
+
+const rules = {
+  parameters: ['timeout', 'leases'],
+  timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
+};
 
 const clock: Clock = {
   now: () => performance.now(),
@@ -26,11 +33,13 @@ const clock: Clock = {
   clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
 };
 
-export async function postClaim(edge: Needs, ctx: Context, name: string): Promise<void> {
-  const call = await callOf(edge, ctx, { timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs } });
+export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): Promise<void> {
+  const call = await callOf(edge, ctx, rules);
   if (!call) return;
   const wanted = claimIn(call.body);
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
+  const leases = integerOf(call.query, 'leases', { min: 1, max: groupLimits.claimLeases, otherwise: 0 });
+  if (leases instanceof HttpError) return refuse(ctx, leases);
   const { node, liveCalls, limits } = edge;
   if (liveCalls.counts.readers >= limits.maxLiveReaders)
     return refuse(
@@ -39,6 +48,7 @@ export async function postClaim(edge: Needs, ctx: Context, name: string): Promis
     );
   const { socket } = ctx.req;
   let token: number | undefined;
+  let failed: (bug: unknown) => void;
   const ports: ClaimPorts = {
     clock,
     queue: edge.claims,
@@ -48,17 +58,20 @@ export async function postClaim(edge: Needs, ctx: Context, name: string): Promis
     *write(steps) {
       const result = yield* awaited(write(edge, steps, step));
       if (result instanceof HttpError) return result;
-      token = result.token;
+      token = Math.max(token ?? 0, result.token);
       return result.head as Operation; // Only a write with a key can lack it.
     },
     read: (range, waitMs) => awaited(withArchiveWait(node.streams, waitMs).read(range)),
-    spawn: (task) => void run(task),
-    isWorkerGone: () => socket.destroyed || socket.readableEnded,
+    spawn: (task) => void run(task).catch((bug) => failed(bug)),
+    isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
   };
-  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs });
-  ctx.res.once('close', claim.stopWaiting);
+  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs, leases: leases || undefined });
+  ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
-  const answer = await run(claim.run()).finally(leave);
+  const answer = await new Promise<ClaimAnswer>((resolve, reject) => {
+    failed = reject;
+    run(claim.run()).then(resolve, reject);
+  }).finally(leave);
   setHeaders(ctx, { 'Lamport-Time': token });
   if (answer === null) sendNothing(ctx);
   else if (answer instanceof HttpError)

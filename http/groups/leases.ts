@@ -1,5 +1,6 @@
 /** A committed lease at the node that claimed it: reads its messages, and encodes them for the worker or as a dead letter. */
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import { mustRunAlone } from '../../actors/protocol/groups/decide.ts';
 import { Delivery, type LeasedMessage, type Outcome } from '../../actors/protocol/groups/delivery.ts';
 import {
   deadLettersOf,
@@ -52,11 +53,13 @@ export class GrantedLease {
     }
   }
 
-  answerWith(messages: readonly LeasedMessage[], leaseMs: number): string {
+  /** The members of the lease as JSON, without the braces around them. */
+  fieldsWith(messages: readonly LeasedMessage[]): string {
     const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
     const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(message)}}`);
-    const { failures } = this.#position;
-    return `{"lease":${this.#number},${receipt(this.#position)},"failures":${failures},"lease_ms":${leaseMs},"messages":[${list.join(',')}]}\n`;
+    const [group, position] = [this.#group, this.#position];
+    const terms = `"lease_ms":${group.leaseMs}${mustRunAlone(group, position) ? ',"alone":true' : ''}`;
+    return `"lease":${this.#number},${receipt(position)},"failures":${position.failures},${terms},"messages":[${list}]`;
   }
 
   /** The write that gives the lease back without moving the position. */

@@ -1,10 +1,11 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
-import type { Context } from 'koa';
+
 import type { StreamsView } from '../../actors/facade.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
 import { viewFor } from '../streams/views.ts';
@@ -75,13 +76,13 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
   };
 }
 
-async function viewOf({ node }: Needs, ctx: Context): Promise<StreamsView | HttpError> {
-  const query = parametersOf(ctx.url, ['consistency', 'timeout']);
+async function viewOf({ node }: Needs, ctx: Exchange): Promise<StreamsView | HttpError> {
+  const query = parametersOf(ctx.req.url ?? '', ['consistency', 'timeout']);
   return query instanceof HttpError ? query : viewFor(node, ctx, query);
 }
 
 /** Lists the groups whose streams the caller may read. */
-export async function listGroups(edge: Needs, ctx: Context): Promise<void> {
+export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
   const view = await viewOf(edge, ctx);
   if (view instanceof HttpError) return refuse(ctx, view);
   const lines = view.table.groups.all
@@ -91,7 +92,7 @@ export async function listGroups(edge: Needs, ctx: Context): Promise<void> {
   send(ctx, 200, 'application/x-ndjson', lines.join(''));
 }
 
-export async function getGroup(edge: Needs, ctx: Context, name: string): Promise<void> {
+export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promise<void> {
   const view = await viewOf(edge, ctx);
   if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);

@@ -1,10 +1,11 @@
 /** Creating, changing and deleting a group, and `ack`, `fail` and `renew`. Each is one write, together with its results (R54). */
-import type { Context } from 'koa';
+
 import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
 import { denialToAppend, notKept, offsetsOf } from '../streams/transactions.ts';
@@ -12,7 +13,7 @@ import { putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor } from './calls.ts';
 import { settingsOf } from './listing.ts';
 
-export async function putGroup(edge: WriteNeeds, ctx: Context, name: string): Promise<void> {
+export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const call = await callOf(edge, ctx);
   if (!call) return;
   const request = putRequestIn(name, call.body);
@@ -25,12 +26,12 @@ export async function putGroup(edge: WriteNeeds, ctx: Context, name: string): Pr
   else if (head?.kind === 'group') sendJson(ctx, head.row.id === result?.at ? 201 : 200, settingsOf(head.row));
 }
 
-export async function deleteGroup(edge: WriteNeeds, ctx: Context, name: string): Promise<void> {
+export async function deleteGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const call = await callOf(edge, ctx);
   if (call && (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'deleteGroup', group })))) sendNothing(ctx);
 }
 
-export async function postReceipt(edge: WriteNeeds, ctx: Context, name: string, kind: ReceiptKind): Promise<void> {
+export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string, kind: ReceiptKind): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
   const wanted = receiptCallIn(kind, call.body);
@@ -54,7 +55,7 @@ function leaseMsOf({ node }: WriteNeeds, name: string): number {
 /** If the write fails or is refused, this answers the client and resolves to undefined. */
 async function writeTo(
   edge: WriteNeeds,
-  ctx: Context,
+  ctx: Exchange,
   name: string,
   call: Call,
   requestFor: (group: GroupId) => StreamRequest,

@@ -4,14 +4,13 @@ import { maxStreamsInWrite, nameError } from '../../actors/protocol/streams/limi
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
-import { checkedJson, elementsOf, membersOf } from './json.ts';
+import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
 import { parseOffset } from './offsets.ts';
 
 export type Appends = readonly Step<AppendRequest>[];
 
 const fields = ['stream', 'values', 'base64', 'expected', 'keep'];
 const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
-const parsed = (json: Buffer | undefined): unknown => json && JSON.parse(json.toString('utf8'));
 
 export function appendsIn(body: Buffer): Appends | HttpError {
   const json = checkedJson(body);
@@ -22,7 +21,7 @@ export function appendsIn(body: Buffer): Appends | HttpError {
 }
 
 /** Parses the elements of an `appends` list. `otherOperations` share the write, and count towards its limit. */
-export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {}): Appends | HttpError {
+export function appendsOf(list: readonly string[], { otherOperations = 0 } = {}): Appends | HttpError {
   if (list.length > maxStreamsInWrite)
     return new HttpError('BATCH_TOO_LARGE', `a write has at most ${maxStreamsInWrite} streams`);
   const steps: Step<AppendRequest>[] = [];
@@ -42,11 +41,13 @@ export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {})
 }
 
 /** Returns the append, or what is wrong with it. */
-function appendIn(element: Buffer): Step<AppendRequest> | string {
+function appendIn(element: string): Step<AppendRequest> | string {
   const members = membersOf(element);
   if (!members || [...members.keys()].some((name) => !fields.includes(name)))
     return `it must be an object with no other fields than ${fields.join(', ')}`;
-  const [name, text, keep = false] = ['stream', 'expected', 'keep'].map((field) => parsed(members.get(field)));
+  const name = parsed(members.get('stream'));
+  const text = parsed(members.get('expected'));
+  const keep = parsed(members.get('keep') ?? 'false');
   if (typeof name !== 'string') return '"stream" must be the name of a stream';
   const error = nameError(name);
   if (error) return error;
@@ -55,12 +56,17 @@ function appendIn(element: Buffer): Step<AppendRequest> | string {
   if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
   const isJson = members.has('values');
-  const messages = isJson ? elementsOf(members.get('values')) : decodedAll(parsed(members.get('base64')));
+  const messages = isJson
+    ? elementsOf(members.get('values'))?.map((value) => Buffer.from(value))
+    : decodedAll(parsed(members.get('base64')));
   if (!messages?.length || isJson === members.has('base64'))
     return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
   const contentType = isJson ? 'application/json' : 'application/octet-stream';
-  const plain = { close: false, producer: null, seq: null };
-  return { head: { kind: 'append', name, contentType, ifMissing: { keep }, expected, ...plain }, messages };
+  const ifMissing = { keep };
+  return {
+    head: { kind: 'append', name, contentType, ifMissing, expected, close: false, producer: null, seq: null },
+    messages,
+  };
 }
 
 /** Node's decoder skips what it does not understand, so only text that it would write itself is accepted. */

@@ -5,10 +5,9 @@ import { utf8Of } from './text.ts';
 
 /** Validating a body with more values than this would block the process for too long. */
 const maxPunctuation = 1_000_000;
-const [quote, backslash, comma, colon, openArray, closeArray, openObject, closeObject] = Buffer.from('"\\,:[]{}');
 
-/** Returns the body as valid JSON in UTF-8, without the white space around it. */
-export function checkedJson(body: Buffer): Buffer | HttpError {
+/** Returns the body as valid JSON, without the white space around it. */
+export function checkedJson(body: Buffer): string | HttpError {
   const bytes = utf8Of(body);
   if (bytes instanceof HttpError) return bytes;
   if (hasMorePunctuationThan(maxPunctuation, bytes))
@@ -16,49 +15,53 @@ export function checkedJson(body: Buffer): Buffer | HttpError {
   const text = bytes.toString('utf8');
   try {
     JSON.parse(text);
-    return trimmed(bytes);
+    return text.trim();
   } catch {
     return new HttpError('MALFORMED_JSON', `the JSON is invalid at character ${jsonFaultAt(text) + 1}`);
   }
 }
 
+/** The value of valid JSON. Most names and values here are strings without escapes, which need no parser. */
+export const parsed = (json: string | undefined): unknown =>
+  json?.[0] === '"' && !json.includes('\\') ? json.slice(1, -1) : json && JSON.parse(json);
+
 /** The elements of valid JSON, or undefined if it is not an array. */
-export const elementsOf = (json: Buffer | undefined): Buffer[] | undefined =>
-  json && json[0] === openArray ? partsOf(json) : undefined;
+export const elementsOf = (json: string | undefined): string[] | undefined =>
+  json?.[0] === '[' ? partsOf(json) : undefined;
 
 /** The members of valid JSON, or undefined if it is not an object or has a name twice. */
-export function membersOf(json: Buffer): ReadonlyMap<string, Buffer> | undefined {
-  if (json[0] !== openObject) return undefined;
+export function membersOf(json: string): ReadonlyMap<string, string> | undefined {
+  if (json[0] !== '{') return undefined;
   const parts = partsOf(json);
-  const members = new Map<string, Buffer>();
-  for (let i = 0; i < parts.length; i += 2) members.set(JSON.parse(String(parts[i])), parts[i + 1] as Buffer);
+  const members = new Map<string, string>();
+  for (let i = 0; i < parts.length; i += 2) members.set(parsed(parts[i]) as string, parts[i + 1] as string);
   return members.size * 2 === parts.length ? members : undefined;
 }
 
 /** Splits an array or object at its own commas and colons. */
-function partsOf(json: Buffer): Buffer[] {
-  const parts: Buffer[] = [];
-  let [begin, depth, inString] = [1, 0, false];
-  for (let at = 1; at < json.length - 1; at++) {
-    const byte = json[at];
-    if (inString && byte === backslash) at++;
-    else if (byte === quote) inString = !inString;
-    else if (inString) continue;
-    else if (byte === openArray || byte === openObject) depth++;
-    else if (byte === closeArray || byte === closeObject) depth--;
-    else if (depth === 0 && (byte === comma || byte === colon)) {
-      parts.push(trimmed(json.subarray(begin, at)));
+function partsOf(json: string): string[] {
+  const parts: string[] = [];
+  let begin = 1;
+  for (let at = 1, depth = 0; at < json.length - 1; at++) {
+    const character = json[at];
+    if (character === '"') at = endOfString(json, at);
+    else if (character === '[' || character === '{') depth++;
+    else if (character === ']' || character === '}') depth--;
+    else if (depth === 0 && (character === ',' || character === ':')) {
+      parts.push(json.slice(begin, at).trim());
       begin = at + 1;
     }
   }
-  const last = trimmed(json.subarray(begin, -1));
-  return last.length > 0 ? [...parts, last] : parts;
+  const last = json.slice(begin, -1).trim();
+  if (last) parts.push(last);
+  return parts;
 }
 
-const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
-function trimmed(bytes: Buffer): Buffer {
-  let [begin, end] = [0, bytes.length];
-  while (isSpace(bytes[begin])) begin++;
-  while (end > begin && isSpace(bytes[end - 1])) end--;
-  return bytes.subarray(begin, end);
+/** A quote ends the string unless an odd number of backslashes stands before it. */
+function endOfString(json: string, start: number): number {
+  for (let end = json.indexOf('"', start + 1); ; end = json.indexOf('"', end + 1)) {
+    let before = end - 1;
+    while (json[before] === '\\') before--;
+    if ((end - before) % 2 === 1) return end;
+  }
 }

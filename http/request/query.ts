@@ -34,6 +34,7 @@ export function parseForm(text: string): Query | HttpError {
 }
 
 function decode(text: string): string | undefined {
+  if (!/[%+]/.test(text)) return text;
   try {
     return decodeURIComponent(text.includes('+') ? text.replaceAll('+', ' ') : text);
   } catch {
@@ -44,6 +45,7 @@ function decode(text: string): string | undefined {
 export function parseQuery(url: string): Query | HttpError {
   const at = url.indexOf('?');
   if (at < 0) return none;
+  if (/^[ -~]*$/.test(url)) return parseForm(url.slice(at + 1));
   // Node presents raw bytes as Latin-1. curl sends what the user typed, which is normally UTF-8.
   const bytes = utf8Of(Buffer.from(url.slice(at + 1), 'latin1'));
   if (bytes instanceof HttpError) return new HttpError('MALFORMED_URL', `the query is not UTF-8: ${bytes.detail}`);

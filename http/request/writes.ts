@@ -20,7 +20,7 @@ export interface WriteOptions {
   readonly keySince?: Lamport | undefined;
 }
 export type WriteHead = WriteOptions & { readonly query: Query };
-export type Call = WriteOptions & { readonly body: Buffer };
+export type Call = WriteHead & { readonly body: Buffer };
 
 export interface WriteRules {
   /** The accepted query parameters. Default: `timeout`. With `any`, unknown ones are ignored, as the stream protocol asks. */
@@ -62,21 +62,21 @@ export async function callOf(
 ): Promise<Call | undefined> {
   const head = writeHeadOf(node, ctx.req, rules);
   if (head instanceof HttpError) return void refuse(ctx, head);
-  const { timeoutMs, lamportTime, key, keySince } = head;
+  const { query, timeoutMs, lamportTime, key, keySince } = head;
   const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
   const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, bounds));
   if (body === undefined) return void abandon(ctx);
   if (body instanceof HttpError) return void refuse(ctx, body);
   if (body.length > 0 && ctx.req.method === 'DELETE')
     return void refuse(ctx, new HttpError('PARAMETER_INVALID', 'DELETE takes no body, so nothing was deleted'));
-  return { body, timeoutMs, lamportTime, key, keySince };
+  return { body, query, timeoutMs, lamportTime, key, keySince };
 }
 
 /** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */
 function keyOf(req: IncomingMessage): string | undefined | HttpError {
   const header = req.headers['idempotency-key'];
   if (header === undefined) return undefined;
-  const isTwice = header.includes(',') && req.headersDistinct['idempotency-key']?.length !== 1;
+  const isTwice = header.includes(',') && (req.headersDistinct['idempotency-key']?.length ?? 1) > 1;
   return isTwice ? new HttpError('HEADER_INVALID', 'Idempotency-Key was sent twice') : checkKey(header);
 }
 

@@ -1,12 +1,11 @@
 /** The responses of stream calls. */
-import type { Context } from 'koa';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { GroupRefusalReason } from '../../actors/protocol/groups/operations.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { Refusal, RefusalReason } from '../../actors/protocol/streams/operations.ts';
 import type { Producer, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
+import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import { offsetText } from '../request/offsets.ts';
 
 export type HeaderValues = Readonly<Record<string, string | number | false | null | undefined>>;
@@ -69,7 +68,7 @@ export const streamHeaders = (
 });
 /** The headers of an answer that ends where its reader is now. */
 export const pieceHeaders = (
-  { res }: Context,
+  { res }: LiveExchange,
   reader: { readonly offset: Lamport; readonly isAtEnd: boolean; readonly isUpToDate: boolean },
 ): HeaderValues => ({
   ...positionHeaders(reader.offset, reader.isAtEnd),

@@ -1,10 +1,11 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
-import type { Context } from 'koa';
+
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
 import { offsetText } from '../request/offsets.ts';
@@ -80,7 +81,7 @@ async function untilClosed(response: ResponseStream): Promise<void> {
 
 export function longPoll(
   edge: LiveNeeds,
-  ctx: Context,
+  ctx: LiveExchange,
   reader: Reader,
   form: Form,
   { cursor, touches, offset }: ReadQuery,
@@ -107,7 +108,7 @@ export function longPoll(
 
 export function sendEvents(
   edge: LiveNeeds,
-  ctx: Context,
+  ctx: LiveExchange,
   reader: Reader,
   form: Form,
   { cursor, touches }: ReadQuery,

@@ -1,11 +1,12 @@
 /** `GET` and `HEAD /v1/stream/NAME`, and `GET /v1/stream/PREFIX/*`. Live reads continue in live.ts. */
-import type { Context } from 'koa';
+
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { offsetText } from '../request/offsets.ts';
 import { parseQuery, timeoutOf } from '../request/query.ts';
@@ -19,8 +20,8 @@ import { bodyOf, envelopes, type Form } from './values.ts';
 import { rowIn, viewFor } from './views.ts';
 
 /** `name` may end in `*`. */
-export async function getStream(edge: LiveNeeds, ctx: Context, name: string): Promise<void> {
-  const query = parseQuery(ctx.url);
+export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string): Promise<void> {
+  const query = parseQuery(ctx.req.url ?? '');
   if (query instanceof HttpError) return refuse(ctx, query);
   const isPrefix = name.endsWith('*');
   const wanted = readQueryOf(query, isPrefix);
@@ -39,7 +40,7 @@ export async function getStream(edge: LiveNeeds, ctx: Context, name: string): Pr
   }
   const row = rowIn(view, name);
   if (row instanceof HttpError) return refuse(ctx, row);
-  if (ctx.method === 'HEAD') return describe(ctx, row);
+  if (ctx.req.method === 'HEAD') return describe(ctx, row);
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
     const messages = await messagesBefore(streams, view, row, wanted.before, wanted.last);
@@ -68,7 +69,7 @@ async function startOf(
   return newest instanceof HttpError ? newest : newest[0] ? newest[0].offset - 1 : row.tail;
 }
 
-function describe(ctx: Context, row: StreamRow): void {
+function describe(ctx: LiveExchange, row: StreamRow): void {
   const { settings } = row;
   const lifetime = {
     'Stream-TTL': settings.ttlSeconds,
@@ -78,9 +79,9 @@ function describe(ctx: Context, row: StreamRow): void {
   answer(ctx, 200, { ...streamHeaders(row, settings), ...positionHeaders(row.tail, row.isClosed), ...lifetime });
 }
 
-async function read(edge: LiveNeeds, ctx: Context, reader: Reader, form: Form, wanted: ReadQuery): Promise<void> {
+async function read(edge: LiveNeeds, ctx: LiveExchange, reader: Reader, form: Form, wanted: ReadQuery): Promise<void> {
   const { maxLiveReaders } = edge.limits;
-  if (wanted.live && ctx.method === 'GET') {
+  if (wanted.live && ctx.req.method === 'GET') {
     if (edge.liveCalls.counts.readers >= maxLiveReaders)
       return refuse(ctx, new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`));
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
@@ -98,7 +99,7 @@ async function read(edge: LiveNeeds, ctx: Context, reader: Reader, form: Form, w
 /** Sends all that the stream had when the read began, because a client that is not live stops after one answer. */
 async function sendAll(
   edge: LiveNeeds,
-  ctx: Context,
+  ctx: LiveExchange,
   reader: Reader,
   row: StreamRow,
   form: Form,

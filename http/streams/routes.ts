@@ -13,10 +13,10 @@ import { getStream } from './reads.ts';
 import { postAppend } from './transactions.ts';
 import { deleteStream, postStream, putStream } from './writes.ts';
 
-const streamRoute = '/v1/stream/*name';
+export const streamRoute = '/v1/stream/*name';
 
 /** Calls the handler with the stream's name, if the name is valid and the caller has the right to it. */
-function named<Call extends Exchange>(
+export function named<Call extends Exchange>(
   edge: Edge,
   ctx: Call,
   path: string,

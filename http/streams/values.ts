@@ -22,7 +22,7 @@ export function messagesOf(contentType: string, body: Buffer): readonly Buffer[]
   const values = elementsOf(json) ?? [json];
   return values.length > maxValues
     ? new HttpError('BATCH_TOO_LARGE', `an append has at most ${maxValues} messages`)
-    : values;
+    : values.map((value) => Buffer.from(value));
 }
 
 /** How a response shows messages: as they are, or each in an envelope with its stream and offset. */

@@ -1,13 +1,13 @@
 /** Waits until this node may answer a stream call from its table (R46). */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Context } from 'koa';
 import type { NodeFacade, ReadRequest, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { consistencyOf, type Query, timeoutOf } from '../request/query.ts';
 import { failureOf, setHeaders } from './answers.ts';
@@ -37,7 +37,7 @@ export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<St
 /** Reads are linearizable unless the client asks for less. A session read waits until this node has reached its offset. */
 export async function viewFor(
   node: NodeFacade,
-  ctx: Context,
+  ctx: Exchange,
   query: Query,
   offset: Lamport = 0,
 ): Promise<StreamsView | HttpError> {

@@ -176,7 +176,7 @@ function appendedMessages(contentType: string | null, body: Buffer): readonly Bu
     : messages;
 }
 
-export async function deleteStream(edge: WriteNeeds, ctx: Context, name: string): Promise<void> {
+export async function deleteStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const call = await callToExisting(edge, ctx, name);
   const result = call && (await submit(edge, ctx, [{ head: { kind: 'delete', name }, messages: [] }], call));
   if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, name));

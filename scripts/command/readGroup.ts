@@ -10,7 +10,7 @@ import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { GroupCalls, type Lease } from '../../client/groupCalls.ts';
 import { type GroupStatus, LogError } from '../../client/node.ts';
 import { envelopeOf } from '../../client/streamReader.ts';
-import { within } from '../../client/waiting.ts';
+import { sleep, within } from '../../client/waiting.ts';
 import type { Arguments } from '../arguments.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
@@ -58,7 +58,7 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
     const lease = await patiently(() => group.claim(worker, Math.min(leaseMessages, limit - count)));
     if (lease === undefined && !follows) return sayWhatIsLeft(await calls.describeGroup(name), before, context);
     if (lease === undefined) continue;
-    const printed = await group.holding(lease, before.lease_ms, (lost) => print(lease, lost.signal, context));
+    const printed = await holding(group, lease, before.lease_ms, (lost) => print(lease, lost, context));
     count += printed;
     try {
       await patiently(() => group.settle((lease.messages[printed - 1] ?? lease).receipt, []));
@@ -70,6 +70,20 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
       warn(`${text}\n`);
     }
   }
+}
+
+/** Renews the lease while `work` runs. Its signal aborts if a renewal is refused. */
+function holding<R>(
+  group: GroupCalls,
+  lease: Lease,
+  leaseMs: number,
+  work: (lost: AbortSignal) => Promise<R>,
+): Promise<R> {
+  const [lost, ended] = [new AbortController(), new AbortController()];
+  sleep(group.leaseMsOf(lease, leaseMs) / 3, ended.signal)
+    .then(() => group.keepRenewing(lease, ended.signal, leaseMs))
+    .catch((error) => lost.abort(error));
+  return work(lost.signal).finally(() => ended.abort());
 }
 
 /** Returns how many messages were written. It stops early after Ctrl-C, a failed write, or the loss of the lease. */

@@ -9,21 +9,21 @@ export type Stored = string | Uint8Array;
 export type StoredMessage = Envelope<Stored>;
 
 /** Takes the value out of an envelope, which must be valid JSON. */
-export function storedIn(envelope: Buffer): Stored | undefined {
+export function storedIn(envelope: string): Stored | undefined {
   const members = membersOf(envelope);
   const base64: unknown = JSON.parse(`${members?.get('base64') ?? null}`);
-  return typeof base64 === 'string' ? Buffer.from(base64, 'base64') : members?.get('value')?.toString();
+  return typeof base64 === 'string' ? Buffer.from(base64, 'base64') : members?.get('value');
 }
 
 /** Parses a page or a lease for the client's raw mode. */
 export function parseWithStoredValues(text: string): unknown {
   const json = JSON.parse(text);
   const messages = Array.isArray(json) ? json : (json?.messages ?? []);
-  const split = (bytes: Buffer) => elementsOf(messages === json ? bytes : membersOf(bytes)?.get('messages')) ?? [];
-  let envelopes: Buffer[] | undefined; // Only JSON values need this second pass over the text.
+  const split = (all: string) => elementsOf(messages === json ? all : membersOf(all)?.get('messages')) ?? [];
+  let envelopes: string[] | undefined; // Only JSON values need this second pass over the text.
   for (const [i, { base64, ...message }] of messages.entries()) {
-    if (base64 === undefined) envelopes ??= split(Buffer.from(text.trim()));
-    const value = base64 === undefined ? storedIn(envelopes?.[i] as Buffer) : Buffer.from(base64, 'base64');
+    if (base64 === undefined) envelopes ??= split(text.trim());
+    const value = base64 === undefined ? storedIn(envelopes?.[i] as string) : Buffer.from(base64, 'base64');
     messages[i] = { ...message, value };
   }
   return json;

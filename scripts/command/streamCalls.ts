@@ -9,6 +9,7 @@ import { listings } from '../../client/listings.ts';
 import { type GroupStatus, type GroupSummary, type ListedStream, LogError } from '../../client/node.ts';
 import type { Call } from '../../client/nodes.ts';
 import { rawSource } from '../../client/raw.ts';
+import type { Reply } from '../../client/request.ts';
 import { ask, deleteStream, type StreamSource } from '../../client/streamCalls.ts';
 import { readPages } from '../../client/streamReader.ts';
 import { Attempts } from '../../client/tries.ts';
@@ -112,7 +113,7 @@ export class StreamCalls {
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */
-  write<T>(call: Call, resultOf: (response: Response, text: string) => T | undefined): Promise<T> {
+  write<T>(call: Call, resultOf: (response: Reply, text: string) => T | undefined): Promise<T> {
     const { timeoutMs } = this.source;
     return this.#explained(
       ask(this.source, {

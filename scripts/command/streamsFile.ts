@@ -144,7 +144,7 @@ class StreamsParser {
       return undefined;
     }
     const { offset } = fields;
-    const value = this.#names.size > 0 && typeof offset === 'string' ? storedIn(Buffer.from(text.trim())) : undefined;
+    const value = this.#names.size > 0 && typeof offset === 'string' ? storedIn(text.trim()) : undefined;
     if (typeof offset !== 'string' || !value?.length)
       throw this.#fault('this is neither a stream nor a message of one');
     if (offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');

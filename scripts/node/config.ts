@@ -11,7 +11,7 @@
  */
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { TokenFor } from '../../http/auth/rights.ts';
-import { defaultLimits } from '../../http/edge.ts';
+import { defaultLimits } from '../../http/limits.ts';
 import {
   type ArchiveConfig,
   type ConfigFault,

@@ -29,6 +29,7 @@ const program = `
     times(20, follow),
     times(20, () => log.get(1000, { signal })),
     times(20, () => log.append('joined', { signal })),
+    times(20, () => log.stream('named').append([1], { signal })),
     times(20, () => log.session().append('alone', { signal })),
     times(20, (i) => log.appendFrom(['streamed'], { session: 's' + i, signal })),
   ]).then(([counts]) => console.log(...new Set(counts), 'require' in globalThis));

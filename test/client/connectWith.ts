@@ -1,9 +1,10 @@
 /** A client whose WebSockets come from the test. */
-import type { OpenSocket, Socket } from '../../client/appendSocket.ts';
+
 import { type Connect, connectBy } from '../../client/connect.ts';
 import { consumeAs } from '../../client/consumer.ts';
 import { listings } from '../../client/listings.ts';
 import { serverTransport } from '../../client/request.ts';
+import type { OpenSocket, Socket } from '../../client/webSocket.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
   connectBy({ openSocket, transport: serverTransport, full: { ...listings, consume: consumeAs(() => 'test') } });

@@ -1,8 +1,8 @@
 /** Every call ends by its deadline or signal, and then reports its outcome. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OpenSocket } from '../../client/appendSocket.ts';
 import { connect, LogError, type Tally } from '../../client/index.ts';
+import type { OpenSocket } from '../../client/webSocket.ts';
 import { aSocket, connectWith } from './connectWith.ts';
 import { fakeNodes, hasNoStreams, never, raw, says, takes } from './falseNodes.ts';
 import { failureOf } from './outcomes.ts';

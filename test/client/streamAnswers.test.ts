@@ -37,7 +37,7 @@ Streams('repeats an append under one key until the answer has an offset for each
   assert.is(asked.length, replies.length);
   const keys = new Set(asked.map(({ headers }) => `${headers.get('idempotency-key')} ${headers.get('key-since')}`));
   assert.is(keys.size, 1);
-  assert.match([...keys].join(), /^\w{8,} 3$/);
+  assert.match([...keys].join(), /^\w{8,}:\d+ 3$/);
   assert.is(log.bookmark, 'log-1@7');
 });
 

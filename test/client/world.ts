@@ -24,17 +24,19 @@ export interface World extends Client {
 
 export async function withClients(cluster: TestCluster, use: (world: World) => Promise<void>): Promise<void> {
   const logs: Log<string>[] = [];
-  const client = ({ first, fetch: send = fetch, ...options }: ClientOptions = {}): Client => {
+  const client = ({ first, ...options }: ClientOptions = {}): Client => {
     const notices: string[] = [];
     let hasStarted = first === undefined;
+    const { fetch: send = fetch } = options;
+    const hiding: typeof fetch = (url, init) => {
+      hasStarted ||= !String(url).endsWith('/health');
+      const isHidden = !hasStarted && !String(url).startsWith(`${first?.url}/`);
+      return isHidden ? Promise.reject(new Error('hidden')) : send(url, init);
+    };
     const log = connect(cluster.urls, {
       ...options,
       notice: (text) => notices.push(text),
-      fetch: (url, init) => {
-        hasStarted ||= !String(url).endsWith('/health');
-        const isHidden = !hasStarted && !String(url).startsWith(`${first?.url}/`);
-        return isHidden ? Promise.reject(new Error('hidden')) : send(url, init);
-      },
+      ...(first && { fetch: hiding }),
     });
     logs.push(log);
     return { log, notices };

@@ -96,7 +96,7 @@ const routesOf = (page: string): string[] =>
 Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);
   const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts'].map(textOf).join('');
-  const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:add\('\w+', |Route = )'(\/[^']*)'/g)].map(
+  const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:(?:add\(|\[)'[A-Z]+', |Route = )'(\/[^']*)'/g)].map(
     ([, a, b]) => a ?? b ?? '',
   );
   assert.equal([...new Set(listed)].sort(), [...new Set(there)].sort());
@@ -175,7 +175,7 @@ function sources(folder: string): string[] {
     return entry.name.endsWith('.ts') ? [path.split(sep).join('/')] : [];
   });
 }
-const code = ['actors', 'transport', 'storage', 'http', 'scripts'].flatMap(sources);
+const code = ['actors', 'transport', 'storage', 'http', 'scripts', 'client'].flatMap(sources);
 const howItWorks = textOf('docs/how-it-works.md');
 /** A rule's row: `| R10a | what | where |`. */
 const ruleRows = protocolPages

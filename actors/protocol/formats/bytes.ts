@@ -61,7 +61,7 @@ export class ByteWriter {
   varint(value: number): this {
     let rest = value;
     while (rest >= 0x80) {
-      this.u8((rest % 0x80) | 0x80);
+      this.u8((rest & 0x7f) | 0x80);
       rest = Math.floor(rest / 0x80);
     }
     return this.u8(rest);

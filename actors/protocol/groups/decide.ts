@@ -48,7 +48,7 @@ function hasRoomFor(groups: GroupTable, streams: string): boolean {
 }
 
 function grant(group: Group, { worker, max }: ClaimRequest, at: Lamport): Position | GroupRefusalReason {
-  const [stream] = group.ready;
+  const stream = group.firstReady;
   if (stream === undefined) return 'nothingReady';
   const position = group.positionIn(stream);
   const size = position.count < position.singleTo ? 1 : Math.min(max, group.lags.get(stream) ?? 1);
@@ -96,10 +96,17 @@ export function afterDeadline(settings: GroupSettings, position: Position): Posi
   if (!position.lease) return { ...position, isBackingOff: false };
   // No worker got this lease: a node was going to write the dead letter (R56). That must still name the worker's last error.
   if (hasUsedAllTries(settings, position.failures)) return { ...position, lease: null };
-  return failed(settings, position, ranOutAfter(position.error));
+  // Anything else in its worker may have caused a crash, so a message's last try counts only if it ran alone (R70).
+  const isSpared = hasUsedAllTries(settings, position.failures + 1) && !mustRunAlone(settings, position);
+  const failures = position.failures - Number(isSpared);
+  return failed(settings, { ...position, failures }, ranOutAfter(position.error));
 }
 
 const ranOut = 'the lease ran out';
 /** The handler's last error usually says more, so it is kept. */
 const ranOutAfter = (error: string | null): string =>
   !error ? ranOut : error.startsWith(ranOut) ? error : shortened(`${ranOut}; before that: ${error}`);
+
+/** Whether the next message is suspected of killing its workers: a lease has run out, and it is not the first failure (R70). */
+export const mustRunAlone = (settings: GroupSettings, { failures, error }: Position): boolean =>
+  error?.startsWith(ranOut) === true && (failures >= 2 || hasUsedAllTries(settings, failures + 1));

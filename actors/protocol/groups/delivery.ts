@@ -32,6 +32,9 @@ const maxLeaseBytes = 1024 * 1024;
 /** An estimate of what a message takes besides its value, on the disk and in an answer. */
 const overheadBytes = 160;
 
+export const expectedBytesOf = (row: StreamRow, messages: number): number =>
+  Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / row.count) + overheadBytes));
+
 export class Delivery {
   readonly #settings: GroupSettings;
   readonly #position: Position;
@@ -51,8 +54,7 @@ export class Delivery {
 
   /** What to read next. A group reads only a fork's own messages. The range is empty if all of them have been trimmed. */
   nextRange({ row, start }: StreamNow): StreamRange {
-    const expectedBytes = (this.#size - this.#messages.length) * (Math.ceil(row.bytes / row.count) + overheadBytes);
-    return rangeFor(row, this.#point.offset, start, Math.min(maxLeaseBytes, expectedBytes));
+    return rangeFor(row, this.#point.offset, start, expectedBytesOf(row, this.#size - this.#messages.length));
   }
 
   /** Takes the chunks of the range for `asked`. Returns null if there is more to read. */

@@ -26,6 +26,7 @@ export const groupLimits = {
   minTries: 2,
   maxTries: 100,
   leaseMessages: 1_000,
+  claimLeases: 256,
 } as const;
 
 export interface GroupRow extends GroupSettings {

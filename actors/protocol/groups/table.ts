@@ -10,6 +10,9 @@ export class Group {
   readonly #positions = new Map<StreamId, Position>();
   readonly #lags = new Map<StreamId, number>();
   readonly #ready = new Set<StreamId>();
+  /** A new iterator would have to skip all the entries that were deleted from the front, so one is kept with its current value. */
+  #readyIterator: Iterator<StreamId, undefined> | undefined;
+  #firstReady: StreamId | undefined;
   /** The number of unacknowledged messages in all its streams. */
   lag = 0;
   leased = 0;
@@ -32,6 +35,12 @@ export class Group {
   get ready(): ReadonlySet<StreamId> {
     return this.#ready;
   }
+  get firstReady(): StreamId | undefined {
+    if (this.#ready.size === 0) return undefined;
+    this.#readyIterator ??= this.#ready.values();
+    this.#firstReady ??= this.#readyIterator.next().value;
+    return this.#firstReady;
+  }
   positionIn(stream: StreamId): Position {
     return this.#positions.get(stream) ?? startOf(this.row.id, stream);
   }
@@ -52,7 +61,7 @@ export class Group {
     if (lag > 0) this.#lags.set(id, lag);
     else this.#lags.delete(id);
     if (lag > 0 && !position?.lease && !position?.isBackingOff) this.#ready.add(id);
-    else this.#ready.delete(id);
+    else if (this.#ready.delete(id) && id === this.#firstReady) this.#firstReady = undefined;
   }
 
   #count(position: Position | undefined, change: 1 | -1): void {

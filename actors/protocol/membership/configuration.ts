@@ -155,7 +155,11 @@ export class Configuration implements ConfigurationFields, Extent {
   }
 }
 
-export const startOf = ({ start, startLamport }: Configuration): Start => ({ ...start, lamport: startLamport });
+export const startOf = ({ start, startLamport }: Configuration): Start => ({
+  index: start.index,
+  firstId: start.firstId,
+  lamport: startLamport,
+});
 
 export const emptyConfiguration = new Configuration({ format: 1, revision: 0, voters: [] });
 

@@ -105,18 +105,32 @@ export const groupSchemas = {
       max: { ...between(1, leaseMessages, 'The most messages to return.'), default: defaultLeaseMessages },
     },
   ),
-  Lease: object('The exclusive right to handle the next messages of one stream.', {
-    lease: whole('The number of the lease. A later lease always has a higher one.'),
-    receipt: receipt("The lease's own receipt, which stands before its first message."),
-    failures,
-    lease_ms: granted,
-    messages: {
-      type: 'array',
-      items: ref('LeasedMessage'),
-      minItems: 1,
-      description: 'In order, and about 1 MiB at most.',
+  Lease: object(
+    'The exclusive right to handle the next messages of one stream.',
+    {
+      lease: whole('The number of the lease. A later lease always has a higher one.'),
+      receipt: receipt("The lease's own receipt, which stands before its first message."),
+      failures,
+      lease_ms: granted,
+      messages: {
+        type: 'array',
+        items: ref('LeasedMessage'),
+        minItems: 1,
+        description: 'In order, and about 1 MiB at most.',
+      },
     },
-  }),
+    {
+      alone: {
+        const: true,
+        description: 'Its message may have killed earlier workers. Handle it while you hold no other lease.',
+      },
+      more: {
+        type: 'array',
+        items: { type: 'object' },
+        description: 'With `leases`, the other leases, which have the same fields.',
+      },
+    },
+  ),
   LeasedMessage: object(
     'An envelope with a receipt.',
     { ...envelopePlace, receipt: receipt('Names this message in `ack` or `fail`.') },

@@ -1,4 +1,6 @@
 /** The operations on consumer groups. Their examples read the two accounts that the examples in streams.ts have written. */
+
+import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { offsetText } from '../../request/offsets.ts';
@@ -82,6 +84,13 @@ const claim: Operation = {
       schema: { ...timeout.schema, minimum: 0 },
       description:
         'How long to wait for a message, in milliseconds. Without a majority, the answer can take 20 s longer.',
+    },
+    {
+      name: 'leases',
+      in: 'query',
+      schema: { type: 'integer', minimum: 1, maximum: groupLimits.claimLeases },
+      description:
+        'The most leases to return, each on another stream. The answer lists those after the first in `more`.',
     },
     lamportTime,
   ],

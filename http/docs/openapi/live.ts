@@ -36,4 +36,19 @@ const inspect: Operation = {
   examples: [{ path: '/inspect', status: 404, code: 'NOT_FOUND' }],
 };
 
-export const liveOperations: readonly Operation[] = [live, inspect];
+const socket: Operation = {
+  id: 'openSocket',
+  method: 'GET',
+  path: '/v1/socket',
+  group: 'streams',
+  summary: { en: 'Make many calls over one connection', es: 'Hacer muchas llamadas por una sola conexión' },
+  description:
+    'A WebSocket that carries appends, reads and deletions of streams, and the calls to a group. A frame holds records, separated ' +
+    'by U+001E. Each is a line such as `{"id":1,"method":"POST","path":"/v1/append","headers":{}}` and a body, and is answered ' +
+    'by a line such as `{"id":1,"status":200,"headers":{}}` and a body. Each call carries its own token. See docs/socket.md.',
+  answers: [opened],
+  errors: ['UPGRADE_REQUIRED', 'FOREIGN_ORIGIN'],
+  examples: [{ path: '/v1/socket', status: 426, code: 'UPGRADE_REQUIRED' }],
+};
+
+export const liveOperations: readonly Operation[] = [live, inspect, socket];

@@ -4,7 +4,7 @@
  */
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import type { TokenFor } from '../../../http/auth/rights.ts';
-import { defaultLimits } from '../../../http/edge.ts';
+import { defaultLimits } from '../../../http/limits.ts';
 import { archiveUrlForms } from '../../../storage/archive/location.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';

@@ -101,7 +101,10 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   await cluster.advance(1_000);
   const second = await claim(two, 'picky'); // This worker never answers.
   assert.equal([valuesIn(second), second.failures], [[2], 1]);
-  await cluster.advance(4_000); // The lease runs out, and then the doubled back-off.
+  await cluster.advance(4_000); // The lease runs out, and then the back-off.
+  const alone = await claim(two, 'picky'); // Something else may have killed that worker, so the last try was not used up.
+  assert.equal([valuesIn(alone), alone.failures, 'alone' in alone, 'alone' in second], [[2], 1, true, false]);
+  await cluster.advance(2_100);
   const third = await claim(one, 'picky');
   assert.equal([valuesIn(third), third.failures], [[3], 0]);
   assert.is(errorOf(await post(two, 'picky/renew', { receipt: second.receipt })), '409 LEASE_LOST');

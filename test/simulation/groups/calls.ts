@@ -26,6 +26,7 @@ export interface Claimed {
   readonly group: GroupRow;
   readonly receipt: string;
   readonly lease: Lamport;
+  readonly alone?: true;
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
@@ -101,8 +102,8 @@ export class GroupCalls {
     };
   }
 
-  /** `then` receives null if the worker gets no messages. */
-  claim(node: NodeId, name: string, call: ClaimCall, then: (claimed: Claimed | null) => void): void {
+  /** `then` receives no lease if the worker gets no messages. */
+  claim(node: NodeId, name: string, call: ClaimCall, then: (leases: readonly Claimed[]) => void): void {
     const { cluster, requests } = this.#surroundings;
     let isGone = false;
     let group: GroupRow | undefined;
@@ -150,7 +151,8 @@ export class GroupCalls {
     };
     requests.ask(node, `a claim of ${call.worker}`, call.timeoutMs + claimPatienceMs, start, (answer) => {
       isGone = true;
-      then(typeof answer === 'string' && group ? { ...JSON.parse(answer), group } : null);
+      const first = typeof answer === 'string' && group ? JSON.parse(answer) : undefined;
+      then(first ? [first, ...(first.more ?? [])].map((lease) => ({ ...lease, group })) : []);
     });
   }
 }

@@ -3,6 +3,7 @@
  * stream clients, so they meet forks, kept streams, deletions and trims.
  *
  * - A worker claims, handles one message after the other, renews its lease meanwhile, and writes its results with the `ack`.
+ * - It may hold several leases, which a crash loses together. For one that must run alone, it first gives the others back.
  * - Its mishaps are to crash, to pause beyond its lease, and to disconnect during a claim.
  * - It repeats calls, with or without a key, sometimes even after it was answered.
  * - A few messages are poison: they always fail, or always crash their worker.
@@ -136,23 +137,48 @@ export class Workers {
       if (groups.length === 0) return rest();
       const ready = groups.filter(({ ready }) => ready.size > 0);
       const { name } = random.pick(ready.length > 0 ? ready : groups).row;
+      const leases = random.pick([undefined, 1, 3, 3]);
       const call = {
         worker,
-        max: this.#healthy ? maxLeaseMessages : random.pick([1, 5, maxLeaseMessages]),
+        max: (this.#healthy ? maxLeaseMessages : random.pick([3, 6, maxLeaseMessages])) / (leases ?? 1),
+        leases,
         timeoutMs: random.pick([0, 200, 1000]),
         leavesAfterMs: this.#hasMishap() ? random.between(0, 50) : null,
       };
-      this.#calls.claim(node, name, call, (claimed) =>
-        claimed ? this.#handle(claimed, () => this.#work(worker)) : rest(),
+      this.#calls.claim(node, name, call, (leases) =>
+        leases.length > 0 ? this.#handleAll(leases, () => this.#work(worker)) : rest(),
       );
     });
   }
 
-  #handle(claimed: Claimed, next: () => void): void {
+  #handleAll(leases: readonly Claimed[], next: () => void): void {
+    const life = { isOver: false };
+    const crash = (): void => {
+      life.isOver = true;
+      this.#later(50, 500, next);
+    };
+    /** Calls `then` after the last of `count` calls. */
+    const after = (count: number, then: () => void): (() => void) => {
+      let calls = 0;
+      return () => void (++calls === count && !life.isOver && then());
+    };
+    const suspect = leases.find(({ alone }) => alone);
+    if (!suspect || leases.length === 1) {
+      const done = after(leases.length, next);
+      for (const claimed of leases) this.#handle(claimed, life, crash, done);
+      return;
+    }
+    const givenBack = after(leases.length - 1, () => this.#handle(suspect, life, crash, next));
+    for (const other of leases.filter((each) => each !== suspect))
+      this.#send([toGroup({ kind: 'ack', group: other.group.id, receipt: receiptIn(other) })], givenBack);
+  }
+
+  #handle(claimed: Claimed, life: { readonly isOver: boolean }, crash: () => void, next: () => void): void {
+    if (life.isOver) return;
     const { group, messages, lease } = claimed;
     const { leaseMs } = group;
-    const crash = (): void => this.#later(50, 500, next);
     const finish = (): void => {
+      if (life.isOver) return;
       const fates = messages.map(({ offset }) => this.#fateOf(Number.parseInt(offset, 10)));
       const bad = fates.findIndex((fate) => fate !== 'succeeds');
       if (fates[bad] !== 'crashes') return this.#send(this.#settlement(group, claimed, bad), next);
@@ -163,7 +189,7 @@ export class Workers {
     const renewal = [toGroup({ kind: 'renew', group: group.id, receipt: receiptIn(claimed) })];
     const workSlowly = (renewals: number): void =>
       this.#later(leaseMs / 4, leaseMs / 3, () => {
-        if (renewals === 0) return finish();
+        if (renewals === 0 || life.isOver) return finish();
         this.#calls.write(renewal)(this.#anyNode(), () => undefined);
         workSlowly(renewals - 1);
       });

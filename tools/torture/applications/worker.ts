@@ -8,8 +8,8 @@ const consumer = log.consume<Job>(
   group,
   { ...groupSettings, concurrency: 2, max: 10 },
   // The handler ignores its abort signal, so that only the cluster's fencing can stop a stale result.
-  async ({ stream, value: job, lease, failures }) => {
-    process.send?.({ stream, job, lease, failures });
+  async ({ stream, value: job, lease }) => {
+    process.send?.({ stream, job, lease });
     await pause(job.workMs);
     if (job.isPoison) throw new Error('this job always fails');
     return [{ stream: resultsOf(stream), values: [{ id: job.id, lease } satisfies JobResult] }];

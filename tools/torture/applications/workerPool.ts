@@ -3,7 +3,6 @@
  *
  * Kills and pauses follow a schedule of their own, so they overlap with the faults of the nodes. Each one strikes shortly after a
  * worker has received a job, so that the worker is in its handler or is acknowledging. A pause lasts longer than the lease.
- * They spare a worker whose healthy job has used half of its tries, or else they could rightly make that job a dead letter.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
@@ -32,7 +31,6 @@ export class WorkerPool {
   readonly #random: SeededRandom;
   /** The running workers that no fault holds. Any other worker's exit is expected. */
   readonly #free = new Set<ChildProcess>();
-  readonly #sparedUntil = new WeakMap<ChildProcess, number>();
   /** Emits `job` with a worker that has received a healthy job. */
   readonly #events = new EventEmitter();
 
@@ -71,11 +69,9 @@ export class WorkerPool {
     worker.stderr?.setEncoding('utf8').on('data', (text: string) => {
       stderr = (stderr + text).slice(-2_000);
     });
-    worker.on('message', ({ failures, ...delivery }: JobDelivery & { readonly failures: number }) => {
+    worker.on('message', (delivery: JobDelivery) => {
       this.deliveries.push({ ...delivery, at: now() });
       if (delivery.job.isPoison) return;
-      if (failures >= groupSettings.tries / 2)
-        this.#sparedUntil.set(worker, now() + delivery.job.workMs + 2 * groupSettings.leaseMs);
       this.#events.emit('job', worker);
     });
     worker.on('close', (code, signal) => {
@@ -101,7 +97,6 @@ export class WorkerPool {
     for (;;) {
       const [worker] = await once(this.#events, 'job', { signal }).catch(() => []);
       if (delayMs > 0) await pause(delayMs);
-      if (now() < (this.#sparedUntil.get(worker) ?? 0)) continue;
       if (!worker || this.#free.delete(worker)) return worker;
     }
   }

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SortedNumberMap } from '../../../actors/ingress/numbered.ts';
-import { SeededRandom } from '../../support/seededRandom.ts';
+import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Things = suite('Numbered');
 

@@ -1,0 +1,166 @@
+/** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
+import { LogError } from './errors.ts';
+import type { GroupCalls, Lease } from './groupCalls.ts';
+import { reasonOf } from './reasons.ts';
+import { Results } from './results.ts';
+import { envelopeOf } from './streamReader.ts';
+import type { Delivery, Handler } from './types.ts';
+import type { Signal } from './waiting.ts';
+
+/** What a job needs from its consumer. */
+export interface Workshop {
+  readonly calls: GroupCalls;
+  readonly handle: Handler<never>;
+  readonly handlerMs: number;
+  readonly stopping: Signal;
+  readonly closing: AbortSignal;
+  /** Returns a promise if the handlers have kept the event loop for long, so that renewals get their turn. */
+  yieldIfDue(): Promise<void> | undefined;
+  /** Waits before an acknowledgement is repeated. */
+  pause(): Promise<void>;
+  report(error: Error): void;
+}
+
+/** An acknowledgement that is refused with one of these would succeed once an operator has made room. */
+const noRoomCodes = /^STREAM_(LIMIT|FULL)/;
+/** With these, the results themselves are wrong, or too large for a proxy. No other refusal is the fault of a message. */
+const isAboutResults = ({ code, message }: LogError): boolean =>
+  /^(STREAM_(?!LIMIT|FULL)|OFFSET_|PARAMETER_|MALFORMED_|NOT_UTF8)|_TOO_LARGE/.test(code) ||
+  message.startsWith('HTTP 413');
+
+export class Job {
+  readonly lease: Lease;
+  readonly receivedAt = performance.now();
+  readonly results = new Results();
+  readonly #shop: Workshop;
+  /** The receipts of the last message whose results count, and of the one that the handler has now. */
+  #handled: string;
+  #current: string;
+  #failure: string | undefined;
+  #deadline = Infinity;
+  #renewAt: number;
+  /** Why the job was cut short. */
+  #end: Error | undefined;
+  /** It is made only if a handler asks for its signal, because that takes longer than many handlers do. */
+  #cancel: AbortController | undefined;
+  #renewals: AbortController | undefined;
+  #leaveHandler: (() => void) | undefined;
+
+  constructor(lease: Lease, shop: Workshop) {
+    this.lease = lease;
+    this.#shop = shop;
+    this.#handled = this.#current = lease.receipt;
+    this.#renewAt = this.receivedAt + shop.calls.leaseMsOf(lease) / 3;
+  }
+
+  get signal(): AbortSignal {
+    this.#cancel ??= new AbortController();
+    if (this.#end) this.#cancel.abort(this.#end);
+    return this.#cancel.signal;
+  }
+
+  /** Renews the lease and times the handler out, when either is due. */
+  check(now: number): void {
+    if (now >= this.#deadline && !this.#end) {
+      const late = new LogError('TIMEOUT', `the handler took more than ${this.#shop.handlerMs} ms`);
+      this.#fail(late);
+      this.abort(late);
+    }
+    if (now < this.#renewAt) return;
+    this.#renewAt = Infinity;
+    this.#renewals = new AbortController();
+    this.#shop.calls.keepRenewing(this.lease, this.#renewals.signal).catch((error) => this.abort(error));
+  }
+
+  /** A handler that ignores its signal is left behind. */
+  abort(reason: Error): void {
+    this.#end ??= reason;
+    this.#cancel?.abort(this.#end);
+    this.#leaveHandler?.();
+  }
+
+  /** Resolves when the messages are handled, one has failed, or the job is aborted. */
+  run(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#leaveHandler = resolve;
+      this.#handleAll().then(resolve);
+    });
+  }
+
+  async #handleAll(): Promise<void> {
+    const { handle, handlerMs, stopping, closing, yieldIfDue } = this.#shop;
+    const { messages, receipt } = this.lease;
+    try {
+      for (const message of messages) {
+        await yieldIfDue();
+        if (stopping.aborted || this.#end) break;
+        this.#current = message.receipt;
+        this.#deadline = performance.now() + handlerMs;
+        const appends = (await handle(deliveryOf(message, this))) ?? [];
+        this.#deadline = Infinity;
+        if (this.#end) break;
+        if (!Array.isArray(appends)) throw new TypeError('a handler must return a list of appends, or nothing');
+        if (this.results.add(appends)) this.#handled = message.receipt;
+        else if (this.#handled === receipt) throw new Error('the results do not fit in one write');
+        else break;
+      }
+    } catch (error) {
+      // Closing the client makes a handler's own calls fail, and that is not the message's fault.
+      if (!this.#end && (!closing.aborted || Object(error).code !== 'CLOSED')) this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.#deadline = Infinity;
+    this.#failure = reasonOf(error);
+    this.#handled = this.#current;
+    this.#shop.report(new Error(`a message of ${this.#stream} failed: ${this.#failure}`, { cause: error }));
+  }
+  get #stream(): string | undefined {
+    return this.lease.messages[0]?.stream;
+  }
+
+  /** Sends `ack` or `fail`. If the job has not run, that gives its messages back. */
+  async settle(): Promise<void> {
+    const { calls, stopping, report, pause } = this.#shop;
+    try {
+      if (this.#end && this.#failure === undefined) throw this.#end;
+      for (;;) {
+        try {
+          return void (await calls.settle(this.#handled, this.results.joined(), this.#failure));
+        } catch (thrown) {
+          const error = thrown as LogError;
+          if (!noRoomCodes.test(error.code) || stopping.aborted) return await this.#settleRefused(error);
+          report(new Error(`the results of ${this.#stream} wait for room: ${error.message}`, { cause: error }));
+          await pause();
+        }
+      }
+    } finally {
+      this.#renewals?.abort(null);
+    }
+  }
+
+  async #settleRefused(error: LogError): Promise<void> {
+    const { calls, report } = this.#shop;
+    if (/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)/.test(error.code)) throw error;
+    // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
+    await calls.settle(this.lease.receipt, [], isAboutResults(error) ? reasonOf(error) : undefined);
+    if (!isAboutResults(error)) throw error;
+    report(error);
+  }
+}
+
+function deliveryOf(message: Lease['messages'][number], job: Job): Delivery<never> {
+  const { stream, offset, value } = envelopeOf<never>(message);
+  const { lease, failures } = job.lease;
+  return {
+    stream,
+    offset,
+    value,
+    lease,
+    failures,
+    get signal() {
+      return job.signal;
+    },
+  };
+}

@@ -1,0 +1,177 @@
+/**
+ * One WebSocket that carries many calls to streams and groups. Each call runs through the guards, the route and the metrics of its
+ * HTTP request, with its own token, key and outcome.
+ *
+ *   frame --parse--> waiting calls --admitted--> route --answer--> one frame for all answers of a tick
+ *
+ * - Calls start in order, and are answered in any order.
+ * - Memory is bounded by backpressure. While calls wait to start, the socket is not read. They wait while the node is full, while
+ *   the client has not taken its answers, and while many of its reads are running.
+ * - The socket ends in order: no further call starts, those that have started are answered, and the last record says why.
+ */
+import type { IncomingMessage } from 'node:http';
+import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { LiveAnswer } from '../answer/exchange.ts';
+import type { Access } from '../auth/access.ts';
+import type { AdmissionControl } from '../connections/admissionControl.ts';
+import type { Turns } from '../connections/turns.ts';
+import { ClientRequest, type ServerSocket } from '../connections/upgrades.ts';
+import type { HttpLimits } from '../limits.ts';
+import { answerRecord, badFrame, type CallRecord, maxFrameBytes, recordsIn, separator } from './frames.ts';
+import { type AnswerSink, SocketAnswer } from './socketAnswer.ts';
+
+/** Runs a call. Never rejects. */
+export type ServeCall = (req: IncomingMessage, res: LiveAnswer, body: Buffer) => Promise<void>;
+interface Needs {
+  readonly limits: HttpLimits;
+  readonly turns: Turns;
+  readonly admission: Pick<AdmissionControl, 'enter' | 'leave'>;
+  readonly access: Access;
+}
+
+/** Each read may answer with a megabyte. Long polls do not count, because live readers have a budget of their own. */
+const maxRunningReads = 16;
+const isRead = ({ method, path }: CallRecord): boolean => method === 'GET' && !path.includes('&live=long-poll');
+const recheckMs = 4;
+
+export class CallSocket implements AnswerSink {
+  readonly closed: Promise<void>;
+  /** Why the socket ended, if it did not end at the client's wish. */
+  refusal: HttpError | undefined;
+  readonly #edge: Needs;
+  readonly #webSocket: ServerSocket;
+  readonly #handshake: IncomingMessage;
+  readonly #serve: ServeCall;
+  /** The calls that have not started yet, by id, oldest first. */
+  #waiting = new Map<number, CallRecord>();
+  readonly #running = new SortedNumberMap<{ readonly req: ClientRequest; readonly res: SocketAnswer }>();
+  #reads = 0;
+  #records: string[] = [];
+  #answers: SocketAnswer[] = [];
+  #isEnding = false;
+  #recheck: NodeJS.Timeout | undefined;
+
+  constructor(edge: Needs, webSocket: ServerSocket, handshake: IncomingMessage, serve: ServeCall) {
+    this.#edge = edge;
+    this.#webSocket = webSocket;
+    this.#handshake = handshake;
+    this.#serve = serve;
+    webSocket.on('message', (frame) => this.#take(frame as Buffer));
+    webSocket.on('error', ({ code = '', message }: NodeJS.ErrnoException) =>
+      this.end(badFrame(code.endsWith('_LENGTH') ? `it has more than ${maxFrameBytes} bytes` : message)),
+    );
+    webSocket.onLast = () => webSocket.end(1000, '');
+    this.closed = new Promise((resolve) => {
+      webSocket.on('close', () => {
+        this.#isEnding = true;
+        this.#waiting.clear();
+        for (const { res } of this.#running.all) res.close();
+        resolve();
+      });
+    });
+  }
+
+  /** Whether a running call has lost its rights. */
+  get hasRevokedCall(): boolean {
+    return this.#running.all.some(({ req }) => req.needs && this.#edge.access.refusalOf(req, req.needs));
+  }
+
+  /** Refuses the calls that have not started, and closes the socket once the others are answered. */
+  end(refusal = new HttpError('STOPPING')): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    this.refusal = refusal;
+    this.#waiting.clear();
+    // A claim or a long poll might wait for a minute. For a node that stops, `LiveCalls` ends those with an answer.
+    if (refusal.code !== 'STOPPING') for (const { req } of this.#running.all) req.endWait?.();
+    this.#sendSoon();
+  }
+  terminate(): void {
+    this.#webSocket.terminate();
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- calls
+
+  #take(frame: Buffer): void {
+    if (this.#isEnding) return;
+    const records = recordsIn(frame);
+    if (records instanceof HttpError) return this.end(records);
+    const ids = records.flatMap((record) => ('id' in record ? record.id : []));
+    if (new Set(ids).size < ids.length || ids.some((id) => this.#waiting.has(id) || this.#running.get(id)))
+      return this.end(badFrame('an id is in use'));
+    if (this.#waiting.size === 0) this.#waiting = new Map(); // A long-lived Map would keep old calls alive (numbered.ts).
+    for (const record of records) {
+      if ('id' in record) this.#waiting.set(record.id, record);
+      else if (!this.#waiting.delete(record.cancel)) this.#running.get(record.cancel)?.res.close();
+    }
+    void this.#edge.turns.run(this.#startWaiting);
+  }
+
+  readonly #startWaiting = (): void => {
+    const { limits, admission } = this.#edge;
+    for (const call of this.#waiting.values()) {
+      const isFull = this.#webSocket.bufferedAmount > limits.maxSocketUnsentBytes;
+      if (isFull || (isRead(call) && this.#reads >= maxRunningReads) || !admission.enter()) break;
+      this.#waiting.delete(call.id);
+      this.#start(call);
+    }
+    if (this.#waiting.size === 0) return void (this.#webSocket.isPaused && this.#webSocket.resume());
+    this.#webSocket.pause();
+    this.#recheck ??= setTimeout(() => {
+      this.#recheck = undefined;
+      void this.#edge.turns.run(this.#startWaiting);
+    }, recheckMs);
+  };
+
+  #start(call: CallRecord): void {
+    const { id, method, path, headers, body } = call;
+    const { socket, headers: opened } = this.#handshake;
+    const req = new ClientRequest(socket);
+    req.method = method;
+    req.url = path;
+    req.headers = opened.cookie === undefined ? headers : { ...headers, cookie: opened.cookie };
+    req.complete = true;
+    const res = new SocketAnswer(id, this);
+    const reads = Number(isRead(call));
+    const isOneTooMany = this.#running.size >= this.#edge.limits.maxSocketCalls;
+    this.#reads += reads;
+    this.#running.set(id, { req, res });
+    const finished = (): void => {
+      this.#reads -= reads;
+      this.#running.delete(id);
+      this.#edge.admission.leave();
+      if (this.#isEnding) this.#sendSoon();
+    };
+    if (!isOneTooMany) return void this.#serve(req, res, body).then(finished);
+    const refusal = new HttpError('OVERLOADED', `a socket has at most ${this.#running.size - 1} calls in flight`);
+    res.writeHead(refusal.status, []).end(refusal.toJson(true));
+    finished();
+  }
+
+  // -------------------------------------------------------------------------------------------------------- answers
+
+  answered(answer: SocketAnswer, record: string): void {
+    this.#answers.push(answer);
+    if (this.#records.push(record) === 1) this.#sendSoon();
+  }
+
+  /** One commit settles many calls. Their promises all run before the next tick. */
+  #sendSoon(): void {
+    process.nextTick(this.#send);
+  }
+
+  readonly #send = (): void => {
+    const [webSocket, records, answers, { refusal }] = [this.#webSocket, this.#records, this.#answers, this];
+    if (webSocket.readyState !== webSocket.OPEN) return void answers.splice(0).map((answer) => answer.close());
+    const isLast = refusal !== undefined && this.#running.size === 0;
+    if (isLast) records.push(answerRecord(null, refusal.status, {}, refusal.toJson(true)));
+    if (records.length === 0) return;
+    this.#records = [];
+    this.#answers = [];
+    webSocket.send(records.join(separator), () => {
+      for (const answer of answers) answer.close();
+    });
+    if (isLast) webSocket.end(refusal.code === 'STOPPING' ? 1001 : 1008, refusal.code);
+  };
+}

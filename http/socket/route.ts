@@ -1,0 +1,86 @@
+/** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
+import type { IncomingMessage } from 'node:http';
+import type { Context } from 'koa';
+import { refuse } from '../answer/answer.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
+import { watch } from '../connections/liveness.ts';
+import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
+import type { Edge } from '../edge.ts';
+import { groupCalls, inGroup } from '../groups/routes.ts';
+import { optionCheck } from '../request/options.ts';
+import { getStream } from '../streams/reads.ts';
+import { named, streamRoute } from '../streams/routes.ts';
+import { postAppend } from '../streams/transactions.ts';
+import { deleteStream } from '../streams/writes.ts';
+import { CallSocket, type ServeCall } from './callSocket.ts';
+
+/** Resolves when the socket has closed. The handshake needs no token, because each call carries its own. */
+export async function openSocket(edge: Edge, ctx: Context, serve: ServeCall): Promise<void> {
+  const { callSockets: sockets, limits } = edge;
+  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
+  if (sockets.size >= limits.maxSockets)
+    return refuse(ctx, new HttpError('TOO_MANY_CONNECTIONS', `this node has ${sockets.size} sockets open; use HTTP`));
+  const webSocket = acceptWebSocket(edge.callWebSockets, ctx);
+  if (!webSocket) return;
+  const socket = new CallSocket(edge, webSocket, ctx.req, serve);
+  const unwatch = watch(webSocket, ctx.req.socket, limits, {
+    onGone: () => socket.terminate(),
+    onStalled: (detail) => socket.end(new HttpError('REQUEST_TIMEOUT', detail)),
+  });
+  sockets.add(socket);
+  await socket.closed;
+  sockets.delete(socket);
+  unwatch();
+  ctx.state.tail = true; // The lifetime of a socket must not count as request latency.
+  ctx.state.refusal = socket.refusal;
+  ctx.state.status = 101;
+}
+
+type Handler = (edge: Edge, ctx: LiveExchange, path: string) => Promise<void> | void;
+export interface SocketRoute {
+  readonly pattern: string;
+  readonly handle: Handler;
+}
+
+/** Only a page of envelopes has a bounded size and is always JSON. */
+const readPage: typeof getStream = async (edge, ctx, name) =>
+  /^(?!.*[?&]live=(?!long-poll(?:&|$))).*[?&]envelope=true(?:&|$)/.test(ctx.req.url ?? '')
+    ? getStream(edge, ctx, name)
+    : refuse(
+        ctx,
+        new HttpError('PARAMETER_INVALID', 'a read on a socket needs envelope=true, and cannot use live=sse'),
+      );
+
+const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
+  ['POST', '/v1/append', postAppend],
+  ['GET', streamRoute, (edge, ctx, path) => named(edge, ctx, path, readPage)],
+  ['DELETE', streamRoute, (edge, ctx, path) => named(edge, ctx, path, deleteStream)],
+  ...groupCalls.map(([method, pattern, handle]): [string, string, Handler] => [
+    method,
+    pattern,
+    (edge, ctx, path) => inGroup(edge, ctx, (path.split('/')[3] ?? '').replaceAll('%40', '@'), handle),
+  ]),
+];
+
+const routes = handlers.map(([method, pattern, handler]) => {
+  const optionErrorOf = optionCheck(method, pattern);
+  const handle: Handler = (edge, ctx, path) => {
+    const error = optionErrorOf(ctx.req);
+    return error ? refuse(ctx, error) : handler(edge, ctx, path);
+  };
+  return {
+    method,
+    pattern,
+    handle,
+    paths: new RegExp(`^${pattern.replace(':name', '[^/]+').replace('*name', '.+')}$`),
+  };
+});
+
+const notCarried: SocketRoute = {
+  pattern: 'other',
+  handle: (_, ctx) => refuse(ctx, new HttpError('NOT_FOUND', 'a socket does not carry this call; use HTTP')),
+};
+
+export const socketRouteOf = ({ method }: IncomingMessage, path: string): SocketRoute =>
+  routes.find((route) => route.method === method && route.paths.test(path)) ?? notCarried;
