@@ -53,7 +53,7 @@ Scenarios('each scenario for streams records its figures', () =>
 // `group-failover` comes last, because it leaves a node dead.
 Scenarios('each scenario for groups records its figures', () => {
   const start = (folder: string) => startOurs(folder, { env: { ...longTimeouts, STABLE_MS: '0' } });
-  return eachRecordsFigures({ ...ours, start }, ['group-throughput', 'group-wake', 'replica-start', 'group-failover']);
+  return eachRecordsFigures({ ...ours, start }, ['application', 'group-wake', 'replica-start', 'group-failover']);
 });
 
 Scenarios.run();

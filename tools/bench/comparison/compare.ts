@@ -25,6 +25,8 @@ export interface Side {
   readonly way: string;
   /** Replaces `more` in the endpoints that the load generator gets. */
   readonly more?: Readonly<Record<string, string>>;
+  /** The load generator leaves it alone, because its contests have a warm-up of their own. */
+  readonly skipsWarmUp?: boolean;
   /** Runs before the warm-up. */
   prepare?(leader: Endpoint): Promise<void>;
   /** Counts the stored messages, and throws if their contents are wrong. The contest `readBack` judges such a side. */
@@ -129,7 +131,8 @@ export async function compare(bench: Bench, sides: readonly Side[], contests: re
     started.push(cluster);
     book.describe(side.name, side.system, running);
     await side.prepare?.((await running.endpoints()).leader);
-    await ratesOf(bench, [{ ...cluster, load: warmUpLoad }], { turns: 0, ms: 0, warmMs: 2 * wanted.warmMs });
+    if (!side.skipsWarmUp)
+      await ratesOf(bench, [{ ...cluster, load: warmUpLoad }], { turns: 0, ms: 0, warmMs: 2 * wanted.warmMs });
     warm.push(cluster);
   };
   try {

@@ -1,10 +1,11 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import type { BenchOptions } from '../commandLine.ts';
-import { workerContests } from '../groups/throughput.ts';
 import { bareServers, diskAlone } from '../limits.ts';
 import { ours, startOurs } from '../ours.ts';
+import { loneRedis } from '../peers/redis.ts';
 import { systemOf } from '../registry.ts';
+import { billing, placing } from '../shop/contests.ts';
 import { type Comparison, textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
@@ -60,6 +61,19 @@ const sixtyFour = (scenario: string, text: string) => [
   throughput(scenario, '64', `64 clients, ${text}`, alike({ load: closedLoop(64) })),
   readBack,
 ];
+
+const shops = (wanted: BenchOptions): Side[] =>
+  among(wanted, [own, sideOf(systemOf('nats')), sideOf(loneRedis, 'bullmq')]).map((side) => ({
+    ...side,
+    skipsWarmUp: true,
+  }));
+/** What one caller could reach at best. */
+const bareAppend = throughput(
+  'application',
+  'bare',
+  'plain appends on a bare WebSocket, 1 at a time',
+  async (cluster) => (cluster.system === ours ? { ...cluster, load: closedLoop(1) } : undefined),
+);
 
 export const presets: readonly Comparison[] = [
   {
@@ -128,11 +142,20 @@ export const presets: readonly Comparison[] = [
     contests: () => sixtyFour('stream-conditional', 'conditional appends'),
   },
   {
-    name: 'group-throughput',
-    words: "8 workers consume a backlog in 1,000 streams, beside NATS JetStream's pull consumers",
+    name: 'application',
+    words:
+      "the README's application places and bills orders, beside NATS JetStream and BullMQ, each through its own library",
     isLong: true,
-    sides: (wanted) => among(wanted, [own, sideOf(systemOf('nats'))]),
-    contests: () => workerContests,
+    sides: shops,
+    contests: () => [...placing, bareAppend, ...billing],
+  },
+  {
+    name: 'group-throughput',
+    words: 'the billing rows of application',
+    notice: 'The workers that took batches without results were replaced. This runs those of the application.',
+    isLong: true,
+    sides: shops,
+    contests: () => billing,
   },
   // TLS raised the CPU time of a peer frame, at both ends together, from 27 to 45 µs for 200 B, and from 60 to 208 µs for 60 kB.
   {

@@ -1,12 +1,20 @@
 /** This log's consumer groups, through a minimal HTTP client: its CPU time is taken from the nodes on the same machine. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { textBytes, times } from '../stage.ts';
-import { createStreams, request } from '../streams/calls.ts';
-import { json, pathOf } from '../streams/ways.ts';
-import { type Endpoint, textOf } from '../systems.ts';
+import { textBytes } from '../stage.ts';
+import { request } from '../streams/calls.ts';
+import { json } from '../streams/ways.ts';
+import type { Endpoint } from '../systems.ts';
 import { post } from '../wires.ts';
-import { numberAt, type Queue, type Worker } from './queue.ts';
+
+export interface Worker {
+  /** Waits for up to `max` messages, calls `got` with the number of each, and acknowledges them. Resolves with their count. */
+  take(max: number, got: (n: number) => void): Promise<number>;
+  close(): void;
+}
+
+/** The inverse of `textOf`, for a text that starts at `from`. */
+const numberAt = (bytes: Buffer, from: number): number => Number(bytes.toString('latin1', from + 1, from + 13));
 
 export const groupPath = (name: string): string => `/v1/groups/${name}`;
 
@@ -58,7 +66,7 @@ export class Connection {
 const valueField = Buffer.from('"value":"');
 const receiptField = Buffer.from('"receipt":"');
 
-/** Like `log.consume`, it acknowledges a lease with one call, and waits for the commit before it claims again. */
+/** It acknowledges a lease with one call, and waits for the commit before it claims again. */
 export async function connectWorker(at: Endpoint, group: string): Promise<Worker> {
   const connection = await Connection.open(at);
   return {
@@ -84,32 +92,3 @@ export async function finishGroup(at: Endpoint, group: string): Promise<void> {
   if (lag !== 0 || leased !== 0 || dead !== 0) throw new Error(`the group has not finished: ${status}`);
   await request(at, 'DELETE', groupPath(group));
 }
-
-export const ourQueue = (at: Endpoint): Queue => ({
-  name: 'consumer groups',
-  isOrdered: true,
-
-  async fill({ name, streams, perStream, perAppend }) {
-    const names = times(streams).map((stream) => `${name}/${stream}`);
-    await createStreams(at, names);
-    const writers = await Promise.all(times(Math.min(64, streams)).map(() => Connection.open(at)));
-    // Each stream has one writer, which keeps its messages in order.
-    const write = async (connection: Connection, writer: number): Promise<void> => {
-      for (let first = 0; first < perStream; first += perAppend)
-        for (let stream = writer; stream < streams; stream += writers.length) {
-          const texts = times(perAppend).map((i) => textOf((first + i) * streams + stream, textBytes));
-          await connection.post(pathOf(names[stream]!), JSON.stringify(texts));
-        }
-    };
-    try {
-      await Promise.all(writers.map(write));
-    } finally {
-      for (const connection of writers) connection.close();
-    }
-  },
-
-  async createGroup(name, backlog) {
-    await request(at, 'PUT', groupPath(name), JSON.stringify({ streams: `${backlog.name}/*` }));
-    return { connect: () => connectWorker(at, name), settle: async () => {}, finish: () => finishGroup(at, name) };
-  },
-});

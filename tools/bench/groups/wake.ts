@@ -10,8 +10,7 @@ import { inTurns, pause, restMs, type Stage, textBytes, words } from '../stage.t
 import { createStreams, request } from '../streams/calls.ts';
 import { pathOf } from '../streams/ways.ts';
 import { textOf } from '../systems.ts';
-import { Connection, connectWorker, finishGroup, groupPath } from './ourQueue.ts';
-import type { Worker } from './queue.ts';
+import { Connection, connectWorker, finishGroup, groupPath, type Worker } from './ourQueue.ts';
 
 const scenario = 'group-wake';
 const maxRatio = 3;

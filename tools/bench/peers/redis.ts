@@ -14,6 +14,7 @@ import {
   type ClientCallbacks,
   type Endpoint,
   numbersIn,
+  type Running,
   type Shape,
   type System,
   textOf,
@@ -184,6 +185,40 @@ const infoOf = (text: Reply): Map<string, string> =>
       .map((line) => line.split(':') as [string, string]),
   );
 
+async function start(folder: string, replicas: number): Promise<Running> {
+  // Compression is off because the benchmark's repetitive messages would shrink to almost nothing when Redis rewrites its file.
+  const settings = { appendonly: 'yes', appendfsync: 'always', save: '', rdbcompression: 'no' };
+  const ports = await Promise.all(Array.from({ length: 1 + replicas }, freePort));
+  const nodes = ports.map((port, index) => {
+    const name = `n${index + 1}`;
+    const own = join(folder, name);
+    const options = { port: String(port), bind: '127.0.0.1', dir: own, ...settings };
+    const args = Object.entries(options).flatMap(([option, value]) => [`--${option}`, value]);
+    if (index > 0) args.push('--replicaof', '127.0.0.1', String(ports[0]));
+    return { name, folder: own, args, at: { host: '127.0.0.1', port } };
+  });
+  return runPeer({
+    command: 'redis-server',
+    settings: { ...settings, save: 'none', failover: 'manual' },
+    nodes,
+    way: xadd,
+    isFailingOver: false,
+    async status(): Promise<PeerStatus> {
+      const asking = session(nodes[0]!.at);
+      try {
+        const info = infoOf(await asking.ask('INFO', 'replication'));
+        const offset = info.get('master_repl_offset');
+        const inStep = [info.get('slave0'), info.get('slave1')].filter(
+          (slave) => slave?.includes('state=online') && slave.includes(`offset=${offset},`),
+        );
+        return { leader: 0, isInStep: inStep.length === replicas };
+      } finally {
+        asking.close();
+      }
+    },
+  });
+}
+
 export const redis: System = {
   name: 'redis',
   ackMeans: 'the primary has it on disk (fsync), a replica has received it; no consensus, no automatic failover',
@@ -191,39 +226,7 @@ export const redis: System = {
   ways: [xadd],
   missing: () => missing('redis-server', 'redis-server'),
 
-  async start(folder) {
-    // Compression is off because the benchmark's repetitive messages would shrink to almost nothing when Redis rewrites its file.
-    const settings = { appendonly: 'yes', appendfsync: 'always', save: '', rdbcompression: 'no' };
-    const ports = await Promise.all([1, 2, 3].map(freePort));
-    const nodes = ports.map((port, index) => {
-      const name = `n${index + 1}`;
-      const own = join(folder, name);
-      const options = { port: String(port), bind: '127.0.0.1', dir: own, ...settings };
-      const args = Object.entries(options).flatMap(([option, value]) => [`--${option}`, value]);
-      if (index > 0) args.push('--replicaof', '127.0.0.1', String(ports[0]));
-      return { name, folder: own, args, at: { host: '127.0.0.1', port } };
-    });
-    return runPeer({
-      command: 'redis-server',
-      settings: { ...settings, save: 'none', failover: 'manual' },
-      nodes,
-      way: xadd,
-      isFailingOver: false,
-      async status(): Promise<PeerStatus> {
-        const asking = session(nodes[0]!.at);
-        try {
-          const info = infoOf(await asking.ask('INFO', 'replication'));
-          const offset = info.get('master_repl_offset');
-          const inStep = [info.get('slave0'), info.get('slave1')].filter(
-            (slave) => slave?.includes('state=online') && slave.includes(`offset=${offset},`),
-          );
-          return { leader: 0, isInStep: inStep.length === 2 };
-        } finally {
-          asking.close();
-        }
-      },
-    });
-  },
+  start: (folder) => start(folder, 2),
 
   async tail(at, got) {
     const reading = session(at);
@@ -257,4 +260,11 @@ export const redis: System = {
     reading.close();
     return total;
   },
+};
+
+/** Redis as BullMQ is usually run. Only the application's rows use it. */
+export const loneRedis: System = {
+  ...redis,
+  ackMeans: 'its one server has it on disk (fsync); no replica, no failover',
+  start: (folder) => start(folder, 0),
 };

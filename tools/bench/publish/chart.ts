@@ -1,6 +1,6 @@
 /** Draws the published comparisons as bars. */
 import { drawn } from '../picture.ts';
-import { figureOf, publishedRows, systemNames, systems } from './rows.ts';
+import { figureOf, publishedRows, systemNames } from './rows.ts';
 import { isTrial, type Saved } from './saved.ts';
 import { settingOf } from './tables.ts';
 
@@ -17,7 +17,7 @@ const barsOf = (saved: Saved) => ({
       best,
     })),
   figures: publishedRows.flatMap((published) =>
-    systems.flatMap((system) => {
+    published.systems.flatMap((system) => {
       const [median, min = 0, max = 0] = figureOf(saved, published, system) ?? [];
       return median === undefined
         ? []

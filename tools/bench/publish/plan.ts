@@ -25,7 +25,7 @@ export const steps: readonly Step[] = [
   { scenario: 'million', options: '--runs 3', seconds: 210, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
-  { scenario: 'group-throughput', options: '--runs 10 --seconds 0.3', seconds: 85, needs: ['nats'] },
+  { scenario: 'application', options: '--runs 3 --seconds 1', seconds: 200, needs: ['nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
   { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 270, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },

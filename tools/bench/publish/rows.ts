@@ -2,9 +2,10 @@
 import type { Row } from '../book.ts';
 import { type Figure, figureIn, type Saved } from './saved.ts';
 
-export const systemNames = { ours: 'this log', etcd: 'etcd', nats: 'NATS', redis: 'Redis' } as const;
+export const systemNames = { ours: 'this log', etcd: 'etcd', nats: 'NATS', redis: 'Redis', bullmq: 'BullMQ' } as const;
 export type SystemName = keyof typeof systemNames;
-export const systems = Object.keys(systemNames) as readonly SystemName[];
+/** The servers that are compared as logs. */
+export const systems: readonly SystemName[] = ['ours', 'etcd', 'nats', 'redis'];
 
 export interface PublishedRow extends Pick<Row, 'scenario' | 'words' | 'unit' | 'best'> {
   /** The heading in the chart. */
@@ -58,18 +59,26 @@ export const logRows: readonly PublishedRow[] = [
   million('restart', 'full restart, until a write', { unit: 'ms' }),
 ];
 
-const inStreams = (scenario: string) => rowsOf(scenario, 'Streams and consumer groups');
-const workers = inStreams('group-throughput');
+const inStreams = (scenario: string) => rowsOf(scenario, 'Streams');
 
 export const streamRows: readonly PublishedRow[] = [
   inStreams('stream-appends')('stream-appends 64', 'appends to 1,000 streams', besideNats),
   inStreams('stream-conditional')('stream-conditional 64', 'conditional appends', { systems: ['ours', 'etcd'] }),
-  workers('group-throughput together', 'workers take 100, written together', besideNats),
-  workers('group-throughput apart', 'workers take 100, written singly', besideNats),
-  workers('group-throughput single', 'workers take 1', besideNats),
 ];
 
-export const publishedRows: readonly PublishedRow[] = [...logRows, ...streamRows];
+const shop = rowsOf('application', "The README's application");
+const libraries = { systems: ['ours', 'nats', 'bullmq'] } as const;
+
+export const applicationRows: readonly PublishedRow[] = [
+  shop('application place 64', 'place orders, 64 callers', libraries),
+  shop('application place 1', 'place orders, 1 caller', libraries),
+  shop('application bill 64', 'bill, concurrency 64', libraries),
+  shop('application bill 8', 'bill, concurrency 8', libraries),
+  shop('application bill 1', 'bill, concurrency 1', libraries),
+  shop('application wake', 'from an order to its handler, idle', { ...libraries, unit: 'ms' }),
+];
+
+export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...logRows, ...streamRows];
 
 export const figureOf = (
   saved: Saved,

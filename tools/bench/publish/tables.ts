@@ -1,6 +1,16 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { logRows, outcomeOf, type PublishedRow, publishedRows, streamRows, systemNames, systems } from './rows.ts';
+import {
+  applicationRows,
+  logRows,
+  outcomeOf,
+  type PublishedRow,
+  publishedRows,
+  type SystemName,
+  streamRows,
+  systemNames,
+  systems,
+} from './rows.ts';
 import { figureIn, isTrial, type Saved, type SavedScenario } from './saved.ts';
 
 export type Language = 'en' | 'es';
@@ -144,9 +154,16 @@ const valuesOf = (sheet: Sheet, scenario: string, rows: readonly ValueRow[]): Ce
   rows.map(([words, id, unit]) => [words, sheet.value(scenario, id, unit)]);
 const results = (rows: readonly Cells[]): string => table(['', 'result'], rows);
 
+function tableOf(sheet: Sheet, rows: readonly PublishedRow[]): string {
+  const names = Object.keys(systemNames) as SystemName[];
+  const columns = names.filter((system) => rows.some((published) => published.systems.includes(system)));
+  return table(
+    headOf(sheet, columns),
+    rows.map((published) => [published.words, ...cellsOf(sheet, published, columns, true)]),
+  );
+}
+
 function streams(sheet: Sheet): string {
-  const columns = systems.filter((system) => streamRows.some((published) => published.systems.includes(system)));
-  const rows = streamRows.map((published) => [published.words, ...cellsOf(sheet, published, columns)]);
   const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
   const more = results([
     ['`POST /` in the same run as the appends', appends('ours-http')],
@@ -156,7 +173,7 @@ function streams(sheet: Sheet): string {
       ['100,000 streams: extra start time', 'startMs', 'ms'],
     ]),
   ]);
-  return `${table(headOf(sheet, columns), rows)}\n\n${more}`;
+  return `${tableOf(sheet, streamRows)}\n\n${more}`;
 }
 
 const archiveRows: readonly ValueRow[] = [
@@ -231,10 +248,8 @@ function tls(sheet: Sheet): string {
 /** The parts of docs/speed.md, by the name of their markers. */
 export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
-  comparison: table(
-    headOf(sheet),
-    logRows.map((published) => [published.words, ...cellsOf(sheet, published, systems, true)]),
-  ),
+  application: `${tableOf(sheet, applicationRows)}\n\nIn the same run, one caller made ${sheet.figure('application', 'application bare', '/s')} plain appends on a bare WebSocket.`,
+  comparison: tableOf(sheet, logRows),
   streams: streams(sheet),
   archive: results(valuesOf(sheet, 'archive', archiveRows)),
   overload: overload(sheet),
