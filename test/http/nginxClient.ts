@@ -26,4 +26,14 @@ assert.equal((await log.appendFrom(streamed, { session: `after-${id}` })).count,
 const values: string[] = [];
 for await (const { value } of log.read({ after: id })) values.push(value);
 assert.deepEqual(values, ['live 1', 'live 2', ...large, ...streamed]);
+
+// Calls to streams and groups must take the socket, without falling back to HTTP.
+globalThis.fetch = () => assert.fail('a call went over HTTP');
+await log.stream(`jobs/${id}`).append([20]);
+const pool = log.consume<number>(`doubling-${id}`, { streams: `jobs/${id}` }, ({ value }) => {
+  void pool.stop();
+  return [{ stream: `done/${id}`, values: [2 * value] }];
+});
+await pool.done;
+assert.equal((await log.stream(`done/${id}`).read()[Symbol.asyncIterator]().next()).value.value, 40);
 await log.close();
