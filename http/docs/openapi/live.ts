@@ -1,4 +1,4 @@
-/** The WebSockets for the dashboard and for inspectors. The dashboard's protocol is defined in http/live/protocol.ts. */
+/** The WebSockets for calls, for the dashboard and for inspectors. The dashboard's protocol is defined in http/live/protocol.ts. */
 import type { Operation } from './vocabulary.ts';
 
 const opened = {
@@ -36,7 +36,7 @@ const inspect: Operation = {
   examples: [{ path: '/inspect', status: 404, code: 'NOT_FOUND' }],
 };
 
-const socket: Operation = {
+export const socketOperation: Operation = {
   id: 'openSocket',
   method: 'GET',
   path: '/v1/socket',
@@ -51,4 +51,4 @@ const socket: Operation = {
   examples: [{ path: '/v1/socket', status: 426, code: 'UPGRADE_REQUIRED' }],
 };
 
-export const liveOperations: readonly Operation[] = [live, inspect, socket];
+export const liveOperations: readonly Operation[] = [live, inspect];

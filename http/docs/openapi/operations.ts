@@ -7,7 +7,7 @@ import { clusterOperations } from './cluster.ts';
 import { descriptionOperations } from './description.ts';
 import { groupOperations } from './groups.ts';
 import { incidentOperations } from './incidents.ts';
-import { liveOperations } from './live.ts';
+import { liveOperations, socketOperation } from './live.ts';
 import { metricsOperations } from './metrics.ts';
 import { readOperations } from './reads.ts';
 import { sessionOperations } from './session.ts';
@@ -20,6 +20,7 @@ const operations: readonly Operation[] = [
   ...writeOperations,
   ...readOperations,
   ...streamOperations,
+  socketOperation,
   ...groupOperations,
   ...statusOperations,
   ...clusterOperations,
