@@ -21,6 +21,8 @@ interface HealedRun extends FaultContext {
   readonly isChanging: boolean;
   /** The nodes that are running again. */
   core: readonly NodeId[];
+  /** How often a node has exited because it read rot. */
+  readonly rotFound: number;
 }
 
 interface Users {
@@ -107,15 +109,7 @@ export class HealedCluster {
       'I19',
       () => this.#run.core.map((id) => this.#whereIs(id)).join('; '),
     );
-    cluster.run(settleMs);
-    const before = cluster.leaderships.length;
-    cluster.run(quietMs);
-    const changes = cluster.leaderships.slice(before).map(({ id, epoch }) => `${id} in ${epochWords(epoch)}`);
-    invariants.check(
-      changes.length === 0,
-      'I21',
-      () => `the leader changed within ${quietMs} ms without faults: ${changes}`,
-    );
+    this.#staysQuiet(best);
     // H26 reports a group that does not catch up.
     waitFor(cluster, () => invariants.broken.length > 0 || (this.#users.workers?.hasCaughtUp ?? true), catchUpMsMax);
     this.#users.workers?.stop();
@@ -131,6 +125,22 @@ export class HealedCluster {
         const trouble = cluster.node(id).facade.status().identityTrouble;
         invariants.check(trouble === 'IDENTITY_LOST', 'I14', () => `node ${id} was wiped, but reports ${trouble}`);
       }
+  }
+
+  /** A node may come across old rot only now. That is a fault, so the quiet period then starts again once it has recovered. */
+  #staysQuiet(best: NodeId): void {
+    const { cluster, rotFound } = this.#run;
+    cluster.run(settleMs);
+    const before = cluster.leaderships.length;
+    cluster.run(quietMs);
+    const hasRecovered = (): boolean => cluster.leader === best && this.#areLevel();
+    if (this.#run.rotFound > rotFound && waitFor(cluster, hasRecovered, leadMsMax)) return this.#staysQuiet(best);
+    const changes = cluster.leaderships.slice(before).map(({ id, epoch }) => `${id} in ${epochWords(epoch)}`);
+    cluster.invariants.check(
+      changes.length === 0,
+      'I21',
+      () => `the leader changed within ${quietMs} ms without faults: ${changes}`,
+    );
   }
 
   /** Waits until all admin requests are answered and all membership changes are complete. */

@@ -75,6 +75,7 @@ class Run implements FaultContext {
   readonly random: SeededRandom;
   readonly plan: Plan;
   readonly rotten = new Set<NodeId>();
+  rotFound = 0;
   readonly wiped = new Set<NodeId>();
   readonly replaced = new Map<NodeId, NodeId>();
   readonly failing = new Set<NodeId>();
@@ -392,9 +393,9 @@ class Run implements FaultContext {
 
   #failed(id: NodeId): void {
     const reason = this.cluster.failures.at(-1)?.reason ?? '';
-    const isExpected =
-      (this.failing.has(id) && /EIO|no room/.test(reason)) ||
-      (this.rotten.has(id) && reason.includes('the log cannot be read'));
+    const hasFoundRot = this.rotten.has(id) && reason.includes('the log cannot be read');
+    if (hasFoundRot) this.rotFound++;
+    const isExpected = hasFoundRot || (this.failing.has(id) && /EIO|no room/.test(reason));
     this.cluster.invariants.failed(id, reason, isExpected);
     this.#tell(id, reason.slice(0, 200));
     this.cluster.disk(id).faults.failingFsync = false;
