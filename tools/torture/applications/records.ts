@@ -3,7 +3,8 @@ import type { Outcome } from '../../../client/errors.ts';
 import type { Envelope } from '../../../client/types.ts';
 
 /** Whether a stream belongs to the applications. The users of named streams leave these out of their history. */
-export const isApplicationStream = (name: string): boolean => /^(jobs|results|dead|accounts|snapshots)\//.test(name);
+export const isApplicationStream = (name: string): boolean =>
+  /^(jobs|results|dead|accounts|snapshots|_sessions)\//.test(name);
 
 /** A job or a transfer, and what the library reported about its write. */
 export interface Sent {
