@@ -42,6 +42,8 @@ export interface AppendRequest {
   readonly lane?: object;
   /** The contents are encoded requests to named streams. */
   readonly isStreams?: true;
+  /** The log format that those requests need. Default: the first one with streams. */
+  readonly format?: number;
 }
 
 /** A run: many single-message writes for the cost of one. Message i has the idempotency key `session:first + i` (R10e). */
@@ -133,7 +135,7 @@ export interface StreamsView {
   readonly kind: 'view';
   readonly table: Pick<
     StreamTable,
-    'size' | 'rows' | 'get' | 'named' | 'sourceOf' | 'producersOf' | 'producerCount' | 'groups'
+    'size' | 'rows' | 'get' | 'named' | 'sourceOf' | 'producersOf' | 'producerCount' | 'groups' | 'timers'
   >;
   /** The log format that the cluster has agreed on. */
   readonly format: number;

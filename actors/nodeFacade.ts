@@ -10,7 +10,7 @@ import type { Batch } from './protocol/formats/batch.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
 import { startOf } from './protocol/membership/configuration.ts';
-import { requestCodec } from './protocol/streams/requests.ts';
+import { formatFor, requestCodec } from './protocol/streams/requests.ts';
 import type { HistoryRead } from './runtime/archiveEvents.ts';
 import type { Viewer } from './runtime/events.ts';
 import { type Scope, tell } from './runtime/system.ts';
@@ -80,7 +80,15 @@ function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['
     write: (steps, { key, keySince, lamportTime, timeoutMs }) => {
       const contents = requestCodec.encode(steps);
       const keyed = key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) };
-      return append({ contents, timeoutMs, lamportTime, key: keyed, keySince, isStreams: true });
+      return append({
+        contents,
+        timeoutMs,
+        lamportTime,
+        key: keyed,
+        keySince,
+        isStreams: true,
+        format: formatFor(steps),
+      });
     },
     view: () => {
       const core = look.inside('pipeline')?.core;

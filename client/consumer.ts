@@ -27,7 +27,7 @@ const yieldEveryMs = 20;
 /** One timer checks the deadlines of all jobs. */
 const checkEveryMs = 25;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
-const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|BODY_TOO_LARGE)/;
+const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_LIMIT|BODY_TOO_LARGE)/;
 
 /** A crash ends all consumers of a process, so only one of them may hold a suspect. This resolves when it is settled. */
 let suspectOfProcess: Promise<void> | undefined;

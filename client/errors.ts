@@ -53,3 +53,25 @@ export class InvalidAnswer extends Error {
     super(`the answer is not ${expected}`);
   }
 }
+
+/** A handler throws this to get its message again after exactly this wait, instead of the back-off. It counts as a failure. */
+export class RetryLater extends Error {
+  override readonly name = 'RetryLater';
+  readonly afterMs: number;
+
+  /** @param options `afterMs` is cut to the range from 0 to 30 days, because it often comes from another server. */
+  constructor({
+    afterMs,
+    reason = 'the handler asked to retry later',
+  }: { readonly afterMs: number; readonly reason?: string }) {
+    if (typeof afterMs !== 'number' || Number.isNaN(afterMs))
+      throw new TypeError(`afterMs must be a number, not ${afterMs}`);
+    super(reason);
+    this.afterMs = Math.min(Math.max(Math.ceil(afterMs), 0), 30 * 86_400_000);
+  }
+}
+
+/** A handler throws this to make its message a dead letter at once. */
+export class PermanentFailure extends Error {
+  override readonly name = 'PermanentFailure';
+}

@@ -27,9 +27,17 @@ export interface Lease {
   readonly lease_ms?: number;
   /** The message may have killed its last workers, so it must run while this one holds no other lease. */
   readonly alone?: true;
+  readonly replayed?: true;
   /** The other leases of the same claim. */
   readonly more?: readonly Lease[];
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
+}
+
+/** The fields of `fail`. */
+export interface FailureFields {
+  readonly error: string;
+  readonly retry_after_ms?: number | undefined;
+  readonly permanent?: true | undefined;
 }
 
 export function groupPathOf(group: string): string {
@@ -60,8 +68,15 @@ export class GroupCalls {
   }
 
   /** Creates or updates the group. Resolves with false if the consumer stops first. */
-  async put({ streams, from, leaseMs, backoffMs, tries }: WorkerOptions): Promise<boolean> {
-    const body = JSON.stringify({ streams, from, lease_ms: leaseMs, backoff_ms: backoffMs, tries });
+  async put({ streams, from, leaseMs, backoffMs, maxBackoffMs, tries }: WorkerOptions): Promise<boolean> {
+    const body = JSON.stringify({
+      streams,
+      from,
+      lease_ms: leaseMs,
+      backoff_ms: backoffMs,
+      max_backoff_ms: maxBackoffMs,
+      tries,
+    });
     const settings = await this.#call<{ readonly lease_ms: number }>('', body, 'lease_ms');
     this.#leaseMs = settings?.lease_ms ?? 0;
     return settings !== undefined;
@@ -86,11 +101,11 @@ export class GroupCalls {
     }
   }
 
-  /** Sends `ack`, or with an error, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
-  settle(receipt: string, results: readonly EncodedAppend[], error?: string): Promise<unknown> {
-    const fields = JSON.stringify({ receipt, error });
+  /** Sends `ack`, or with a failure, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
+  settle(receipt: string, results: readonly EncodedAppend[], failure?: FailureFields): Promise<unknown> {
+    const fields = JSON.stringify({ receipt, ...failure });
     const body = `${fields.slice(0, -1)},${appendsJson(results)}}`;
-    return this.#call(error === undefined ? '/ack' : '/fail', body, 'offsets');
+    return this.#call(failure ? '/fail' : '/ack', body, 'offsets');
   }
 
   async #call<R>(

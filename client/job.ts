@@ -1,6 +1,6 @@
 /** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
 import { LogError } from './errors.ts';
-import type { GroupCalls, Lease } from './groupCalls.ts';
+import type { FailureFields, GroupCalls, Lease } from './groupCalls.ts';
 import { reasonOf } from './reasons.ts';
 import { Results } from './results.ts';
 import { envelopeOf } from './streamReader.ts';
@@ -22,7 +22,7 @@ export interface Workshop {
 }
 
 /** An acknowledgement that is refused with one of these would succeed once an operator has made room. */
-const noRoomCodes = /^STREAM_(LIMIT|FULL)/;
+const noRoomCodes = /^(STREAM_LIMIT|STREAM_FULL|TIMER_LIMIT)/;
 /** With these, the results themselves are wrong, or too large for a proxy. No other refusal is the fault of a message. */
 const isAboutResults = ({ code, message }: LogError): boolean =>
   /^(STREAM_(?!LIMIT|FULL)|OFFSET_|PARAMETER_|MALFORMED_|NOT_UTF8)|_TOO_LARGE/.test(code) ||
@@ -36,7 +36,7 @@ export class Job {
   /** The receipts of the last message whose results count, and of the one that the handler has now. */
   #handled: string;
   #current: string;
-  #failure: string | undefined;
+  #failure: FailureFields | undefined;
   #deadline = Infinity;
   #renewAt: number;
   /** Why the job was cut short. */
@@ -112,9 +112,16 @@ export class Job {
 
   #fail(error: unknown): void {
     this.#deadline = Infinity;
-    this.#failure = reasonOf(error);
+    // The names also identify the errors of another copy of this library.
+    const { name, afterMs } = Object(error);
+    const reason = reasonOf(error);
+    this.#failure = {
+      error: reason,
+      retry_after_ms: name === 'RetryLater' ? afterMs : undefined,
+      permanent: name === 'PermanentFailure' || undefined,
+    };
     this.#handled = this.#current;
-    this.#shop.report(new Error(`a message of ${this.#stream} failed: ${this.#failure}`, { cause: error }));
+    this.#shop.report(new Error(`a message of ${this.#stream} failed: ${reason}`, { cause: error }));
   }
   get #stream(): string | undefined {
     return this.lease.messages[0]?.stream;
@@ -144,21 +151,19 @@ export class Job {
     const { calls, report } = this.#shop;
     if (/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)/.test(error.code)) throw error;
     // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
-    await calls.settle(this.lease.receipt, [], isAboutResults(error) ? reasonOf(error) : undefined);
+    await calls.settle(this.lease.receipt, [], isAboutResults(error) ? { error: reasonOf(error) } : undefined);
     if (!isAboutResults(error)) throw error;
     report(error);
   }
 }
 
 function deliveryOf(message: Lease['messages'][number], job: Job): Delivery<never> {
-  const { stream, offset, value } = envelopeOf<never>(message);
-  const { lease, failures } = job.lease;
+  const { lease, failures, replayed = false } = job.lease;
   return {
-    stream,
-    offset,
-    value,
+    ...envelopeOf<never>(message),
     lease,
     failures,
+    replayed,
     get signal() {
       return job.signal;
     },

@@ -1,12 +1,25 @@
-/** Lists streams and consumer groups. Only the full client has these calls. */
+/** Lists streams, timers and consumer groups. Only the full client has these calls. */
 import { InvalidAnswer, LogError } from './errors.ts';
 import { groupPathOf } from './groupCalls.ts';
-import { ask, type StreamSource } from './streamCalls.ts';
+import { ask, pathOf, type StreamSource } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
-import type { CallOptions, GroupStatus, GroupSummary, ListedFolder, ListedStream, ListOptions } from './types.ts';
+import type {
+  CallOptions,
+  GroupStatus,
+  GroupSummary,
+  ListedFolder,
+  ListedStream,
+  ListOptions,
+  PendingTimer,
+} from './types.ts';
 
 /** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
-function askLines<T>(source: StreamSource, path: string, options: CallOptions, ...names: string[]): Promise<T[]> {
+export function askLines<T>(
+  source: StreamSource,
+  path: string,
+  options: CallOptions & { readonly parse?: (line: string) => unknown },
+  ...names: string[]
+): Promise<T[]> {
   return ask(source, {
     overHttp: true,
     until: Date.now() + (options.timeoutMs ?? source.timeoutMs),
@@ -16,7 +29,7 @@ function askLines<T>(source: StreamSource, path: string, options: CallOptions, .
     read: async ({ response }) => {
       const lines = (await response.text()).split('\n');
       const isComplete = lines.pop() === '';
-      const entries = lines.map((line) => Object(JSON.parse(line)));
+      const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
       if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string'))) return entries;
       throw new InvalidAnswer(`a list of ${names[0]}s`);
     },
@@ -29,6 +42,21 @@ function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(
   return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
 }
 
+async function listTimers<V>(
+  source: StreamSource,
+  stream: string,
+  options: CallOptions = {},
+): Promise<PendingTimer<V>[]> {
+  const path = pathOf(stream).replace('stream', 'timers');
+  const timers: PendingTimer<V>[] = [];
+  for (;;) {
+    const query = new URLSearchParams({ after: timers.at(-1)?.name ?? '' });
+    const page = await askLines<{ timer: string; at: string; value: V }>(source, `${path}?${query}`, options, 'timer');
+    if (page.length === 0) return timers.sort((a, b) => +a.at - +b.at);
+    for (const { timer, at, value } of page) timers.push({ name: timer, at: new Date(at), value });
+  }
+}
+
 const listGroups = (source: StreamSource, options: CallOptions = {}): Promise<GroupSummary[]> =>
   askLines(source, '/v1/groups', options, 'group');
 
@@ -38,4 +66,4 @@ async function describeGroup(source: StreamSource, name: string, options: CallOp
   throw new LogError('UNREACHABLE', `the answer does not describe the group ${name}`);
 }
 
-export const listings = { listStreams, listGroups, describeGroup };
+export const listings = { listStreams, listTimers, listGroups, describeGroup };

@@ -2,17 +2,18 @@
 import { hostname } from 'node:os';
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
+import { groupOf } from './group.ts';
 import { listings } from './listings.ts';
 import { openSocket } from './nodeSocket.ts';
 import { serverTransport } from './request.ts';
 
 export { json } from './codec.ts';
-export { LogError, type Outcome } from './errors.ts';
+export { LogError, type Outcome, PermanentFailure, RetryLater } from './errors.ts';
 export type * from './types.ts';
 
 /** Creates a client for a cluster. */
 export const connect: Connect = connectBy({
   openSocket,
   transport: serverTransport,
-  full: { ...listings, consume: consumeAs(() => `${hostname()}:${process.pid}`) },
+  full: { ...listings, group: groupOf, consume: consumeAs(() => `${hostname()}:${process.pid}`) },
 });

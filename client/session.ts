@@ -3,6 +3,7 @@
 import { Stream, type StreamParts } from './appendFrom.ts';
 import type { Consume } from './consumer.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
+import type { groupOf } from './group.ts';
 import type { listings } from './listings.ts';
 import { SessionPosition } from './memory.ts';
 import { checkedMessage, Received } from './message.ts';
@@ -20,6 +21,7 @@ import type {
   Codec,
   Command,
   Consumer,
+  Group,
   GroupStatus,
   GroupSummary,
   Handler,
@@ -47,7 +49,7 @@ export interface Platform {
   readonly openSocket: OpenSocket;
   readonly transport: Transport;
   /** The calls that the entry point for browsers leaves out. */
-  readonly full?: typeof listings & { readonly consume: Consume };
+  readonly full?: typeof listings & { readonly consume: Consume; readonly group: typeof groupOf };
 }
 
 /** What all sessions of a client have in common. */
@@ -107,6 +109,9 @@ class ClientSession<T> implements Session<T> {
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);
   }
+  group(name: string): Group {
+    return this.#full().group(() => this.#source(), name);
+  }
   async listGroups(options?: CallOptions): Promise<GroupSummary[]> {
     return this.#full().listGroups(this.#source(), options);
   }
@@ -121,9 +126,19 @@ class ClientSession<T> implements Session<T> {
   stream<V>(name: string, { keep }: { readonly keep?: boolean } = {}): NamedStream<V> {
     return {
       append: async (values, options = {}) => {
-        const [offset] = await this.appendAll([{ stream: name, values, expected: options.expected, keep }], options);
+        const { expected, timers } = options;
+        const [offset] = await this.appendAll([{ stream: name, values, expected, keep, timers }], options);
         return offset as string;
       },
+      schedule: async (value, options) => {
+        // A repeat under the same key must have the same body.
+        const timer = options.name ?? options.key ?? this.#shared.nodes.newKey();
+        await this.appendAll([{ stream: name, keep, timers: { [timer]: { ...options, value } } }], options);
+        return timer;
+      },
+      cancel: async (timer, options) =>
+        void (await this.appendAll([{ stream: name, timers: { [timer]: null } }], options)),
+      timers: async (options) => this.#full().listTimers(this.#source(), name, options),
       read: (options = {}) => readStream(this.#source(), name, options, false),
       follow: (options = {}) => readStream(this.#source(), name, options, true),
       delete: async (options = {}) => deleteStream(this.#source(), name, options),

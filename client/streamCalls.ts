@@ -1,6 +1,6 @@
 /** The requests of named streams, and the writes: appending and deleting. Reading is in streamReader.ts. */
 import { json } from './codec.ts';
-import { InvalidAnswer, LogError } from './errors.ts';
+import { InvalidAnswer, LogError, type Outcome } from './errors.ts';
 import type { RetriedCall } from './nodes.ts';
 import type { Source } from './reader.ts';
 import type { Reply } from './request.ts';
@@ -33,21 +33,26 @@ export function pathOf(name: string): string {
   return `/v1/stream/${encodeURIComponent(name).replaceAll('%2F', '/')}`;
 }
 
-/** Nodes of older releases do not know the routes. They get the code that newer nodes use until the cluster is upgraded. */
+/** How nodes of 0.8.0 refuse the fields that came later. */
+const newFieldRefusal = /base64, expected, keep$|"(?:retry_after_ms|permanent|max_backoff_ms)" is not a field/;
+
+export const tooOld = (outcome?: Outcome): LogError =>
+  new LogError('FORMAT_TOO_OLD', 'the node is too old: it has no streams, or lacks this feature', {
+    outcome,
+    hint: 'Update all nodes.',
+  });
+
+/** Nodes of older releases do not know all routes and fields. They get the code that newer nodes use until the cluster is upgraded. */
 export const ask = <R>(
   { nodes, memory }: StreamSource,
   question: Omit<RetriedCall<R, Reply>, 'memory'> & { readonly overHttp?: true },
 ): Promise<R> =>
   nodes.ask({ memory, ...question }, !question.overHttp).catch((error) => {
-    if (error.code !== 'NOT_FOUND') throw error;
-    throw new LogError('FORMAT_TOO_OLD', 'the node is too old and has no streams', {
-      outcome: error.outcome,
-      hint: 'Update all nodes.',
-    });
+    throw error.code === 'NOT_FOUND' || newFieldRefusal.test(error.message) ? tooOld(error.outcome) : error;
   });
 
 /** Sends a write that `close()` waits for. */
-function write<R>(
+export function write<R>(
   source: StreamSource,
   { signal, timeoutMs = source.timeoutMs }: CallOptions,
   { call, read }: Pick<RetriedCall<R, Reply>, 'call' | 'read'>,
@@ -96,20 +101,31 @@ export interface EncodedAppend {
   /** The JSON up to the first value. */
   readonly head: string;
   readonly items: string[];
+  /** The members of `timers`, by name. */
+  readonly timers: Map<string, string> | undefined;
 }
 
-export function encodeAppend({ stream, values, expected, keep }: Append): EncodedAppend {
+export function encodeAppend({ stream, values = [], expected, keep, timers }: Append): EncodedAppend {
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
   const head = `${JSON.stringify({ stream: stream ?? null, expected, keep }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
-  return { head, items: [...(isBinary ? base64 : values)].map(encode) };
+  return { head, items: [...(isBinary ? base64 : values)].map(encode), timers: timers && encodeTimers(timers) };
 }
+
+const encodeTimers = (timers: NonNullable<Append['timers']>): Map<string, string> =>
+  new Map(
+    Object.entries(timers).map(([name, timer]) => {
+      // An invalid date or a NaN becomes null, which the node refuses.
+      const due = timer !== null && JSON.stringify({ at: timer.at, after_ms: timer.afterMs, value: 0 }).slice(0, -2);
+      return [name, `${JSON.stringify(name)}:${timer ? `${due}${encode(timer.value)}}` : null}`];
+    }),
+  );
 const { encode } = json();
 
 export const appendsJson = (appends: readonly EncodedAppend[]): string =>
-  `"appends":[${appends.map(({ head, items }) => `${head}${items}]}`)}]`;
+  `"appends":[${appends.map(({ head, items, timers }) => `${head}${items}]${timers?.size ? `,"timers":{${[...timers.values()]}}` : ''}}`)}]`;
 
 const base64Of = (bytes: Uint8Array): string => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
 

@@ -11,7 +11,7 @@ import { InvalidAnswer, LogError } from './errors.ts';
 import { iterate } from './iteration.ts';
 import { firstReadTryMs, longPollMs, maxLast } from './limits.ts';
 import type { Reply, ReplyHeaders } from './request.ts';
-import { ask, isOffset, pathOf, type StreamSource } from './streamCalls.ts';
+import { ask, isOffset, pathOf, type StreamSource, tooOld } from './streamCalls.ts';
 import { Attempts } from './tries.ts';
 import type { Envelope, StreamReadOptions } from './types.ts';
 import { Watchdog } from './watchdog.ts';
@@ -40,7 +40,8 @@ function read<V, Item>(
   const path = pathOf(name);
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
-  let { after, before } = options;
+  let { after, before, since } = options;
+  const sinceMs = since === undefined ? 0 : +new Date(since);
   let first: ReplyHeaders | undefined;
   let isLive = false;
   let isComplete = false;
@@ -50,6 +51,8 @@ function read<V, Item>(
     let query = `&envelope=true${parameter}`;
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
+    const times = timeParameter('since', since) + timeParameter('until', options.until);
+    query += times;
     const waitMs = isLive ? longPollMs : 0;
     const page = await ask(source, {
       until: Date.now() + timeoutMs + waitMs,
@@ -60,6 +63,8 @@ function read<V, Item>(
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}${query}` }),
       read: ({ response }) => pageIn<V>(response, name, after, before),
     });
+    if (times && !page.headers.has('stream-time-range')) throw tooOld();
+    since = undefined;
     first ??= page.headers;
     if (page.headers.get('stream-id') !== first.get('stream-id'))
       throw new LogError('STREAM_REPLACED', 'the stream was replaced');
@@ -75,7 +80,8 @@ function read<V, Item>(
     // `read()` ends at the time of its first answer, so that it does not chase a fast writer for ever.
     const isAtEnd = isLive || Number.parseInt(next, 10) >= Number(first?.get('lamport-time'));
     isComplete = follows ? headers.has('stream-closed') : isAtEnd;
-    return page;
+    // A follower may have been given a time that has not come yet.
+    return sinceMs ? { ...page, messages: page.messages.filter(({ time }) => !(time && +time < sinceMs)) } : page;
   }
 
   /** A page may have fewer messages than were asked for, so this goes back until it has enough, or no older one is left. */
@@ -94,7 +100,7 @@ function read<V, Item>(
     return { messages: found, next: '', headers: first as ReplyHeaders };
   }
 
-  if (follows && last !== undefined) throw new TypeError('use `last` with read()');
+  if (follows && (last ?? options.until) !== undefined) throw new TypeError('use `last` and `until` with read()');
   return iterate({
     next: async () => (isComplete ? undefined : itemsOf(await (last === undefined ? fetchNext() : fetchLast(last)))),
     made: (item) => item,
@@ -105,6 +111,9 @@ function read<V, Item>(
     closing,
   });
 }
+
+const timeParameter = (name: string, time: Date | string | undefined): string =>
+  time === undefined ? '' : `&${name}=${encodeURIComponent(time instanceof Date ? time.toJSON() : time)}`;
 
 /** Throws unless all messages belong to the stream or prefix, and their offsets increase between `after` and `before`. */
 async function pageIn<V>(response: Reply, name: string, after?: string, before?: string): Promise<Page<V>> {
@@ -126,8 +135,9 @@ async function pageIn<V>(response: Reply, name: string, after?: string, before?:
 }
 
 /** Outside JSON streams, nodes send `base64` instead of `value`. */
-export const envelopeOf = <V>({ stream, offset, value, base64 }: ReturnType<typeof JSON.parse>): Envelope<V> => ({
+export const envelopeOf = <V>({ stream, offset, time, value, base64 }: ReturnType<typeof JSON.parse>): Envelope<V> => ({
   stream,
   offset,
+  ...(time && { time: new Date(time) }),
   value: base64 ? Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)) : value,
 });

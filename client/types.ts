@@ -1,4 +1,7 @@
 /** The client's public types. See docs/client.md for examples. */
+import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './groupTypes.ts';
+
+export type * from './groupTypes.ts';
 
 /** Options for `connect()`. */
 export interface Options {
@@ -62,6 +65,8 @@ export interface Session<T> {
   listGroups(options?: CallOptions): Promise<GroupSummary[]>;
   /** Describes one consumer group. Fails with GROUP_NOT_FOUND if it does not exist. */
   describeGroup(name: string, options?: CallOptions): Promise<GroupStatus>;
+  /** Returns a handle for an operator's calls to a consumer group, without contacting a node. */
+  group(name: string): Group;
   /**
    * Returns a handle for a named stream, such as `chat/tea`, without contacting a node. A name that ends in `/*` stands for all
    * streams below it, and `*` for all streams; these can only be read. The client's codec does not apply to named streams.
@@ -103,14 +108,23 @@ export interface NamedStream<V> {
    * Appends one or more values atomically, and creates the stream if it is missing. Resolves with the stream's new tail, which is
    * the offset of the last value. Retries never create a duplicate. Concurrent calls may be committed in any order.
    */
-  append(values: readonly V[], options?: AppendOptions & Pick<Append, 'expected'>): Promise<string>;
+  append(values: readonly V[], options?: AppendOptions & Pick<Append, 'expected' | 'timers'>): Promise<string>;
+  /**
+   * Sets a timer that appends the value exactly once when it is due, and creates the stream if it is missing. It replaces a pending
+   * timer of the same name. Resolves with the name. Default name: the `key`, or else a generated one.
+   */
+  schedule(value: V, options: AppendOptions & Due & { readonly name?: string }): Promise<string>;
+  /** Cancels a timer, if it is still pending. */
+  cancel(timer: string, options?: AppendOptions): Promise<void>;
+  /** Lists the pending timers, the next to fire first. */
+  timers(options?: CallOptions): Promise<PendingTimer<V>[]>;
   /** Iterates over the messages that the stream has now, oldest first. Fails with STREAM_NOT_FOUND if it does not exist. */
   read(options?: StreamReadOptions): AsyncIterable<Envelope<V>>;
   /**
    * Iterates over the existing messages, then over new ones, until the stream or the client is closed. Reconnects automatically.
    * While it waits for new messages, 25 seconds are added to `timeoutMs`.
    */
-  follow(options?: CallOptions & Pick<StreamReadOptions, 'after'>): AsyncIterable<Envelope<V>>;
+  follow(options?: CallOptions & Pick<StreamReadOptions, 'after' | 'since'>): AsyncIterable<Envelope<V>>;
   /** Deletes the stream. Retries share an idempotency key, so they spare a stream that was created again in the meantime. */
   delete(options?: CallOptions): Promise<void>;
 }
@@ -140,6 +154,8 @@ export interface ListedStream {
   readonly ttl_seconds?: number;
   readonly expires_at?: string;
   readonly forked_from?: string;
+  /** The number of pending timers, if there are any. */
+  readonly timers?: number;
 }
 /** The totals of all streams whose names begin with `folder`, which ends in `/`. */
 export interface ListedFolder extends Pick<ListedStream, 'messages' | 'bytes'> {
@@ -150,8 +166,10 @@ export interface ListedFolder extends Pick<ListedStream, 'messages' | 'bytes'> {
 /** One stream's part of `appendAll()`. */
 export interface Append {
   readonly stream: string;
-  /** At least one value: either JSON values or `Uint8Array`s that are not empty. */
-  readonly values: readonly unknown[];
+  /** Either JSON values or `Uint8Array`s that are not empty. There must be at least one, unless there are `timers`. */
+  readonly values?: readonly unknown[];
+  /** The timers to set, by name. `null` cancels one. A value has at most 4 KiB as JSON, and a write at most 1,000 timers. */
+  readonly timers?: Readonly<Record<string, (Due & { readonly value: unknown }) | null>> | undefined;
   /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
   readonly expected?: string | undefined;
   /**
@@ -161,11 +179,23 @@ export interface Append {
   readonly keep?: boolean | undefined;
 }
 
+/** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */
+export type Due =
+  | { readonly at: Date | string; readonly afterMs?: never }
+  | { readonly afterMs: number; readonly at?: never };
+export interface PendingTimer<V> {
+  readonly name: string;
+  readonly at: Date;
+  readonly value: V;
+}
+
 /** A message of a named stream. */
 export interface Envelope<V> {
   readonly stream: string;
   /** The message's position. Offsets increase along the log, and can be compared as strings. */
   readonly offset: string;
+  /** When the leader appended it. Messages from before log format 6 have no time. */
+  readonly time?: Date;
   readonly value: V;
 }
 
@@ -243,81 +273,6 @@ export interface StreamOptions extends CallOptions {
   /** Called each time more values have been committed. */
   readonly progress?: (done: Tally) => void;
 }
-/** Options for `consume()`. If you omit a setting of the group, an existing group keeps its value. */
-export interface WorkerOptions {
-  /** The stream that the group reads, or a prefix such as `orders/*`. It cannot be changed later. */
-  readonly streams: string;
-  /** Where a new group starts in the streams that already exist. Default: `'start'`. */
-  readonly from?: 'start' | 'now' | undefined;
-  /** The group's setting for how long a silent worker keeps its messages, from 1,000 to 600,000 ms. Default: 30,000 ms. */
-  readonly leaseMs?: number | undefined;
-  /** The group's setting for how long a stream waits after a failure. It doubles with each further one. Default: 1,000 ms. */
-  readonly backoffMs?: number | undefined;
-  /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 2 to 100, or 0 for no limit. Default: 10. */
-  readonly tries?: number | undefined;
-  /** The most messages in one lease, up to 1,000. With 1, a handler can read its own earlier results. Default: 100. */
-  readonly max?: number | undefined;
-  /** How many streams this consumer works on at once. Default: 1. */
-  readonly concurrency?: number | undefined;
-  /** Timeout for one call of the handler, after which the message fails. Default: 300,000 ms. */
-  readonly handlerMs?: number | undefined;
-  /** The name that the group's status shows for this consumer's leases. Default: `HOSTNAME:PID` on Node, a random name elsewhere. */
-  readonly worker?: string | undefined;
-}
-/**
- * Handles one message, and may return results, which are appended in the write that acknowledges it. A result without values is
- * left out. If it throws, the message is
- * delivered again after a back-off. The results must fit in one write: just under 4 MiB, 100 streams, and 9,999 values and streams.
- */
-// biome-ignore lint/suspicious/noConfusingVoidType: a handler without results need not return anything
-export type Handler<V> = (message: Delivery<V>) => Promise<readonly Append[] | void> | readonly Append[] | void;
-/** A message that a worker is to handle. */
-export interface Delivery<V> extends Envelope<V> {
-  /** The number of the lease. Later leases have higher numbers, so other systems can use it as a fencing token. */
-  readonly lease: number;
-  /** How many leases on this stream have failed since the group last made progress in it. */
-  readonly failures: number;
-  /** Aborts if the lease is lost, `handlerMs` passes, or `close()` stops waiting. The worker then goes on without the handler. */
-  readonly signal: AbortSignal;
-}
-/** A running consumer, as returned by `consume()`. */
-export interface Consumer {
-  /**
-   * Resolves when the consumer has stopped. Rejects if it cannot go on, for example because a right or the group is missing; that
-   * error also goes to `notice`. Outages do not end a consumer.
-   */
-  readonly done: Promise<void>;
-  /**
-   * Finishes and acknowledges the current messages, gives the others back, and returns `done`, so a handler must not await it.
-   * Rejects with TIMEOUT if an acknowledgement takes longer than the client's `timeoutMs`.
-   */
-  stop(): Promise<void>;
-}
-/** A consumer group's settings and progress, with the field names of `GET /v1/groups`. */
-export interface GroupSummary {
-  readonly group: string;
-  readonly streams: string;
-  readonly lease_ms: number;
-  readonly backoff_ms: number;
-  readonly tries: number;
-  /** `lag` counts unacknowledged messages, `leased` and `backing_off` streams, and `dead` the messages in `dead/GROUP`. */
-  readonly lag: number;
-  readonly leased: number;
-  readonly backing_off: number;
-  readonly dead: number;
-}
-/** A group with the 20 streams that lag most, its 500 oldest leases, and the 500 back-offs with the most failures. */
-export type GroupStatus = GroupSummary & Readonly<Record<'behind' | 'leases' | 'backoffs', readonly GroupPosition[]>>;
-/** A group's progress in one stream. `failures` and `error` are about its first unacknowledged message. */
-export interface GroupPosition {
-  readonly stream: string;
-  readonly lag: number;
-  /** The worker that holds the lease, or null if there is no lease. */
-  readonly worker: string | null;
-  readonly failures: number;
-  readonly error?: string;
-  readonly waits_for_archive?: boolean;
-}
 /** Options for `read()` and `follow()`. */
 export interface ReadOptions extends CallOptions {
   /** Start after the message with this id. Cannot be combined with `last`. Default: start at the oldest message in the log. */
@@ -340,6 +295,10 @@ export interface StreamReadOptions extends CallOptions {
    * Default: start at the beginning, and fail with OFFSET_GONE if messages have been trimmed.
    */
   readonly after?: string | undefined;
+  /** Start at the first message from this time on. Cannot be combined with `after` or `last`. */
+  readonly since?: Date | string | undefined;
+  /** Stop before the first message from this time on. Cannot be combined with `last`. */
+  readonly until?: Date | string | undefined;
   /** Read only the newest messages, at most this many (1 or more). Cannot be combined with `after` or a prefix. */
   readonly last?: number | undefined;
   /** With `last`, read the messages before this offset instead of the newest. An empty result means that there are no older ones. */

@@ -160,7 +160,7 @@ export class Ingress {
     const waitsFor = request.lamportTime ?? 0;
     const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
     const lane = this.#laneOf(request.lane);
-    const isTooEarly = request.isStreams && this.#format < formatOfStreams;
+    const isTooEarly = request.isStreams && this.#format < (request.format ?? formatOfStreams);
     const refusal =
       (isTooEarly ? formatTooOld(this.#format) : null) ??
       lane?.failure ??

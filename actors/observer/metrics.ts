@@ -197,6 +197,7 @@ export class Metrics {
   /** A client's write counts only at the node that took it, so the sum over all nodes is the total. */
   #countStreamWrite({ tag, steps: [step] }: LoggedWrite): void {
     if (step?.head.kind === 'copy') this.#count('copied_bytes', bytesOf(step.messages));
+    if (tag.origin === 0 && step?.head.kind === 'append') this.#count('timers_fired', 1);
     if (!step || tag.origin !== this.#input.self) return;
     const { head } = step;
     if (head.kind === 'refused')

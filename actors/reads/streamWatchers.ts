@@ -30,7 +30,7 @@ export class StreamWatchers {
         // A node whose log was replaced may learn of a stream's changes only from a checkpoint (R34).
         else if (head.kind === 'checkpoint') for (const { row } of head.streams) this.#wake(row.id, null);
         else if (head.kind === 'append') {
-          this.#wake(head.id, { at, previous: head.previous, earlier: head.earlier, messages });
+          this.#wake(head.id, { at, previous: head.previous, earlier: head.earlier, messages, time: head.time });
           this.#wake('', null);
           for (let end = head.name.indexOf('/'); end >= 0; end = head.name.indexOf('/', end + 1))
             this.#wake(head.name.slice(0, end + 1), null);

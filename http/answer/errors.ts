@@ -54,7 +54,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'Named streams need log format 5, and timers and job control format 6. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,
@@ -247,6 +247,7 @@ export const errors = {
   },
   STREAM_LIMIT: { status: 403, error: 'Stream limit reached', hint: 'Delete streams that are no longer needed.' },
   STREAM_FULL: { status: 403, error: 'Stream full', hint: 'Continue in a new stream.' },
+  TIMER_LIMIT: { status: 403, error: 'Timer limit reached', hint: 'Cancel timers, or wait until some have fired.' },
   OFFSET_CONFLICT: {
     status: 409,
     error: 'Offset conflict',
@@ -282,6 +283,11 @@ export const errors = {
     status: 403,
     error: 'Group limit reached',
     hint: 'Delete consumer groups that are no longer needed. A token with write=dead/GROUP can create only that group.',
+  },
+  LETTER_LIMIT: {
+    status: 403,
+    error: 'Too many letters in progress',
+    hint: 'Wait for the replays to finish, or replay or discard the oldest dead letters. Then repeat this call.',
   },
   LEASE_LOST: {
     status: 409,

@@ -27,7 +27,9 @@ const aboutNodes = ['/cluster', '/incidents', '/leader', '/state', '/lamport_tim
 const toChange: readonly Right[] = ['admin'];
 const each = (method: string, paths: readonly string[], needs: readonly Right[]) =>
   paths.map((path) => [`${method} ${path}`, needs] as const);
-const groupCalls = ['claim', 'ack', 'fail', 'renew'].map((call) => `/v1/groups/:name/${call}`);
+const groupCalls = ['claim', 'ack', 'fail', 'renew', 'pause', 'resume', 'retry', 'replay', 'discard'].map(
+  (call) => `/v1/groups/:name/${call}`,
+);
 
 const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('GET', ['/metrics'], rights),
@@ -41,7 +43,7 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('PATCH', ['/cluster'], toChange),
   // The handlers of these routes check the rights to each stream that a call names.
   ...['GET', 'PUT', 'DELETE'].flatMap((method) => each(method, ['/v1/stream/*name', '/v1/groups/:name'], [])),
-  ...each('GET', ['/v1/streams', '/v1/groups', '/v1/socket'], []),
+  ...each('GET', ['/v1/streams', '/v1/timers/*name', '/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
   ...each('POST', ['/v1/stream/*name', '/v1/append', ...groupCalls], []),
 ]);
 

@@ -1,5 +1,11 @@
 /** Parses the JSON bodies of calls to consumer groups. Pure. */
-import type { ClaimRequest, PutGroupRequest, ReceiptRequest } from '../../actors/protocol/groups/requests.ts';
+import type {
+  ClaimRequest,
+  ControlRequest,
+  Failure,
+  PutGroupRequest,
+  ReceiptRequest,
+} from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/protocol/groups/rows.ts';
 import { maxTextBytes, nameError, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
@@ -7,7 +13,9 @@ import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from '../request/json.ts';
+import { parseOffset } from '../request/offsets.ts';
 import { nameIn } from '../request/query.ts';
+import type { Choice } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
 
 /** The requests that a worker can make with a receipt. */
@@ -35,6 +43,9 @@ class Fields {
     this.error ??= new HttpError('PARAMETER_INVALID', detail);
     return null;
   }
+  has(name: string): boolean {
+    return this.#members.has(name);
+  }
   raw(name: string): string | undefined {
     const json = this.#members.get(name);
     return json === 'null' ? undefined : json;
@@ -42,6 +53,17 @@ class Fields {
   text(name: string): string | null {
     const value = parsed(this.raw(name)) ?? null;
     return value === null || typeof value === 'string' ? value : this.fail(`"${name}" must be a string`);
+  }
+  boolean(name: string): boolean {
+    const value = parsed(this.raw(name)) ?? false;
+    return (typeof value === 'boolean' ? value : this.fail(`"${name}" must be true or false`)) ?? false;
+  }
+  /** Here `null` is an error. A stream's name that came out as null must not turn a call into one for all streams. */
+  stream(): string | null {
+    if (!this.has('stream')) return null;
+    const name = this.text('stream') ?? '';
+    const error = nameError(name);
+    return error ? this.fail(`"stream" is invalid: ${error}`) : name;
   }
   integer(name: string, min: number, max: number, accepted = `an integer from ${min} to ${max}`): number | null {
     const value = parsed(this.raw(name)) ?? null;
@@ -51,7 +73,7 @@ class Fields {
 }
 
 export function putRequestIn(name: string, body: Buffer): PutGroupRequest | HttpError {
-  const fields = new Fields(body, ['streams', 'from', 'lease_ms', 'backoff_ms', 'tries']);
+  const fields = new Fields(body, ['streams', 'from', 'lease_ms', 'backoff_ms', 'max_backoff_ms', 'tries']);
   const streams = fields.text('streams') ?? '';
   const fault = streamsError(name, streams);
   if (fault) fields.fail(fault);
@@ -62,6 +84,7 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
   const settings = {
     leaseMs: fields.integer('lease_ms', minLeaseMs, maxWaitMs),
     backoffMs: fields.integer('backoff_ms', 0, maxWaitMs),
+    maxBackoffMs: fields.integer('max_backoff_ms', 0, groupLimits.maxBackoffMs),
     tries: fields.integer('tries', 0, maxTries, acceptedTries),
   };
   if (settings.tries && settings.tries < minTries) fields.fail(`"tries" must be ${acceptedTries}`);
@@ -84,21 +107,44 @@ export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | Ht
   return fields.error ?? { worker, max };
 }
 
-export interface ReceiptCall {
+export function controlledStreamIn(action: ControlRequest['action'], body: Buffer): string | null | HttpError {
+  const fields = new Fields(body, ['stream']);
+  const stream = fields.stream();
+  if (stream === null && action === 'retry') fields.fail('"stream" must name the stream whose back-off is to end');
+  return fields.error ?? stream;
+}
+
+export function choiceIn(body: Buffer): Choice | HttpError {
+  const fields = new Fields(body, ['stream', 'letter']);
+  const letter = fields.has('letter') ? parseOffset(fields.text('letter') ?? '') : null;
+  if (letter === undefined) fields.fail('"letter" must be the offset of a dead letter');
+  const stream = fields.stream();
+  return fields.error ?? { stream, letter: letter ?? null };
+}
+
+export interface ReceiptCall extends Required<Failure> {
   readonly receipt: Receipt;
-  readonly error: string | null;
   readonly appends: readonly Step<AppendRequest>[];
 }
-const receiptFields = { renew: ['receipt'], ack: ['receipt', 'appends'], fail: ['receipt', 'appends', 'error'] };
+const receiptFields = {
+  renew: ['receipt'],
+  ack: ['receipt', 'appends'],
+  fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent'],
+};
 
 export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | HttpError {
   const fields = new Fields(body, receiptFields[kind]);
   const receipt = parseReceipt(fields.text('receipt') ?? '');
   if (!receipt) fields.fail('"receipt" must be a receipt from a claim');
   const error = fields.text('error');
+  const retryAfterMs = fields.integer('retry_after_ms', 0, groupLimits.maxBackoffMs);
+  const isPermanent = fields.boolean('permanent');
+  if (isPermanent && retryAfterMs !== null) fields.fail('a permanent failure cannot have "retry_after_ms"');
   const json = fields.raw('appends');
   const list = json ? (elementsOf(json) ?? fields.fail('"appends" must be a list')) : [];
   if (!receipt || !list || fields.error) return fields.error as HttpError;
   const appends = appendsOf(list, { otherOperations: 1 });
-  return appends instanceof HttpError ? appends : { receipt, error: error && shortened(error), appends };
+  return appends instanceof HttpError
+    ? appends
+    : { receipt, error: error && shortened(error), retryAfterMs, isPermanent, appends };
 }

@@ -55,6 +55,11 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   nothingReady: ['INTERNAL', 'has no message to deliver'], // A claim goes on waiting instead.
   leaseLost: ['LEASE_LOST', 'no longer has the lease that this receipt belongs to'],
   receiptInvalid: ['PARAMETER_INVALID', 'has no message that matches this receipt'],
+  streamNotInGroup: ['STREAM_NOT_FOUND', 'does not read this stream, or the stream does not exist'],
+  tooManyLetters: [
+    'LETTER_LIMIT',
+    `cannot take more letters, because ${groupLimits.takenLetters} wait for their replay, or lie behind an older dead letter`,
+  ],
 };
 
 export function groupFailureOf(reason: GroupRefusalReason, group: string): HttpError {

@@ -1,7 +1,7 @@
 /** A committed lease at the node that claimed it: reads its messages, and encodes them for the worker or as a dead letter. */
 import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
-import { mustRunAlone } from '../../actors/protocol/groups/decide.ts';
 import { Delivery, type LeasedMessage, type Outcome } from '../../actors/protocol/groups/delivery.ts';
+import { mustRunAlone, pointAfterLetter } from '../../actors/protocol/groups/leases.ts';
 import {
   deadLettersOf,
   type GroupRow,
@@ -16,6 +16,7 @@ import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { Task } from '../../actors/protocol/task.ts';
 import { envelopeFieldsOf } from '../streams/values.ts';
+import { letterOf, originalOf } from './letters.ts';
 import { receiptText } from './receipts.ts';
 
 export class GrantedLease {
@@ -41,8 +42,12 @@ export class GrantedLease {
       const view = streams.view();
       // A trim may overtake a read, so a failed read is repeated if the log's start has moved since.
       if (view.kind === 'trouble' || view.start === failedAt) return { kind: 'unreadable' };
-      const row = view.table.get(this.#stream.id);
-      if (!row || row.isDeleted) return null;
+      const own = view.table.get(this.#stream.id);
+      if (!own || own.isDeleted) return null;
+      const { letter } = this.#position;
+      const group = view.table.groups.get(this.#group.id);
+      if (letter && !group?.letters.isReplaying(letter)) return { kind: 'lost', upTo: this.#position };
+      const row = (letter && view.table.get(group?.letters.stream ?? 0)) || own;
       const asked = { row, start: view.start };
       const range = delivery.nextRange(asked);
       const chunks = range.after < range.tail ? yield* fetch(range) : [];
@@ -56,9 +61,10 @@ export class GrantedLease {
   /** The members of the lease as JSON, without the braces around them. */
   fieldsWith(messages: readonly LeasedMessage[]): string {
     const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
-    const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(message)}}`);
+    const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(this.#pointAfter(message))}}`);
     const [group, position] = [this.#group, this.#position];
-    const terms = `"lease_ms":${group.leaseMs}${mustRunAlone(group, position) ? ',"alone":true' : ''}`;
+    const marks = (mustRunAlone(group, position) ? ',"alone":true' : '') + (position.letter ? ',"replayed":true' : '');
+    const terms = `"lease_ms":${group.leaseMs}${marks}`;
     return `"lease":${this.#number},${receipt(position)},"failures":${position.failures},${terms},"messages":[${list}]`;
   }
 
@@ -75,6 +81,8 @@ export class GrantedLease {
   /** The write that moves past messages which no worker gets, and says so in the group's dead letters (R56, R57). */
   skip(outcome: Extract<Outcome, { readonly kind: 'dead' | 'lost' }>): Step<StreamRequest>[] {
     const { count, failures, error } = this.#position;
+    // Somebody has deleted the letter, so there is nothing to tell.
+    if (outcome.kind === 'lost' && this.#position.letter) return [this.#ack(this.#pointAfter(outcome.upTo))];
     const letter =
       outcome.kind === 'dead'
         ? `{${this.#fieldsOf(outcome.message)},"failures":${failures},"error":${JSON.stringify(error)}}`
@@ -86,7 +94,7 @@ export class GrantedLease {
     };
     const head = { kind: 'append', ...target, close: false, producer: null, seq: null, expected: null } as const;
     return [
-      this.#ack(outcome.kind === 'dead' ? outcome.message : outcome.upTo),
+      this.#ack(this.#pointAfter(outcome.kind === 'dead' ? outcome.message : outcome.upTo)),
       { head, messages: [Buffer.from(letter)] },
     ];
   }
@@ -97,7 +105,12 @@ export class GrantedLease {
   #ack(point: Point): Step<StreamRequest> {
     return { head: { kind: 'ack', group: this.#group.id, receipt: this.#receiptAt(point) }, messages: [] };
   }
-  #fieldsOf({ offset, value }: LeasedMessage): string {
-    return envelopeFieldsOf({ row: this.#stream, offset, value });
+  #pointAfter(message: Point): Point {
+    const { letter } = this.#position;
+    return letter ? pointAfterLetter(this.#position, letter) : message;
+  }
+  #fieldsOf({ offset, count, time, value }: LeasedMessage): string {
+    const message = { row: this.#stream, offset, count, time, value };
+    return (this.#position.letter && originalOf(letterOf(message))) || envelopeFieldsOf(message);
   }
 }

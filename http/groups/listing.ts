@@ -1,78 +1,70 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 
 import type { StreamsView } from '../../actors/facade.ts';
-import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
+import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
+import { timeText } from '../request/times.ts';
+import { firstOf } from '../streams/listingPage.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
+import { openCountOf } from './letters.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
 
 export const shownStreams = 20;
-/** The limit for the list of leases, and for that of back-offs. */
+/** The limit for each of the lists of leases, back-offs and pauses. */
 export const shownPositions = 500;
 
-export const settingsOf = ({ name, streams, leaseMs, backoffMs, tries }: GroupRow): object => ({
+export const settingsOf = ({ name, streams, leaseMs, backoffMs, maxBackoffMs, tries, isPaused }: GroupRow): object => ({
   group: name,
   streams,
   lease_ms: leaseMs,
   backoff_ms: backoffMs,
   tries,
+  max_backoff_ms: maxBackoffMs,
+  paused: isPaused,
 });
-
-/** The number of dead letters and notes of lost messages that the group has written. */
-export function deadCountOf({ table }: StreamsView, { row }: Group): number {
-  const letters = table.named(deadLettersOf(row.name));
-  return letters && !letters.isDeleted ? letters.count : 0;
-}
 
 const summaryOf = (view: StreamsView, group: Group): object => ({
   ...settingsOf(group.row),
   lag: group.lag,
   leased: group.leased,
   backing_off: group.backingOff,
-  dead: deadCountOf(view, group),
+  dead: openCountOf(view, group),
+  replaying: group.letters.replaying,
+  paused_streams: group.pausedStreams,
 });
 
-/** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
-export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
-  let kept: T[] = [];
-  let worst: T | undefined;
-  for (const item of items) {
-    if (worst !== undefined && compare(item, worst) >= 0) continue;
-    if (kept.push(item) < 2 * count) continue;
-    kept = kept.sort(compare).slice(0, count);
-    worst = kept.at(-1);
-  }
-  return kept.sort(compare).slice(0, count);
-}
-
-/** The streams with the most lag, the oldest leases, and the back-offs with the most failures. */
+/** The streams with the most lag, the oldest leases, the back-offs with the most failures, and the oldest paused streams. */
 export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Group) {
-  const [leased, waiting]: [Position[], Position[]] = [[], []];
+  const [leased, waiting, paused]: [Position[], Position[], Position[]] = [[], [], []];
   for (const position of group.positions.values()) {
-    if (leased.length + waiting.length === group.leased + group.backingOff) break;
+    if (leased.length + waiting.length + paused.length === group.leased + group.backingOff + group.pausedStreams) break;
     if (position.lease) leased.push(position);
     if (position.isBackingOff) waiting.push(position);
+    if (position.isPaused) paused.push(position);
   }
-  const shown = ({ stream, lease, failures, error, isBackingOff }: Position) => ({
+  const shown = ({ stream, lease, failures, error, isBackingOff, backoff, isPaused }: Position) => ({
     stream: table.get(stream)?.name,
     lag: group.lags.get(stream) ?? 0,
     worker: lease?.worker ?? null,
     failures,
     ...(error !== null && { error }),
     ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
+    ...(isBackingOff && backoff && { retry_at: timeText(backoff.until) }),
+    ...(isPaused && { paused: true }),
   });
   const behind = firstOf(group.lags, shownStreams, (a, b) => b[1] - a[1] || a[0] - b[0]);
   return {
     behind: behind.map(([id]) => shown(group.positionIn(id))),
     leases: firstOf(leased, shownPositions, (a, b) => (a.lease?.number ?? 0) - (b.lease?.number ?? 0)).map(shown),
     backoffs: firstOf(waiting, shownPositions, (a, b) => b.failures - a.failures || a.stream - b.stream).map(shown),
+    pauses: firstOf(paused, shownPositions, (a, b) => a.stream - b.stream).map(shown),
   };
 }
 

@@ -6,8 +6,9 @@ import type { AddRoute, Method } from '../auth/routeRights.ts';
 import { nameAccepted, namePattern } from '../auth/tokenFile.ts';
 import type { Edge } from '../edge.ts';
 import { postClaim } from './claimRoute.ts';
+import { listLetters, postLetters } from './letterRoutes.ts';
 import { getGroup, listGroups } from './listing.ts';
-import { deleteGroup, postReceipt, putGroup } from './writes.ts';
+import { deleteGroup, postControl, postReceipt, putGroup } from './writes.ts';
 
 type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
 
@@ -17,6 +18,12 @@ export const groupCalls: readonly (readonly [method: Method, pattern: string, ha
   ['POST', '/v1/groups/:name/claim', postClaim],
   ['POST', '/v1/groups/:name/fail', (edge, ctx, name) => postReceipt(edge, ctx, name, 'fail')],
   ['POST', '/v1/groups/:name/renew', (edge, ctx, name) => postReceipt(edge, ctx, name, 'renew')],
+  ['POST', '/v1/groups/:name/pause', (edge, ctx, name) => postControl(edge, ctx, name, 'pause')],
+  ['POST', '/v1/groups/:name/resume', (edge, ctx, name) => postControl(edge, ctx, name, 'resume')],
+  ['POST', '/v1/groups/:name/retry', (edge, ctx, name) => postControl(edge, ctx, name, 'retry')],
+  ['POST', '/v1/groups/:name/replay', (edge, ctx, name) => postLetters(edge, ctx, name, true)],
+  ['POST', '/v1/groups/:name/discard', (edge, ctx, name) => postLetters(edge, ctx, name, false)],
+  ['GET', '/v1/groups/:name/dead', listLetters],
   ['GET', '/v1/groups/:name', getGroup],
   ['PUT', '/v1/groups/:name', putGroup],
   ['DELETE', '/v1/groups/:name', deleteGroup],

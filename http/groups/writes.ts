@@ -1,5 +1,6 @@
-/** Creating, changing and deleting a group, and `ack`, `fail` and `renew`. Each is one write, together with its results (R54). */
+/** Creating, changing, pausing and deleting a group, and `ack`, `fail` and `renew`. Each is one write, together with its results (R54). */
 
+import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
 import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
@@ -8,8 +9,8 @@ import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
-import { denialToAppend, notKept, offsetsOf } from '../streams/transactions.ts';
-import { putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
+import { denialToAppend, outcomeOf } from '../streams/transactions.ts';
+import { controlledStreamIn, putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor } from './calls.ts';
 import { settingsOf } from './listing.ts';
 
@@ -31,19 +32,39 @@ export async function deleteGroup(edge: WriteNeeds, ctx: Exchange, name: string)
   if (call && (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'deleteGroup', group })))) sendNothing(ctx);
 }
 
+export async function postControl(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  name: string,
+  action: ControlRequest['action'],
+): Promise<void> {
+  const call = await callOf(edge, ctx, { isKeyed: true });
+  if (!call) return;
+  const stream = controlledStreamIn(action, call.body);
+  if (stream instanceof HttpError) return refuse(ctx, stream);
+  if (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'control', group, action, stream }))) sendNothing(ctx);
+}
+
 export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string, kind: ReceiptKind): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
   const wanted = receiptCallIn(kind, call.body);
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
-  const { receipt, error, appends } = wanted;
+  const { receipt, error, retryAfterMs, isPermanent, appends } = wanted;
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
   const before = leaseMsOf(edge, name);
-  const result = await writeTo(edge, ctx, name, call, (group) => ({ kind, group, receipt, error }), appends);
+  const result = await writeTo(
+    edge,
+    ctx,
+    name,
+    call,
+    (group) => ({ kind, group, receipt, error, retryAfterMs, isPermanent }),
+    appends,
+  );
   if (!result) return;
   if (kind === 'renew') return sendJson(ctx, 200, { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });
-  sendJson(ctx, 200, { offsets: offsetsOf(appends, result.at + 1), not_kept: await notKept(edge, appends, result) });
+  sendJson(ctx, 200, await outcomeOf(edge, appends, result, 1));
 }
 
 /** The setting may change before or after a renewal, so the caller takes the shorter time. */

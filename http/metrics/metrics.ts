@@ -198,6 +198,7 @@ export const counterHelps: Readonly<Record<string, string>> = {
   elections_started: 'Elections in which this node was a candidate.',
   batches_stored: 'Batches written to the log.',
   copied_bytes: 'Bytes of kept streams that were copied to the end of the log, to outlive retention.',
+  timers_fired: 'Timers that have fired. Every node counts all of them.',
   fsyncs: 'Log writes that were synced to disk.',
   peer_frames_sent: 'Frames sent to peers.',
   peer_frames_received: 'Frames received from peers.',

@@ -1,7 +1,7 @@
 /** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be 100,000 of them. */
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
-import { deadCountOf } from '../groups/listing.ts';
+import { openCountOf } from '../groups/letters.ts';
 import { type Family, gauge } from './prometheus.ts';
 
 /** The gauges have no value while this node does not know all streams. */
@@ -32,8 +32,19 @@ export function streamFamilies(streams: StreamsFacade, { streamWrites }: Metrics
     },
     byGroup('group_lag', 'Messages that the consumer group has not acknowledged.', ({ lag }) => lag),
     byGroup('group_leases', 'Streams that a worker of the consumer group holds.', ({ leased }) => leased),
-    byGroup('group_dead_letters', 'Dead letters and notes of lost messages in the stream dead/GROUP.', (group, view) =>
-      deadCountOf(view, group),
+    byGroup(
+      'group_dead_letters',
+      'Dead letters and notes of lost messages that are neither replayed nor discarded.',
+      (group, view) => openCountOf(view, group),
     ),
+    byGroup('group_replaying', 'Dead letters that wait to be handled again.', ({ letters }) => letters.replaying),
+    byGroup('group_backoffs', 'Streams that wait after a failure.', ({ backingOff }) => backingOff),
+    byGroup('group_paused', 'Whether the whole consumer group is paused.', ({ row }) => Number(row.isPaused)),
+    byGroup(
+      'group_paused_streams',
+      'Streams that are paused in the consumer group.',
+      ({ pausedStreams }) => pausedStreams,
+    ),
+    gauge('timers', 'Timers that are pending.', view.kind === 'view' ? view.table.timers.size : null),
   ];
 }

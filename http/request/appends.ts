@@ -1,15 +1,17 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { maxStreamsInWrite, nameError } from '../../actors/protocol/streams/limits.ts';
+import { maxStreamsInWrite, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
+import { noTimers } from '../../actors/protocol/streams/timers.ts';
 import { HttpError } from '../answer/errors.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
 import { parseOffset } from './offsets.ts';
+import { timersIn } from './timers.ts';
 
 export type Appends = readonly Step<AppendRequest>[];
 
-const fields = ['stream', 'values', 'base64', 'expected', 'keep'];
+const fields = ['stream', 'values', 'base64', 'expected', 'keep', 'timers'];
 const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
 
 export function appendsIn(body: Buffer): Appends | HttpError {
@@ -32,6 +34,8 @@ export function appendsOf(list: readonly string[], { otherOperations = 0 } = {})
       return invalid(`append ${i + 1}: its stream is named twice`);
     steps.push(step);
   }
+  if (steps.reduce((sum, { head }) => sum + (head.timers?.length ?? 0), 0) > timerLimits.inWrite)
+    return new HttpError('BATCH_TOO_LARGE', `a write changes at most ${timerLimits.inWrite} timers`);
   const count = steps.reduce((sum, { messages }) => sum + 1 + messages.length, otherOperations);
   if (count <= maxMessagesInWrite) return steps;
   return new HttpError(
@@ -55,16 +59,19 @@ function appendIn(element: string): Step<AppendRequest> | string {
     text === undefined ? null : text === '-1' ? noMessage : typeof text === 'string' ? parseOffset(text) : undefined;
   if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
-  const isJson = members.has('values');
+  const timers = members.has('timers') ? timersIn(members.get('timers') as string) : noTimers;
+  if (typeof timers === 'string') return timers;
+  const isJson = !members.has('base64');
+  if (timers.length > 0 && !isJson) return 'only a JSON stream can have timers';
   const messages = isJson
-    ? elementsOf(members.get('values'))?.map((value) => Buffer.from(value))
+    ? elementsOf(members.get('values') ?? '[]')?.map((value) => Buffer.from(value))
     : decodedAll(parsed(members.get('base64')));
-  if (!messages?.length || isJson === members.has('base64'))
+  if (!messages || messages.length + timers.length === 0 || (!isJson && members.has('values')))
     return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
   const contentType = isJson ? 'application/json' : 'application/octet-stream';
   const ifMissing = { keep };
   return {
-    head: { kind: 'append', name, contentType, ifMissing, expected, close: false, producer: null, seq: null },
+    head: { kind: 'append', name, contentType, ifMissing, expected, close: false, producer: null, seq: null, timers },
     messages,
   };
 }

@@ -25,6 +25,9 @@ export function checkedJson(body: Buffer): string | HttpError {
 export const parsed = (json: string | undefined): unknown =>
   json?.[0] === '"' && !json.includes('\\') ? json.slice(1, -1) : json && JSON.parse(json);
 
+/** JSON has line breaks only between its tokens, so removing them changes no value. */
+export const oneLine = (json: string): string => json.replace(/[\r\n][ \t]*/g, '');
+
 /** The elements of valid JSON, or undefined if it is not an array. */
 export const elementsOf = (json: string | undefined): string[] | undefined =>
   json?.[0] === '[' ? partsOf(json) : undefined;

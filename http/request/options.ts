@@ -25,7 +25,7 @@ interface Rules {
 const noQuery: Rules = { dropped: /\?&*([^=&]+)/ };
 const local: Rules = { dropped: /[?&](consistency)=linearizable/, hint: 'This endpoint shows what this node knows.' };
 /** The protocol ignores unknown parameters, but these would seem to limit what a write affects. */
-const position = /[?&](offset|before|last)=/;
+const position = /[?&](offset|before|last|since|until)=/;
 const several: Rules = {
   headers: keys,
   hint: 'Set "expected" and "keep" on each append in the body. To give a stream other settings, create it with PUT first.',
@@ -39,7 +39,10 @@ const rulesByRoute: Readonly<Record<string, Rules>> = {
   ...each(['POST /chaos/revive', 'POST /chaos/heal'], noQuery),
   ...each(['GET /cluster', 'GET /leader', 'GET /state', 'GET /lamport_time'], local),
   'GET /append': { headers: [], hint: 'To give each frame an idempotency key, use the session parameter.' },
-  'POST /v1/groups/:name/renew': { headers: keys },
+  ...each(
+    ['renew', 'pause', 'resume', 'retry'].map((call) => `POST /v1/groups/:name/${call}`),
+    { headers: keys },
+  ),
   'PUT /v1/stream/*name': { headers: [...settingHeaders, 'Stream-Closed'], dropped: position },
   'POST /v1/stream/*name': { headers: all, dropped: position },
   'DELETE /v1/stream/*name': {

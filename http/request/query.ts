@@ -94,6 +94,12 @@ export function integerOf(
   return new HttpError('PARAMETER_INVALID', `${name} must be an integer from ${min} to ${max}`);
 }
 
+export function booleanOf(query: Query, name: string, otherwise: boolean): boolean | HttpError {
+  const text = query.get(name) ?? `${otherwise}`;
+  if (text === 'true' || text === 'false') return text === 'true';
+  return new HttpError('PARAMETER_INVALID', `${name} must be true or false`);
+}
+
 export const defaultTimeoutMs = 10_000;
 export const maxTimeoutMs = 60_000;
 

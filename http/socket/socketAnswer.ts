@@ -5,10 +5,15 @@ import { answerRecord } from './frames.ts';
 
 /** The other headers are instructions for browsers and caches, which never see a record. */
 const sentHeaders: ReadonlyMap<string, string> = new Map(
-  ['Lamport-Time', 'Log-Id', 'Stream-Id', 'Stream-Next-Offset', 'Stream-Up-To-Date', 'Stream-Closed'].map((name) => [
-    name,
-    name.toLowerCase(),
-  ]),
+  [
+    'Lamport-Time',
+    'Log-Id',
+    'Stream-Id',
+    'Stream-Next-Offset',
+    'Stream-Up-To-Date',
+    'Stream-Closed',
+    'Stream-Time-Range',
+  ].map((name) => [name, name.toLowerCase()]),
 );
 
 export interface AnswerSink {

@@ -94,6 +94,10 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   forkBeyondTail: ['HEADER_INVALID', 'cannot be created, because Stream-Fork-Offset is beyond the end of its source'],
   tooManyStreams: ['STREAM_LIMIT', `cannot be created, because the limit is ${streamLimits.streams} streams`],
   forkTooDeep: ['STREAM_LIMIT', `cannot be created, because forks go at most ${streamLimits.forkDepth} deep`],
+  tooManyTimers: [
+    'TIMER_LIMIT',
+    `cannot have more timers, because the limit for all streams is ${streamLimits.timers}`,
+  ],
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };
 

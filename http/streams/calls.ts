@@ -18,6 +18,7 @@ export type WriteNeeds = Pick<Edge, 'node' | 'access' | 'limits' | 'bodyRoom' | 
 export interface Result {
   /** The first logged operation and its time. There is no operation if the write repeated an idempotency key. */
   readonly head: Operation | undefined;
+  readonly steps: readonly Step<Operation>[] | undefined;
   readonly at: Lamport;
   /** The client's next Lamport token. */
   readonly token: Lamport;
@@ -38,7 +39,7 @@ export async function write(
   if (outcome.kind === 'trouble') return refusalOf(outcome);
   const head = outcome.steps?.[0]?.head;
   const last = outcome.firstLamport + (head?.kind === 'refused' ? 0 : outcome.count - 1);
-  return { head, at: outcome.firstLamport, token: nextToken(options.lamportTime, last) };
+  return { head, steps: outcome.steps, at: outcome.firstLamport, token: nextToken(options.lamportTime, last) };
 }
 
 /** If the write fails without a logged result, this answers the client and resolves to undefined. */

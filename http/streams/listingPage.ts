@@ -47,3 +47,16 @@ export function pageOf(rows: Iterable<StreamRow>, { prefix, after, limit, hasFol
   }
   return entries.sort(byName).slice(0, limit);
 }
+
+/** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
+export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
+  let kept: T[] = [];
+  let worst: T | undefined;
+  for (const item of items) {
+    if (worst !== undefined && compare(item, worst) >= 0) continue;
+    if (kept.push(item) < 2 * count) continue;
+    kept = kept.sort(compare).slice(0, count);
+    worst = kept.at(-1);
+  }
+  return kept.sort(compare).slice(0, count);
+}

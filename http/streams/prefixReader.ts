@@ -20,12 +20,20 @@ export class PrefixReader implements Reader {
   readonly isAtEnd = false;
   readonly #streams: StreamsFacade;
   readonly #prefix: string;
+  readonly #upTo: Lamport;
   #view: StreamsView;
   offset: Lamport;
   /** The entries up to this index are all at or before `offset`. Null until it has been searched for. */
   #index: Index | null = null;
 
-  constructor(streams: StreamsFacade, view: StreamsView, prefix: string, after: Lamport) {
+  constructor(
+    streams: StreamsFacade,
+    view: StreamsView,
+    prefix: string,
+    after: Lamport,
+    upTo = Number.POSITIVE_INFINITY,
+  ) {
+    this.#upTo = upTo;
     this.#streams = streams;
     this.#prefix = prefix;
     this.#view = view;
@@ -33,7 +41,7 @@ export class PrefixReader implements Reader {
   }
 
   get isUpToDate(): boolean {
-    return this.offset >= this.#view.commit;
+    return this.offset >= Math.min(this.#view.commit, this.#upTo);
   }
   get mayNeedArchive(): boolean {
     const { start, localStart } = this.#view;
@@ -63,7 +71,8 @@ export class PrefixReader implements Reader {
       if (!last) return this.refresh() ?? (this.offset + 1 < this.#view.start ? this.next() : unreadable);
       const all = batches.flatMap((batch) => this.#messagesIn(batch));
       const messages = firstPiece(all);
-      this.offset = messages.length < all.length ? (messages.at(-1)?.offset ?? 0) : last.endLamport;
+      this.offset =
+        messages.length < all.length ? (messages.at(-1)?.offset ?? 0) : Math.min(last.endLamport, this.#upTo);
       this.#index = batches.findLast(({ endLamport }) => endLamport <= this.offset)?.endIndex ?? index;
       if (messages.length > 0) return messages;
       for (const { bytes } of batches) scanned += bytes.length;
@@ -130,8 +139,9 @@ export class PrefixReader implements Reader {
         const isWanted = head.kind === 'append' && head.name.startsWith(this.#prefix);
         const row = isWanted ? table.get(head.id) : undefined;
         offset++;
-        for (const value of messages)
-          if (++offset > this.offset && row && !row.isDeleted) found.push({ row, offset, value });
+        for (const [i, value] of messages.entries())
+          if (++offset > this.offset && offset <= this.#upTo && isWanted && row && !row.isDeleted)
+            found.push({ row, offset, value, time: head.time, count: head.earlier + 1 + i });
       }
     }
     return found;

@@ -2,7 +2,8 @@
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError } from '../answer/errors.ts';
 import { parseOffset } from '../request/offsets.ts';
-import { integerOf, type Query } from '../request/query.ts';
+import { booleanOf, integerOf, type Query } from '../request/query.ts';
+import { aTime, parseTime } from '../request/times.ts';
 
 export interface ReadQuery {
   readonly offset: Lamport | 'first' | 'last' | 'now';
@@ -14,15 +15,13 @@ export interface ReadQuery {
   /** For scrollback: this many messages before `before`. */
   readonly last: number | undefined;
   readonly before: Lamport;
+  /** Wall times in milliseconds. The range includes `since`, but not `until`. */
+  readonly since: number | undefined;
+  readonly until: number | undefined;
 }
 
 const maxLast = 1_000;
 const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
-
-function booleanOf(query: Query, name: string, otherwise: boolean): boolean | HttpError {
-  const text = query.get(name) ?? `${otherwise}`;
-  return text === 'true' || text === 'false' ? text === 'true' : invalid(`${name} must be true or false`);
-}
 
 export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpError {
   const text = query.get('offset') ?? '-1';
@@ -31,7 +30,16 @@ export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpEr
     return invalid('offset must be -1, first, last, now, or an offset from an earlier response');
   const live = query.get('live');
   if (live !== undefined && live !== 'long-poll' && live !== 'sse') return invalid('live must be long-poll or sse');
-  if (live && !query.has('offset')) return invalid('a live read needs an offset');
+  // An unescaped plus in a time's zone arrives as a space.
+  const [since, until] = ['since', 'until'].map((name) => parseTime(query.get(name)?.replace(' ', '+')));
+  if ((query.has('since') && since === undefined) || (query.has('until') && until === undefined))
+    return invalid(`since and until must each be ${aTime}`);
+  if (since !== undefined && (query.has('offset') || query.has('last')))
+    return invalid('since excludes offset and last');
+  if (until !== undefined && (live || query.has('last') || offset === 'last'))
+    return invalid('until excludes live and last');
+  if ((since ?? 0) > (until ?? Number.POSITIVE_INFINITY)) return invalid('since must not be later than until');
+  if (live && !query.has('offset') && since === undefined) return invalid('a live read needs an offset');
   const [hasEnvelopes, touches] = [booleanOf(query, 'envelope', false), booleanOf(query, 'touch', true)];
   if (hasEnvelopes instanceof HttpError) return hasEnvelopes;
   if (touches instanceof HttpError) return touches;
@@ -43,5 +51,15 @@ export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpEr
   if (isPrefix && (count > 0 || offset === 'last')) return invalid('only a single stream can be read from its end');
   if (isPrefix && query.get('touch') === 'true') return invalid('a prefix read cannot restart a time to live');
   if (count > 0 && (!hasEnvelopes || query.has('offset'))) return invalid('last needs envelope=true, and no offset');
-  return { offset, live, cursor: query.get('cursor'), hasEnvelopes, touches, last: count || undefined, before };
+  return {
+    offset,
+    live,
+    cursor: query.get('cursor'),
+    hasEnvelopes,
+    touches,
+    last: count || undefined,
+    before,
+    since,
+    until,
+  };
 }

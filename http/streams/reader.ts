@@ -45,8 +45,19 @@ export interface Reader {
 /** Yields each range that must be read from the disk, and is resumed with what was found there. */
 export type Reading<Result> = Generator<StreamRange, Result | HttpError, readonly StreamChunk[]>;
 
+export async function readWith<Result>(streams: StreamsFacade, reading: Reading<Result>): Promise<Result | HttpError> {
+  let step = reading.next();
+  while (!step.done) {
+    const chunks = await streams.read(step.value);
+    if ('kind' in chunks) return refusalOf(chunks);
+    step = reading.next(chunks);
+  }
+  return step.value;
+}
+
 export class StreamReader implements Reader {
   readonly #streams: StreamsFacade;
+  readonly #readBytes: number;
   row: StreamRow;
   #parts: readonly Part[];
   offset: Lamport;
@@ -54,7 +65,8 @@ export class StreamReader implements Reader {
   #fresh: StreamChunk[] = [];
   #freshBytes = 0;
 
-  constructor(streams: StreamsFacade, view: StreamsView, row: StreamRow, after: Lamport) {
+  constructor(streams: StreamsFacade, view: StreamsView, row: StreamRow, after: Lamport, readBytes = pieceBytes) {
+    this.#readBytes = readBytes;
     this.#streams = streams;
     this.row = row;
     this.#parts = partsOf(view.table, row);
@@ -100,15 +112,8 @@ export class StreamReader implements Reader {
   }
 
   /** Returns the next messages. The list is empty only if the reader is up to date. */
-  async next(): Promise<readonly StreamMessage[] | HttpError> {
-    const reading = this.reading();
-    let step = reading.next();
-    while (!step.done) {
-      const chunks = await this.#streams.read(step.value);
-      if ('kind' in chunks) return refusalOf(chunks);
-      step = reading.next(chunks);
-    }
-    return step.value;
+  next(): Promise<readonly StreamMessage[] | HttpError> {
+    return readWith(this.#streams, this.reading());
   }
 
   /** `next` without promises, so that the simulator can run it in virtual time. */
@@ -148,7 +153,7 @@ export class StreamReader implements Reader {
   *#read(row: StreamRow): Reading<readonly StreamChunk[]> {
     const before = this.#streams.view();
     if (before.kind === 'trouble') return refusalOf(before);
-    const range = rangeFor(before.table.get(row.id) ?? row, this.offset, before.start, pieceBytes);
+    const range = rangeFor(before.table.get(row.id) ?? row, this.offset, before.start, this.#readBytes);
     const chunks = range.after < range.tail ? yield range : [];
     if (!hasGapBefore(chunks[0], this.offset)) return chunks;
     const view = this.#streams.view();

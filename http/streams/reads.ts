@@ -10,12 +10,22 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { offsetText } from '../request/offsets.ts';
 import { parseQuery, timeoutOf } from '../request/query.ts';
-import { answer, beginAnswer, etagOf, isUnchanged, pieceHeaders, positionHeaders, streamHeaders } from './answers.ts';
+import {
+  answer,
+  beginAnswer,
+  etagOf,
+  isUnchanged,
+  pieceHeaders,
+  positionHeaders,
+  setHeaders,
+  streamHeaders,
+} from './answers.ts';
 import { type LiveNeeds, longPoll, sendEvents } from './live.ts';
 import { PrefixReader } from './prefixReader.ts';
 import { type Reader, StreamReader } from './reader.ts';
 import { type ReadQuery, readQueryOf } from './readQuery.ts';
 import { messagesBefore } from './scrollback.ts';
+import { offsetBefore } from './timeSearch.ts';
 import { bodyOf, envelopes, type Form } from './values.ts';
 import { rowIn, viewFor } from './views.ts';
 
@@ -34,13 +44,18 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
   if (typeof offset === 'number' && offset > view.commit)
     return refuse(ctx, new HttpError('PARAMETER_INVALID', `the log has not reached the offset ${offsetText(offset)}`));
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
-  if (isPrefix) {
-    const after = offset === 'first' ? firstIn(view) : typeof offset === 'number' ? offset : view.commit;
-    return read(edge, ctx, new PrefixReader(streams, view, name.slice(0, -1), after), envelopes, wanted);
-  }
-  const row = rowIn(view, name);
+  const row = isPrefix ? null : rowIn(view, name);
   if (row instanceof HttpError) return refuse(ctx, row);
-  if (ctx.req.method === 'HEAD') return describe(ctx, row);
+  if (row && ctx.req.method === 'HEAD') return describe(ctx, row);
+  const range = await rangeOf(streams, view, row, wanted);
+  if (range instanceof HttpError) return refuse(ctx, range);
+  const { offset: start = offset, upTo } = range;
+  // Nodes of 0.8.0 ignore `since` and `until`, so a client needs a sign that they were applied.
+  if ((wanted.since ?? wanted.until) !== undefined) setHeaders(ctx, { 'Stream-Time-Range': 'true' });
+  if (!row) {
+    const after = start === 'first' ? firstIn(view) : typeof start === 'number' ? start : view.commit;
+    return read(edge, ctx, new PrefixReader(streams, view, name.slice(0, -1), after, upTo), envelopes, wanted);
+  }
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
     const messages = await messagesBefore(streams, view, row, wanted.before, wanted.last);
@@ -49,10 +64,21 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
     const headers = { ...streamHeaders(row, envelopes), ...positionHeaders(Math.max(0, next), false) };
     return answer(ctx, 200, headers, bodyOf(envelopes, messages));
   }
-  const after = await startOf(streams, view, row, offset);
+  const after = await startOf(streams, view, row, start);
   if (after instanceof HttpError) return refuse(ctx, after);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
-  return read(edge, ctx, new StreamReader(streams, view, row, after), form, wanted);
+  const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
+  return read(edge, ctx, new StreamReader(streams, view, part, after), form, wanted);
+}
+
+/** The offsets that `since` and `until` stand for. */
+async function rangeOf(streams: StreamsFacade, view: StreamsView, row: StreamRow | null, { since, until }: ReadQuery) {
+  const offset = since === undefined ? undefined : await offsetBefore(streams, view, row, since);
+  if (offset instanceof HttpError) return offset;
+  const end = until === undefined ? undefined : await offsetBefore(streams, view, row, until);
+  if (end instanceof HttpError) return end;
+  // Nobody knows the times of trimmed messages, so a range that may have some must run into them.
+  return { offset, upTo: end === 0 && !row?.settings.keep ? firstIn(view) : end };
 }
 
 const firstIn = ({ start }: StreamsView): Lamport => Math.max(0, start - 1);

@@ -10,6 +10,7 @@ import { optionCheck } from '../request/options.ts';
 import { nameOf, streamsPath } from './headers.ts';
 import { listStreams } from './listing.ts';
 import { getStream } from './reads.ts';
+import { listTimers } from './timers.ts';
 import { postAppend } from './transactions.ts';
 import { deleteStream, postStream, putStream } from './writes.ts';
 
@@ -48,8 +49,16 @@ export function directStreamRoute(edge: Edge, path: string): DirectRoute | undef
   return toOne((ctx) => named(edge, ctx, path, postStream));
 }
 
+function timersOf(edge: Edge, ctx: Context): Promise<void> | void {
+  const path = ctx.path.replace(/^\/v1\/timers\//, streamsPath);
+  if (/(?:\*|%2a)$/i.test(path))
+    return refuse(ctx, new HttpError('STREAM_NAME_INVALID', 'timers are listed for one stream'));
+  return named<Context>(edge, ctx, path, listTimers);
+}
+
 export function addStreamRoutes(add: AddRoute, edge: Edge): void {
   add('GET', '/v1/streams', (ctx) => listStreams(edge, ctx));
+  add('GET', '/v1/timers/*name', (ctx) => timersOf(edge, ctx));
   add('POST', '/v1/append', (ctx) => postAppend(edge, ctx));
   add('GET', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, getStream));
   add('PUT', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));

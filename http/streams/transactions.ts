@@ -1,5 +1,4 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
-import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -21,7 +20,7 @@ export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void>
   if (!result) return;
   const { head } = result;
   if (head?.kind === 'refused') return refuse(ctx, failureOf(head.reason as FailureReason, head.name, head.stream));
-  sendJson(ctx, 200, { offsets: offsetsOf(steps, result.at), not_kept: await notKept(edge, steps, result) });
+  sendJson(ctx, 200, await outcomeOf(edge, steps, result));
 }
 
 export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
@@ -35,11 +34,7 @@ const warned = new WeakSet<object>();
  * The streams for which `keep` had no effect, because they already existed without it. This is a notice rather than a refusal,
  * because replicas send `keep` with every append, and could never write to such a stream again.
  */
-export async function notKept(
-  { node, log }: WriteNeeds,
-  steps: Appends,
-  result: Result,
-): Promise<string[] | undefined> {
+async function notKept({ node, log }: WriteNeeds, steps: Appends, result: Result): Promise<string[] | undefined> {
   const asked = steps.filter(({ head }) => head.ifMissing?.keep);
   const table = asked.length > 0 ? await tableAfter(node, result) : undefined;
   const rows = asked.flatMap(({ head }) => table?.named(head.name) ?? []).filter(({ settings }) => !settings.keep);
@@ -53,11 +48,17 @@ export async function notKept(
   return rows.length > 0 ? rows.map(({ name }) => name) : undefined;
 }
 
-/** The new tail of each stream, given the time of the first append's operation. */
-export function offsetsOf(steps: Appends, firstAt: Lamport): string[] {
-  let offset = firstAt - 1;
-  return steps.map(({ messages }) => {
-    offset += 1 + messages.length;
-    return offsetText(offset);
+/** The answer to a write whose last steps are these appends. `others` counts the operations before them. */
+export async function outcomeOf(edge: WriteNeeds, appends: Appends, result: Result, others = 0): Promise<object> {
+  const needsTable = !result.steps && appends.some(({ messages }) => messages.length === 0);
+  const table = needsTable ? await tableAfter(edge.node, result) : undefined;
+  let end = result.at + others - 1;
+  const offsets = appends.map(({ head: { name }, messages }, i) => {
+    end += 1 + messages.length;
+    if (messages.length > 0) return offsetText(end);
+    // An append that only changes timers leaves the tail. If a repeat finds that it has moved since, it gets its own place in the log.
+    const logged = result.steps?.[others + i]?.head;
+    return offsetText(Math.min(end, logged?.kind === 'append' ? logged.previous : (table?.named(name)?.tail ?? end)));
   });
+  return { offsets, not_kept: await notKept(edge, appends, result) };
 }

@@ -5,6 +5,7 @@ import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { checkedJson, elementsOf } from '../request/json.ts';
 import { offsetText } from '../request/offsets.ts';
+import { timeText } from '../request/times.ts';
 
 const jsonType = 'application/json';
 export const isJson = (contentType: string): boolean =>
@@ -45,7 +46,7 @@ export function bodyOf(form: Form, messages: readonly StreamMessage[], { isFirst
 const envelopeOf = (message: StreamMessage): Buffer => Buffer.from(`{${envelopeFieldsOf(message)}}`);
 
 /** The members of a message's envelope as JSON, without the braces around them. */
-export function envelopeFieldsOf({ row, offset, value }: StreamMessage): string {
+export function envelopeFieldsOf({ row, offset, time, value }: StreamMessage): string {
   const content = isJson(row.settings.contentType) ? `"value":${value}` : `"base64":"${value.toString('base64')}"`;
-  return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${content}`;
+  return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${time > 0 ? `"time":"${timeText(time)}",` : ''}${content}`;
 }

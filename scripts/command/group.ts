@@ -1,41 +1,56 @@
-/** `distributed-log group NAME`: creates, changes or deletes a consumer group. */
+/** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { objectIn } from '../../client/failure.ts';
 import { groupPathOf } from '../../client/groupCalls.ts';
-import { LogError } from '../../client/node.ts';
 import { streamsError } from '../../http/groups/bodies.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
+import { actions, planAction } from './groupActions.ts';
 import { checkGroupName, type GroupSettings, wordsOfSettings } from './groups.ts';
-import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { hasCode, orUnsure, StreamCalls } from './streamCalls.ts';
 
-const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'tries'];
+const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'max-backoff-ms', 'tries'];
 const { minLeaseMs, maxWaitMs, minTries, maxTries } = groupLimits;
 
 export const group = clientCommand({
   word: 'group',
-  summary: 'create, change or delete a consumer group',
-  usage: 'NAME ([--streams STREAMS] [SETTING …] | --delete)',
+  summary: 'create, change, pause or delete a consumer group, or replay its dead letters',
+  usage: 'NAME ([--streams STREAMS] [SETTING …] | --delete | ACTION [--stream STREAM])',
   help: `Creates the group, or changes the settings that you give. Its streams cannot be changed.
 
   --streams STREAMS     one stream, or with 'orders/*' all streams below orders/; a new group needs this
   --from start|now      whether a new group gets the messages that exist already (default: start)
   --lease-ms N          how long a worker may hold messages without renewing its lease (default: ${defaultSettings.leaseMs})
   --backoff-ms N        how long a stream waits after a failure; it doubles each time (default: ${defaultSettings.backoffMs})
+  --max-backoff-ms N    the limit for that wait (default: ${defaultSettings.maxBackoffMs})
   --tries N             after N failures, a message goes to dead/NAME; with 0, never (default: ${defaultSettings.tries})
   --delete              permanently delete the group and its positions, but not its streams or dead letters
-  --json                print the settings as JSON, as PUT /v1/groups/NAME does`,
-  flags: ['delete'],
-  values: settingOptions,
+  --json                print the settings as JSON, as PUT /v1/groups/NAME does
+
+An ACTION applies to the whole group, unless you choose a stream or a letter:
+
+  --pause, --resume     stop or start granting leases
+  --retry               end a stream's back-off now
+  --replay              deliver dead letters again, to this group only
+  --discard             permanently give up on dead letters
+  --stream STREAM       only this stream
+  --letter OFFSET       only this dead letter`,
+  flags: ['delete', ...actions],
+  values: [...settingOptions, 'stream', 'letter'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const [name = '', ...more] = given.files;
     checkGroupName(name, 'NAME', given);
     for (const word of more) given.faults.push(`${word}: unexpected argument`);
-    for (const option of settingOptions) given.exclude('delete', option);
-    if (![...settingOptions, 'delete'].some((option) => given.has(option)))
+    const action = actions.find((each) => given.has(each));
+    const alone = action ?? 'delete';
+    for (const option of [...settingOptions, 'delete', ...actions]) if (option !== alone) given.exclude(alone, option);
+    if (!action && ![...settingOptions, 'delete'].some((option) => given.has(option)))
       given.faults.push('--streams, a setting or --delete: (nothing given)');
+    for (const option of action ? [] : ['stream', 'letter'].filter((each) => given.has(each)))
+      given.faults.push(`--${option}: needs an action, such as --replay`);
+    const act = action && planAction(name, action, given);
     const streams = given.text('streams');
     const fault = streams === undefined ? null : streamsError(name, streams);
     if (fault !== null) given.faults.push(fault.replace('"streams"', '--streams'));
@@ -45,16 +60,19 @@ export const group = clientCommand({
       from: given.oneOf('from', ['start', 'now']),
       lease_ms: given.integer('lease-ms', { min: minLeaseMs, max: maxWaitMs }),
       backoff_ms: given.integer('backoff-ms', { min: 0, max: maxWaitMs }),
+      max_backoff_ms: given.integer('max-backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
       tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
     };
     return async (context) => {
       try {
-        await withUpgradeHint(given.has('delete') ? remove(name, context) : put(name, wanted, context));
+        const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
+        await orUnsure(
+          change,
+          `${called} groups ${name}`,
+          context,
+          act || given.has('max-backoff-ms') ? 'job control' : undefined,
+        );
       } catch (error) {
-        const unsure = `The change may or may not have been made. To check: ${called} groups ${name}`;
-        if (context.signal.aborted) throw new ExitError('interrupted', unsure);
-        if (error instanceof LogError && error.outcome === 'unknown')
-          throw new ExitError('partly', `${error.message}\n${unsure}`);
         if (hasCode(error, 'GROUP_NOT_FOUND'))
           throw new ExitError('failed', `There is no group ${name}. To create it, add --streams.`);
         throw error;

@@ -4,7 +4,7 @@ import type { GroupSummary } from '../../client/node.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
 import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { withUpgradeHint } from './streamCalls.ts';
+import { StreamCalls, withUpgradeHint } from './streamCalls.ts';
 import { aligned } from './table.ts';
 import { visible } from './visible.ts';
 
@@ -17,18 +17,21 @@ export function checkGroupName(name: string, place: string, given: Arguments): v
 export const groups = clientCommand({
   word: 'groups',
   summary: 'show consumer groups and their lag',
-  usage: '[NAME]',
-  help: `Lists the groups. "lag" counts unacknowledged messages, "leased" and "backing off" count streams, and "dead" counts the
-messages in dead/NAME. With NAME, it also shows that group's settings and the 20 streams with the most lag.
+  usage: '[NAME [--dead]]',
+  help: `Lists the groups. "lag" counts unacknowledged messages, "leased" and "backing off" count streams, and "dead" the dead
+letters that are neither replayed nor discarded. With NAME, it also shows that group's settings and the 20 streams with the most lag.
 
+  --dead                list that group's dead letters instead
   --json                print a line of JSON for each group, as GET /v1/groups does`,
-  flags: [],
+  flags: ['dead'],
   values: [],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const [name, ...more] = given.files;
     if (name !== undefined) checkGroupName(name, 'NAME', given);
     for (const word of more) given.faults.push(`${word}: unexpected argument`);
+    if (given.has('dead') && name === undefined) given.faults.push('--dead: needs NAME');
+    if (given.has('dead')) return (context) => withUpgradeHint(listLetters(name as string, context), 'job control');
     return (context) => withUpgradeHint(name === undefined ? list(context) : show(name, context));
   },
 });
@@ -44,6 +47,9 @@ async function show(name: string, context: CommandContext): Promise<void> {
   const group = await context.log.describeGroup(name, { signal: context.signal });
   if (context.isJson) return context.out.say(`${JSON.stringify(group)}\n`);
   await context.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
+  for (const { stream } of group.pauses ?? []) await context.out.say(`${stream} is paused.\n`);
+  for (const { stream, retry_at } of group.behind)
+    if (retry_at) await context.out.say(`${stream} backs off until ${retry_at}.\n`);
   const rows = group.behind.map(({ stream, lag, failures, worker, error = '' }) => [
     stream,
     `${lag}`,
@@ -55,10 +61,29 @@ async function show(name: string, context: CommandContext): Promise<void> {
     await context.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
 }
 
+async function listLetters(name: string, context: CommandContext): Promise<void> {
+  const rows: string[][] = [];
+  for await (const { line, letter, stream = '', error, lost } of new StreamCalls(context).deadLetters(name)) {
+    if (context.isJson) await context.out.say(`${line}\n`);
+    else rows.push([letter, visible(`${stream}`), visible(lost ? `${lost} messages were trimmed` : `${error ?? ''}`)]);
+  }
+  if (rows.length > 0) await context.out.say(aligned([['letter', 'stream', 'error'], ...rows]));
+  else if (!context.isJson) context.warn(`The group ${name} has no dead letters.\n`);
+}
+
 const tableOf = (rows: readonly GroupSummary[]): string =>
   aligned([
     ['group', 'streams', 'lag', 'leased', 'backing off', 'dead'],
-    ...rows.map((row) => [row.group, row.streams, row.lag, row.leased, row.backing_off, row.dead].map(String)),
+    ...rows.map((row) =>
+      [
+        row.paused ? `${row.group} (paused)` : row.group,
+        row.streams,
+        row.lag,
+        row.leased,
+        row.backing_off,
+        row.dead,
+      ].map(String),
+    ),
   ]);
 
 export function wordsOfSettings({ group, lease_ms, backoff_ms, tries }: GroupSettings): string {

@@ -13,6 +13,7 @@ const commands: Readonly<Record<string, () => Promise<Command>>> = {
   append: async () => (await import('./append.ts')).append,
   read: async () => (await import('./read.ts')).read,
   streams: async () => (await import('./streams.ts')).streams,
+  timers: async () => (await import('./timers.ts')).timers,
   groups: async () => (await import('./groups.ts')).groups,
   group: async () => (await import('./group.ts')).group,
   status: async () => (await import('./status.ts')).status,

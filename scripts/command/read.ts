@@ -19,13 +19,17 @@ the rest and exits with 1.
                         A pipe takes more than its reader may use, so stop with --limit instead of head
   --after ID            start after this id, or in a stream after this offset
   --last N              start with the last N messages
+  --since TIME          in a stream, start at this time, such as 2030-01-31T14:00:00Z
+  --until TIME          in a stream, stop before this time
   --limit N             stop after N messages
   --follow              keep printing new messages until Ctrl-C
   --linearizable        include every write that was acknowledged before this read
-  --json                print ids and times too, in the NDJSON format of GET /messages; for a stream, its name and offsets`,
+  --json                print ids and times too, in the NDJSON format of GET /messages; for a stream, its name, offsets and times`,
   flags: ['follow', 'linearizable'],
-  values: ['stream', 'group', 'after', 'last', 'limit'],
+  values: ['stream', 'group', 'after', 'last', 'limit', 'since', 'until'],
   plan: (given) => {
+    for (const option of ['since', 'until'])
+      if (given.has(option) && !given.has('stream')) given.faults.push(`--${option}: needs --stream`);
     const group = given.text('group');
     if (group !== undefined) return planGroupRead(group, given);
     const stream = given.text('stream');

@@ -3,6 +3,7 @@ import { nameError } from '../../actors/protocol/streams/limits.ts';
 import type { StreamSource } from '../../client/streamCalls.ts';
 import { readStream } from '../../client/streamReader.ts';
 import { parseOffset } from '../../http/request/offsets.ts';
+import { aTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../arguments.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
@@ -12,6 +13,8 @@ import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
 interface Range {
   readonly after: string | undefined;
   readonly last: number | undefined;
+  readonly since: string | undefined;
+  readonly until: string | undefined;
   readonly follows: boolean;
 }
 
@@ -23,15 +26,20 @@ export function planStreamRead(name: string, given: Arguments): (context: Comman
   const [last, limit = Number.POSITIVE_INFINITY] = ['last', 'limit'].map((option) => given.integer(option));
   given.exclude('after', 'last');
   if (last !== undefined && name.endsWith('*')) given.faults.push('--last: needs a single stream');
-  const range = { after, last, follows: given.has('follow') };
-  return (context) => withUpgradeHint(print(name, range, limit, context));
+  const isTime = { test: (text: string) => parseTime(text) !== undefined };
+  const [since, until] = ['since', 'until'].map((option) => given.matching(option, aTime, isTime));
+  for (const option of ['after', 'last']) given.exclude('since', option);
+  for (const option of ['follow', 'last']) given.exclude('until', option);
+  const range = { after, last, since, until, follows: given.has('follow') };
+  const feature = (since ?? until) ? 'reads by time' : undefined;
+  return (context) => withUpgradeHint(print(name, range, limit, context), feature);
 }
 
 async function print(name: string, wanted: Range, limit: number, context: CommandContext): Promise<void> {
   const { source } = new StreamCalls(context);
   const { out, progress, signal } = context;
   let [count, isIncomplete] = [0, false];
-  for (let range = wanted; count < limit; range = { ...wanted, after: 'first', last: undefined }) {
+  for (let range = wanted; count < limit; range = { ...wanted, after: 'first', last: undefined, since: undefined }) {
     try {
       for await (const message of messagesIn(source, name, range, signal)) {
         progress.clear();
@@ -42,7 +50,7 @@ async function print(name: string, wanted: Range, limit: number, context: Comman
     } catch (error) {
       if (!hasCode(error, 'OFFSET_GONE')) throw error;
       context.warn('Older messages have been trimmed.\n');
-      isIncomplete ||= count > 0 || wanted.after !== undefined;
+      isIncomplete ||= count > 0 || (wanted.after ?? wanted.since ?? wanted.until) !== undefined;
     }
   }
   if (isIncomplete)
@@ -55,12 +63,17 @@ async function* messagesIn(
   range: Range,
   signal: AbortSignal,
 ): AsyncGenerator<StoredMessage> {
-  const { last, follows } = range;
+  const { last, since, until, follows } = range;
   let after = last === 0 ? 'now' : range.after;
   if (last || !follows)
-    for await (const message of readStream<Stored>(source, name, { ...(last ? { last } : { after }), signal }, false)) {
+    for await (const message of readStream<Stored>(
+      source,
+      name,
+      { ...(last ? { last } : { after, since, until }), signal },
+      false,
+    )) {
       yield message;
       after = message.offset;
     }
-  if (follows) yield* readStream<Stored>(source, name, { after, signal }, true);
+  if (follows) yield* readStream<Stored>(source, name, { after, since, signal }, true);
 }

@@ -1,6 +1,6 @@
 /** The messages of named streams as they were stored. Their JSON is not parsed, so large numbers stay exact. */
 import type { Envelope } from '../../client/node.ts';
-import { elementsOf, membersOf } from '../../http/request/json.ts';
+import { elementsOf, membersOf, oneLine } from '../../http/request/json.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { visible } from './visible.ts';
 
@@ -35,13 +35,10 @@ export function storedLine(message: StoredMessage, { isJson, out }: CommandConte
   return `${out.isTerminal ? visible(line, isJson) : line}\n`;
 }
 
-/** JSON has line breaks only between its tokens, so removing them changes no value. */
-const oneLine = (json: string): string => json.replace(/[\r\n][ \t]*/g, '');
-
-function jsonOf({ stream, offset, value }: StoredMessage): string {
+function jsonOf({ stream, offset, time, value }: StoredMessage): string {
   const content =
     typeof value === 'string' ? `"value":${oneLine(value)}` : `"base64":"${Buffer.from(value).toString('base64')}"`;
-  return `{"stream":${JSON.stringify(stream)},"offset":"${offset}",${content}}`;
+  return `{"stream":${JSON.stringify(stream)},"offset":"${offset}",${time ? `"time":"${time.toISOString()}",` : ''}${content}}`;
 }
 
 function textOf(value: Stored): string {

@@ -3,14 +3,23 @@
  *
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
+import { randomUUID } from 'node:crypto';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import { InvalidAnswer } from '../../client/errors.ts';
-import { listings } from '../../client/listings.ts';
-import { type GroupStatus, type GroupSummary, type ListedStream, LogError } from '../../client/node.ts';
+import { objectIn } from '../../client/failure.ts';
+import { groupPathOf } from '../../client/groupCalls.ts';
+import { askLines, listings } from '../../client/listings.ts';
+import {
+  type DeadLetter,
+  type GroupStatus,
+  type GroupSummary,
+  type ListedStream,
+  LogError,
+} from '../../client/node.ts';
 import type { Call } from '../../client/nodes.ts';
 import { rawSource } from '../../client/raw.ts';
 import type { Reply } from '../../client/request.ts';
-import { ask, deleteStream, type StreamSource } from '../../client/streamCalls.ts';
+import { ask, deleteStream, pathOf, type StreamSource } from '../../client/streamCalls.ts';
 import { readPages } from '../../client/streamReader.ts';
 import { Attempts } from '../../client/tries.ts';
 import { offsetText } from '../../http/request/offsets.ts';
@@ -18,7 +27,7 @@ import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { tokenAdvice } from './nodeCall.ts';
-import { parseWithStoredValues, type Stored } from './storedLines.ts';
+import { parseWithStoredValues, type Stored, storedIn } from './storedLines.ts';
 
 export interface StreamSettings {
   readonly stream: string;
@@ -28,8 +37,16 @@ export interface StreamSettings {
   readonly ttl_seconds?: number | undefined;
   readonly expires_at?: string | undefined;
 }
+/** A pending timer. Its value is the JSON text that was stored. */
+export interface SavedTimer {
+  readonly timer: string;
+  readonly at: string;
+  readonly value: string;
+}
 export interface Listing {
   readonly rows: readonly ListedStream[];
+  /** If they were asked for, the timers of each stream at the same commit, the next to fire first. */
+  readonly timers: ReadonlyMap<string, readonly SavedTimer[]>;
   /** The commit at which the rows were listed. */
   readonly offset: string;
 }
@@ -53,6 +70,8 @@ export const hasCode = (error: unknown, ...codes: readonly string[]): error is L
 export const isMissing = (error: unknown): boolean =>
   hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE', 'STREAM_REPLACED');
 
+const byDueTime = (a: SavedTimer, b: SavedTimer): number => Date.parse(a.at) - Date.parse(b.at);
+
 export class StreamCalls {
   readonly source: StreamSource;
   readonly #caller: Caller;
@@ -70,15 +89,67 @@ export class StreamCalls {
   }
 
   /** Asks for all streams at once, so that they are from one commit. The next page only shows that none was cut off. */
-  async list(): Promise<Listing> {
-    let rows: readonly ListedStream[] = [];
+  async list({ withTimers = false } = {}): Promise<Listing> {
+    const listing = await this.#list(false);
+    // Older nodes have no timers, and refuse a question about them.
+    return withTimers && listing.rows.some(({ timers }) => timers) ? this.#list(true) : listing;
+  }
+  async #list(withTimers: boolean): Promise<Listing> {
+    const [rows, timers] = [[] as ListedStream[], new Map<string, SavedTimer[]>()];
     for (let offset: string | undefined; ; ) {
-      const options = { after: rows.at(-1)?.stream ?? '', limit: streamLimits.streams, signal: this.#caller.signal };
-      const page = (await this.#explained(listings.listStreams(this.source, options))) as ListedStream[];
+      const after = rows.at(-1)?.stream ?? '';
+      const query = new URLSearchParams({
+        after,
+        limit: `${streamLimits.streams}`,
+        ...(withTimers && { timers: 'true' }),
+      });
+      const page = await this.#lines<ListedStream | (SavedTimer & { readonly stream: string })>(`/v1/streams?${query}`);
       offset ??= offsetText(this.source.memory.lamport); // The answer has moved the session to its commit.
-      rows = rows.concat(page);
-      if (page.length === 0) return { rows, offset };
+      for (const line of page) {
+        if ('timer' in line) timers.get(line.stream)?.push(line);
+        else if (rows.push(line) && withTimers && line.timers) timers.set(line.stream, []);
+      }
+      if (page.length > 0) continue;
+      for (const { stream, timers: count = 0 } of withTimers ? rows : [])
+        if ((timers.get(stream)?.sort(byDueTime).length ?? 0) !== count)
+          throw new LogError('UNREACHABLE', 'the list of timers was cut off');
+      return { rows, timers, offset };
     }
+  }
+  async listTimers(stream: string): Promise<SavedTimer[]> {
+    const timers: SavedTimer[] = [];
+    for (;;) {
+      const query = new URLSearchParams({ after: timers.at(-1)?.timer ?? '' });
+      const page = await this.#lines<SavedTimer>(`${pathOf(stream).replace('stream', 'timers')}?${query}`);
+      if (page.length === 0) return timers.sort(byDueTime);
+      timers.push(...page);
+    }
+  }
+  /** `timers` is the JSON text of an append's `timers`. */
+  async changeTimers(stream: string, timers: string): Promise<void> {
+    const body = `{"appends":[{"stream":${JSON.stringify(stream)},"timers":${timers}}]}`;
+    const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
+    await this.write({ path: '/v1/append', headers, body }, (_, text) => objectIn(text).offsets);
+  }
+  /** `line` is the letter's JSON as it was stored. */
+  async *deadLetters(group: string): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
+    const options = { signal: this.#caller.signal, parse: (line: string) => ({ ...JSON.parse(line), line }) };
+    for (let query = ''; ; ) {
+      const path = `${groupPathOf(group)}/dead${query}`;
+      const page = await this.#explained(
+        askLines<DeadLetter<unknown> & { line: string }>(this.source, path, options, 'letter'),
+      );
+      if (page.length === 0) return;
+      yield* page;
+      query = `?after=${page.at(-1)?.letter}`;
+    }
+  }
+  #lines<T>(path: string): Promise<T[]> {
+    const parse = (line: string): unknown => {
+      const fields = JSON.parse(line);
+      return 'timer' in fields ? { ...fields, value: storedIn(line) } : fields;
+    };
+    return this.#explained(askLines<T>(this.source, path, { signal: this.#caller.signal, parse }, 'stream'));
   }
   listGroups(): Promise<GroupSummary[]> {
     return this.#explained(listings.listGroups(this.source, { signal: this.#caller.signal }));
@@ -147,11 +218,24 @@ export class StreamCalls {
 /** Whether the error means that the release or the log format is from before named streams. */
 export const lacksStreams = (error: unknown): boolean => hasCode(error, 'NOT_FOUND', 'FORMAT_TOO_OLD');
 
-export const withUpgradeHint = <T>(work: Promise<T>): Promise<T> =>
+export const withUpgradeHint = <T>(work: Promise<T>, what = 'named streams'): Promise<T> =>
   work.catch((error: unknown) => {
     if (!lacksStreams(error)) throw error;
     throw new ExitError(
       'failed',
-      `This cluster does not support named streams yet. Restart all nodes with the new release, then run: ${called} upgrade`,
+      `This cluster does not support ${what} yet. Restart all nodes with the new release, then run: ${called} upgrade`,
     );
   });
+
+/** Tells the user how to find out what became of a change that was interrupted, or got no answer. */
+export async function orUnsure<T>(change: Promise<T>, check: string, { signal }: Caller, what?: string): Promise<T> {
+  try {
+    return await withUpgradeHint(change, what);
+  } catch (error) {
+    const unsure = `The change may or may not have been made. To check: ${check}`;
+    if (signal.aborted) throw new ExitError('interrupted', unsure);
+    if (error instanceof LogError && error.outcome === 'unknown')
+      throw new ExitError('partly', `${error.message}\n${unsure}`);
+    throw error;
+  }
+}

@@ -8,6 +8,7 @@ import type { Seen } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
 import type { NodeAnswer } from './nodes.ts';
 import { isMissing, StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { counted } from './streamsFile.ts';
 import { aligned } from './table.ts';
 
 export const streams = clientCommand({
@@ -53,6 +54,7 @@ function cellsOf(row: ListedStream): readonly string[] {
   const notes = [
     row.keep && 'kept',
     row.closed && 'closed',
+    row.timers && counted(row.timers, 'timer'),
     row.ttl_seconds !== undefined && `expires after ${row.ttl_seconds} s without use`,
     row.expires_at && `expires at ${row.expires_at}`,
     row.forked_from && `fork of ${row.forked_from}`,

@@ -39,6 +39,7 @@ import {
   settingsOf,
   streamsPathOf,
   type Totals,
+  timerLines,
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
 
@@ -106,7 +107,7 @@ async function replaceFile(path: string, first: Source, job: BackupJob): Promise
       if (drafts === maxDrafts)
         throw overtaken(path, `Streams were deleted before they could be saved, ${drafts} times in a row`);
       await remove(earlier);
-      [source, earlier] = [{ ...source, ...(await source.calls.list()) }, draft];
+      [source, earlier] = [{ ...source, ...(await source.calls.list({ withTimers: true })) }, draft];
     }
     await rename(draft.path, path);
     syncNames(dirname(path));
@@ -129,7 +130,7 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
       { ...job, target: { ...target, urls } },
       { isStale, touches: false, logId: logIdOf(job) },
     );
-    const listing = await calls.list();
+    const listing = await calls.list({ withTimers: true });
     const groups = (await calls.listGroups()).map(({ group }) => group);
     return { calls, rescue: view?.rescue?.next_id, groups, ...listing };
   };
@@ -155,6 +156,7 @@ interface Saved {
   readonly start: number;
   readonly end: number;
   readonly count: number;
+  readonly timers: number;
   readonly isTrimmed: boolean;
 }
 
@@ -186,6 +188,7 @@ async function writeDraft(draft: Draft, source: Source, earlier: Draft | undefin
 const totalsOf = ({ saved }: Draft): Totals => ({
   streams: saved.size,
   messages: [...saved.values()].reduce((sum, { count }) => sum + count, 0),
+  timers: [...saved.values()].reduce((sum, { timers }) => sum + timers, 0) || undefined,
 });
 
 interface Beginning {
@@ -218,7 +221,7 @@ async function beginningOf(row: ListedStream, calls: StreamCalls, earlier?: Draf
 async function writeStream(
   file: FileHandle,
   { row, page, isTrimmed }: Beginning,
-  { calls, offset }: Source,
+  { calls, offset, timers }: Source,
   earlier: Draft | undefined,
 ): Promise<Saved | undefined> {
   // A stream with later messages was still open at the offset.
@@ -240,5 +243,7 @@ async function writeStream(
     if (isMissing(error)) return undefined;
     throw error;
   }
-  return { start, end: (await file.stat()).size, count, isTrimmed };
+  const [{ size: end }, pending] = [await file.stat(), timers.get(row.stream) ?? []];
+  if (pending.length > 0) await file.appendFile(timerLines(pending));
+  return { start, end, count, timers: pending.length, isTrimmed };
 }

@@ -4,17 +4,19 @@
  *   {"log_id":"…","up_to":"<offset>"}                                           the header
  *   {"stream":"chat/7","content_type":"application/json","keep":false,"closed":false}
  *   {"offset":"<offset>","value":{"text":"hello"}}                              a message of the stream above
+ *   {"timer":"idle","at":"2030-01-31T09:00:00.000Z","value":"bye"}              its timers, the next to fire first
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break.
  */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../client/failure.ts';
+import { timersIn } from '../../http/request/timers.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { linesOf, type Reading } from './inputs.ts';
 import { InputFault, type Line } from './lines.ts';
 import { storedIn } from './storedLines.ts';
-import type { RawMessage, StreamSettings } from './streamCalls.ts';
+import type { RawMessage, SavedTimer, StreamSettings } from './streamCalls.ts';
 
 export const streamsPathOf = (path: string): string => `${path}.streams`;
 
@@ -31,11 +33,12 @@ export interface Header {
 export interface Totals {
   readonly streams: number;
   readonly messages: number;
+  readonly timers?: number | undefined;
 }
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
-export const wordsOfTotals = ({ streams, messages }: Totals): string =>
-  `${counted(streams, 'stream')} with ${counted(messages, 'message')}`;
+export const wordsOfTotals = ({ streams, messages, timers }: Totals): string =>
+  `${counted(streams, 'stream')} with ${counted(messages, 'message')}${timers ? ` and ${counted(timers, 'timer')}` : ''}`;
 
 export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
   `A backup does not hold consumer groups or their positions. After a restore, create these again: ${names.join(', ')}\n` +
@@ -64,6 +67,13 @@ export function messageLines({ content_type }: StreamSettings, messages: readonl
   return messages.map(({ offset, value }) => `{"offset":"${offset}",${contentOf(value)}}\n`).join('');
 }
 
+export const timerLines = (timers: readonly SavedTimer[]): string =>
+  timers.map(({ timer, at, value }) => `${JSON.stringify({ timer, at }).slice(0, -1)},"value":${value}}\n`).join('');
+
+/** The `timers` of an append. */
+export const timersJson = (timers: readonly SavedTimer[]): string =>
+  `{${timers.map(({ timer, at, value }) => `${JSON.stringify(timer)}:{"at":${JSON.stringify(at)},"value":${value}}`)}}`;
+
 /** Returns undefined if the file does not begin like a backup of streams. */
 export async function headerOf(path: string, reading: Reading): Promise<Header | undefined> {
   for await (const [line] of linesOf(path, reading)) {
@@ -79,6 +89,8 @@ export interface StreamPiece {
   readonly settings: StreamSettings;
   readonly values: readonly Buffer[];
   readonly isLast: boolean;
+  /** The last piece has the stream's timers. */
+  readonly timers: readonly SavedTimer[];
 }
 
 /** These keep a write below a node's limits for messages, bytes and JSON values. A larger message is a piece of its own. */
@@ -90,9 +102,11 @@ export async function* piecesIn(path: string, reading: Reading): AsyncGenerator<
   const parser = new StreamsParser(path);
   let settings: StreamSettings | undefined;
   let values: Buffer[] = [];
+  let timers: SavedTimer[] = [];
   let bytes = 0;
   function* endPiece(isLast: boolean): Generator<StreamPiece> {
-    if (settings) yield { settings, values, isLast };
+    if (settings) yield { settings, values, isLast, timers: isLast ? timers : [] };
+    if (isLast) timers = [];
     [values, bytes] = [[], 0];
   }
   for await (const lines of linesOf(path, reading)) {
@@ -100,6 +114,10 @@ export async function* piecesIn(path: string, reading: Reading): AsyncGenerator<
       if ('stream' in entry) {
         yield* endPiece(true);
         settings = entry;
+        continue;
+      }
+      if ('timer' in entry) {
+        timers.push(entry);
         continue;
       }
       const { value } = entry;
@@ -117,6 +135,7 @@ class StreamsParser {
   readonly #names = new Set<string>();
   #lineNumber = 0;
   #messages = 0;
+  #timers = 0;
   #lastOffset = '';
   #isComplete = false;
 
@@ -125,11 +144,11 @@ class StreamsParser {
   }
 
   /** Returns undefined for the header, the trailer and a blank line. */
-  parse({ number, text }: Line): StreamSettings | RawMessage | undefined {
+  parse({ number, text }: Line): StreamSettings | RawMessage | SavedTimer | undefined {
     this.#lineNumber = number;
     if (number === 1 || text.trim() === '') return undefined;
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
-    const fields: Partial<StreamSettings & Totals & { offset: unknown }> = objectIn(text);
+    const fields: Partial<StreamSettings & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
     if (isSettings(fields)) {
       if (this.#names.has(fields.stream)) throw this.#fault('this stream is in the file twice');
       this.#names.add(fields.stream);
@@ -137,13 +156,24 @@ class StreamsParser {
       return settingsOf(fields);
     }
     if (fields.streams !== undefined) {
-      const found = { streams: this.#names.size, messages: this.#messages };
-      if (fields.streams !== found.streams || fields.messages !== found.messages)
+      const found = { streams: this.#names.size, messages: this.#messages, timers: this.#timers };
+      if (
+        fields.streams !== found.streams ||
+        fields.messages !== found.messages ||
+        (fields.timers ?? 0) !== found.timers
+      )
         throw this.#fault(`the totals do not match the file, which has ${wordsOfTotals(found)}`);
       this.#isComplete = true;
       return undefined;
     }
-    const { offset } = fields;
+    const { offset, timer, at } = fields;
+    if (typeof timer === 'string' && typeof at === 'string' && this.#names.size > 0) {
+      const saved = { timer, at, value: `${storedIn(text.trim()) ?? ''}` };
+      const checked = saved.value ? timersIn(timersJson([saved])) : 'a timer needs a value';
+      if (typeof checked === 'string') throw this.#fault(checked);
+      this.#timers++;
+      return saved;
+    }
     const value = this.#names.size > 0 && typeof offset === 'string' ? storedIn(text.trim()) : undefined;
     if (typeof offset !== 'string' || !value?.length)
       throw this.#fault('this is neither a stream nor a message of one');

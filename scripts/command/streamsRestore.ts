@@ -3,6 +3,9 @@
  *
  * What a stream already has is compared instead of written, and every append expects the tail that the previous one left. So
  * an interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
+ *
+ * A stream's timers are set right after its messages, because they keep it from expiring. They are set in the order of the file, so
+ * its pending timers and its extra messages together tell how many an earlier run has set.
  */
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -15,7 +18,14 @@ import { resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { isPipe } from './inputs.ts';
 import type { RestoreJob } from './jobs.ts';
-import { isMissing, parallelStreams, StreamCalls, type StreamSettings, withUpgradeHint } from './streamCalls.ts';
+import {
+  isMissing,
+  parallelStreams,
+  type SavedTimer,
+  StreamCalls,
+  type StreamSettings,
+  withUpgradeHint,
+} from './streamCalls.ts';
 import {
   counted,
   headerOf,
@@ -25,6 +35,7 @@ import {
   settingsOf,
   streamsPathOf,
   type Totals,
+  timersJson,
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
 
@@ -32,6 +43,7 @@ interface Saved {
   readonly settings: StreamSettings;
   readonly count: number;
   readonly digest: string;
+  readonly timers: readonly SavedTimer[];
 }
 export interface StreamsPlan {
   readonly calls: StreamCalls;
@@ -47,6 +59,11 @@ const notNew = (name: string): ExitError =>
 const haveSameSettings = (one: StreamSettings, other: StreamSettings): boolean =>
   jsonLine(settingsOf(one)) === jsonLine(settingsOf(other));
 const addTo = (digest: Hash, value: Buffer): Hash => digest.update(`${value.length} `).update(value);
+/** How many of a stream's timers are pending or have fired, if the backup has `count` messages of it. */
+const timersSetIn = ({ messages, timers = 0 }: ListedStream, count: number): number =>
+  timers + Math.max(messages - count, 0);
+/** A write of this many timers stays below the limit for its size. */
+const timersInWrite = 500;
 
 /** Checks the file and the cluster before anything is written. Returns undefined if the backup has no streams. */
 export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefined> {
@@ -56,24 +73,31 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const saved = new Map<string, Saved>();
   let [digest, count] = [createHash('sha256'), 0];
-  for await (const { settings, values, isLast } of piecesIn(path, job)) {
+  for await (const { settings, values, isLast, timers } of piecesIn(path, job)) {
     for (const value of values) addTo(digest, value);
     count += values.length;
     if (!isLast) continue;
-    saved.set(settings.stream, { settings, count, digest: digest.digest('base64') });
+    saved.set(settings.stream, { settings, count, digest: digest.digest('base64'), timers });
     [digest, count] = [createHash('sha256'), 0];
   }
   if (Array.isArray(header.groups)) job.warn(wordsOfUnsavedGroups(header.groups));
   if (saved.size === 0) return undefined;
   const calls = new StreamCalls(job);
   const { rows } = await withUpgradeHint(calls.list());
+  const existing = new Map(rows.map((row) => [row.stream, row]));
+  for (const [name, stream] of saved) {
+    // Only its timers have kept such a stream alive. Created with that time, it would expire before they are set.
+    const isOverdue = stream.timers.length > 0 && Date.parse(stream.settings.expires_at ?? '') <= Date.now();
+    if (!isOverdue || existing.get(name)?.expires_at) continue;
+    saved.set(name, { ...stream, settings: { ...stream.settings, expires_at: undefined } });
+    job.warn(`${name} is past its expiry time but has timers, so it is restored without that time.\n`);
+  }
   for (const row of rows) {
     const { settings } = saved.get(row.stream) ?? {};
     // A stream is closed last, so an earlier run may have left it open.
     if (!settings || !haveSameSettings({ ...row, closed: row.closed || settings.closed }, settings))
       throw notNew(row.stream);
   }
-  const existing = new Map(rows.map((row) => [row.stream, row]));
   return { calls, saved, existing, isStale: header.stale === true, beganAt: Date.now() };
 }
 
@@ -87,7 +111,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     if (plan.isStale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
     warn(
       'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +
-        'Not restored: producers, Stream-Seq, and the order between messages of different streams.\n',
+        'Not restored: producers, Stream-Seq, the times of messages, and the order between messages of different streams.\n',
     );
     return totals;
   } catch (error) {
@@ -110,7 +134,7 @@ async function writeStreams(plan: StreamsPlan, job: RestoreJob): Promise<void> {
   let writer: StreamWriter | undefined;
   let count = 0;
   for await (const piece of piecesIn(streamsPathOf(job.path), job)) {
-    const current = writer ?? new StreamWriter(piece.settings, plan);
+    const current = writer ?? new StreamWriter(piece.settings.stream, plan);
     writer = piece.isLast ? undefined : current;
     group.push(() => current.write(piece));
     if (!piece.isLast || group.length === parallelStreams) await writeGroup();
@@ -129,26 +153,34 @@ class StreamWriter {
   readonly #plan: StreamsPlan;
   /** The messages that an earlier run has written, and that have not been compared yet. */
   readonly #written: AsyncGenerator<Buffer, undefined> | undefined;
+  /** How many timers an earlier run has set. */
+  readonly #timersSet: number;
   /** Undefined until the stream exists. */
   #tail: string | undefined;
 
-  constructor(settings: StreamSettings, plan: StreamsPlan) {
-    const row = plan.existing.get(settings.stream);
-    this.#settings = settings;
+  constructor(name: string, plan: StreamsPlan) {
+    const row = plan.existing.get(name);
+    const saved = plan.saved.get(name);
+    if (!saved) throw new ExitError('failed', 'the backup of streams was changed while it was being restored');
+    this.#settings = saved.settings;
+    this.#timersSet = row ? timersSetIn(row, saved.count) : 0;
     this.#plan = plan;
     this.#written = row && valuesOf(row, plan.calls);
     this.#tail = row?.tail;
   }
 
-  async write({ values, isLast }: StreamPiece): Promise<void> {
+  async write({ values, isLast, timers }: StreamPiece): Promise<void> {
     const { stream, closed, expires_at } = this.#settings;
-    if (expires_at && mayHaveExpired(this.#settings, this.#plan)) return;
+    if (expires_at && !this.#tail && mayHaveExpired(this.#settings, this.#plan)) return;
     try {
       this.#tail ??= await this.#create();
       const missing = await this.#withoutWritten(values);
       if (missing.length > 0) this.#tail = await this.#append(missing, this.#tail);
       if (!isLast) return;
-      if ((await this.#written?.next())?.value) throw notNew(stream);
+      if (this.#timersSet > timers.length) throw notNew(stream);
+      if (timers.length === 0 && (await this.#written?.next())?.value) throw notNew(stream);
+      for (let from = this.#timersSet; from < timers.length; from += timersInWrite)
+        await this.#plan.calls.changeTimers(stream, timersJson(timers.slice(from, from + timersInWrite)));
       if (closed) await this.#send({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
     } catch (error) {
       if (!isMissing(error) || !mayHaveExpired(this.#settings, this.#plan)) throw error;
@@ -213,27 +245,30 @@ async function verify(plan: StreamsPlan, { progress }: RestoreJob): Promise<Tota
     );
   const rows = new Map((await calls.list()).rows.map((row) => [row.stream, row]));
   for (const name of rows.keys()) if (!saved.has(name)) throw notNew(name);
-  let [streams, messages] = [0, 0];
-  const check = async ({ settings, count, digest }: Saved): Promise<void> => {
+  let [streams, messages, allTimers] = [0, 0, 0];
+  const check = async ({ settings, count, digest, timers }: Saved): Promise<void> => {
     const row = rows.get(settings.stream);
-    const found = row && (await digestOf(row, calls));
+    const found = row && (await digestOf(row, calls, timers.length > 0 ? count : Number.POSITIVE_INFINITY));
     if (found === undefined && mayHaveExpired(settings, plan)) return;
     if (!row || found !== digest || !haveSameSettings(row, settings)) throw differs(settings.stream);
+    if (timers.length > 0 && timersSetIn(row, count) !== timers.length) throw differs(settings.stream);
     streams++;
+    allTimers += timers.length;
     messages += count;
     progress.tell(() => `verifying stream ${streams} of ${saved.size}`);
   };
   const all = [...saved.values()];
   for (let at = 0; at < all.length; at += parallelStreams)
     await Promise.all(all.slice(at, at + parallelStreams).map(check));
-  return { streams, messages };
+  return { streams, messages, timers: allTimers || undefined };
 }
 
-/** Returns undefined if the stream no longer exists. */
-async function digestOf(row: ListedStream, calls: StreamCalls): Promise<string | undefined> {
+/** The digest of the first `max` messages, or undefined if the stream no longer exists. */
+async function digestOf(row: ListedStream, calls: StreamCalls, max: number): Promise<string | undefined> {
   const digest = createHash('sha256');
   try {
-    for await (const value of valuesOf(row, calls)) addTo(digest, value);
+    let count = 0;
+    for await (const value of valuesOf(row, calls)) if (count++ < max) addTo(digest, value);
     return digest.digest('base64');
   } catch (error) {
     if (isMissing(error)) return undefined;

@@ -2,12 +2,17 @@
 
 import { type Connect, connectBy } from '../../client/connect.ts';
 import { consumeAs } from '../../client/consumer.ts';
+import { groupOf } from '../../client/group.ts';
 import { listings } from '../../client/listings.ts';
 import { serverTransport } from '../../client/request.ts';
 import type { OpenSocket, Socket } from '../../client/webSocket.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
-  connectBy({ openSocket, transport: serverTransport, full: { ...listings, consume: consumeAs(() => 'test') } });
+  connectBy({
+    openSocket,
+    transport: serverTransport,
+    full: { ...listings, group: groupOf, consume: consumeAs(() => 'test') },
+  });
 
 /** A socket that is already open. `on` is called for each frame, with its number on this connection. */
 export function aSocket(on: (frame: number, socket: { answer(n: number, count: number): void; end(): void }) => void) {

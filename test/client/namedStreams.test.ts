@@ -178,7 +178,9 @@ test(
     const next = reader.stream('quiet/*').follow({ after: 'now' })[Symbol.asyncIterator]().next();
     await untilTrue('two empty polls', () => emptyPolls >= 2);
     const offset = await log.stream('quiet/room').append(['at last']);
-    assert.equal((await next).value, { stream: 'quiet/room', offset, value: 'at last' });
+    const { time, ...message } = (await next).value;
+    assert.equal(message, { stream: 'quiet/room', offset, value: 'at last' });
+    assert.instance(time, Date);
   },
   { nodes: 1, http: { limits: { longPollMs: 20 } } },
 );

@@ -1,7 +1,8 @@
 /** The client at real nodes of earlier releases. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../client/node.ts';
+import { connect, PermanentFailure } from '../../client/node.ts';
+import { run } from '../command/running.ts';
 import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
@@ -53,5 +54,34 @@ for (const release of ['0.1.0', '0.7.1'])
       assert.is(errors[0]?.outcome, 'not_done');
     }),
   );
+
+Releases('says that a node of release 0.8.0 has no timers, times or job control', () =>
+  withRunningCluster({ nodes: 1, release: '0.8.0' }, async (cluster) => {
+    const url = urlOf(cluster.node(1));
+    const log = connect(url);
+    const stream = log.stream('old');
+    try {
+      const offset = await stream.append([1]);
+      assert.equal(await all(stream.read()), [{ stream: 'old', offset, value: 1 }]);
+      const calls = [
+        () => all(stream.read({ since: new Date() })),
+        () => all(stream.read({ until: new Date(0) })),
+        () => all(stream.follow({ since: new Date() })),
+        () => stream.schedule(2, { afterMs: 0 }),
+        () => stream.timers(),
+        () => log.consume('old', { streams: 'old', maxBackoffMs: 1 }, () => {}).done,
+        () => log.consume('old', { streams: 'old' }, () => Promise.reject(new PermanentFailure('no'))).done,
+        () => log.group('old').pause(),
+        () => log.group('old').replay(),
+        () => all(log.group('old').deadLetters()),
+      ];
+      for (const call of calls) assert.is((await failureOf(call())).code, 'FORMAT_TOO_OLD', String(call));
+      const { code, err } = await run([url], ['read', '--stream', 'old', '--since', '2030-01-31T14:00:00Z']);
+      assert.match(`${code} ${err}`, /^1 This cluster does not support reads by time yet/);
+    } finally {
+      await log.close();
+    }
+  }),
+);
 
 Releases.run();

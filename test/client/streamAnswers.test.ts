@@ -92,6 +92,12 @@ Streams('returns the last messages that a trim has left, and fails if it has lef
   assert.is((await failureOf(all(clientOf(gone).stream.read({ last: 9 })))).code, 'OFFSET_GONE');
 });
 
+Streams('delivers nothing from a node that ignores since and until', async () => {
+  const { stream } = clientOf(page([message(2)], 2, upToDate));
+  for (const options of [{ since: new Date(0) }, { until: new Date(0) }])
+    assert.is((await failureOf(stream.read(options)[Symbol.asyncIterator]().next())).code, 'FORMAT_TOO_OLD');
+});
+
 Streams('sends nothing for values or names that would change on the way', async () => {
   const { log, asked } = clientOf(never);
   for (const values of [[undefined], [1, new Uint8Array(1)]])

@@ -10,7 +10,8 @@ import { withRetries } from '../../scripts/command/archiveSource.ts';
 import { lockFolder } from '../../storage/folderLock.ts';
 import { anArchive, type Objects } from '../actors/restore/world.ts';
 import { untilTrue } from '../support/waiting.ts';
-import { filesIn, withLocalNode } from './localNode.ts';
+import { ArchivedNode } from './archivedNode.ts';
+import { advanceUntil, filesIn, withLocalNode } from './localNode.ts';
 import { type Ran, run } from './running.ts';
 
 const { site } = anArchive();
@@ -54,6 +55,32 @@ Command('restore a folder from which a node starts, and say what is in it', asyn
     await node.restart(filesIn(folder));
     assert.is((await node.messages()).length, 300);
     assert.is(await node.append(['new']), 1_000_000_000);
+  });
+});
+
+Command('restore pending timers, and none that has fired or was cancelled', async () => {
+  const world = await ArchivedNode.start();
+  const folder = join(root, 'timers');
+  const set = (stream: string, timers: object) =>
+    world.node.call('POST', '/v1/append', { appends: [{ stream, timers }] });
+  const timer = (after_ms: number, value: string) => ({ after_ms, value });
+  try {
+    await set('mail', { a: timer(0, 'fired'), b: timer(120_000, 'cancelled'), c: timer(120_000, 'pending') });
+    await world.node.cluster.advance(1_000);
+    await set('mail', { b: null });
+    await world.node.append(['one', 'two']);
+    const bucket = pathToFileURL(join(world.folder, 'bucket')).href;
+    const isArchived = async () => (await archive(['verify', bucket])).out.includes('the last id is 2');
+    await advanceUntil(world.node.cluster, 'the archive to catch up', isArchived);
+    assertExit(await archive(['restore', bucket, folder, '--node-id', '1']), 0);
+  } finally {
+    await world.stop();
+  }
+  await withLocalNode(async (node) => {
+    await node.restart(filesIn(folder));
+    assert.equal(await node.json('GET', '/v1/stream/mail'), ['fired']);
+    await advanceUntil(node.cluster, 'the timer', async () => (await node.call('GET', '/v1/timers/mail')).length === 0);
+    assert.equal(await node.json('GET', '/v1/stream/mail'), ['fired', 'pending']);
   });
 });
 

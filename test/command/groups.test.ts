@@ -44,6 +44,8 @@ Groups('group creates, changes and deletes a group, and groups, keep and the met
     lease_ms: 600_000,
     backoff_ms: 0,
     tries: 2,
+    max_backoff_ms: 600_000,
+    paused: false,
   });
   assert.match(changed.err, /--from does not move it/);
   assert.match((await user.exits(1, 'group billing --streams other')).err, /reads other streams/);
@@ -72,6 +74,7 @@ orders/1    2         1  w1      no\\x1bgood
     'dlog_group_lag{group="billing"} 2',
     'dlog_group_leases{group="billing"} 1',
     'dlog_group_dead_letters{group="billing"} 1',
+    ...['replaying', 'backoffs', 'paused', 'paused_streams'].map((name) => `dlog_group_${name}{group="billing"} 0`),
   ]);
   // A node's answer to a claim that finds nothing has no Lamport-Time, which the client must accept.
   const idle = await user.exits(0, 'read --group billing');
@@ -84,6 +87,32 @@ orders/1    2         1  w1      no\\x1bgood
   assert.match((await user.exits(1, 'read --group billing')).err, /There is no group billing. To create it/);
 });
 
+Groups('group pauses, ends a back-off, and replays or discards the letters that groups --dead lists', async (user) => {
+  const outOf = async (line: string) => (await user.succeeds(line)).out;
+  const failNext = async (fields: object) => {
+    const { messages } = await user.node.json<Lease>('POST', '/v1/groups/jobs/claim', { worker: 'w1' });
+    await user.node.call('POST', '/v1/groups/jobs/fail', { receipt: messages[0]?.receipt, error: 'no', ...fields });
+  };
+  await aGroup(user, ['a', 'b', 'c']);
+  assert.is(JSON.parse(await outOf('group jobs --max-backoff-ms 5 --json')).max_backoff_ms, 5);
+  for (const fields of [{ permanent: true }, { permanent: true }, { retry_after_ms: 600_000 }]) await failNext(fields);
+  assert.is(await outOf('group jobs --pause'), 'The group jobs is paused.\n');
+  await user.succeeds('group jobs --pause --stream jobs');
+  assert.match(await outOf('groups jobs'), /\njobs \(paused\) .*\njobs is paused.\njobs backs off until 2\S+Z.\n/s);
+  for (const action of ['--resume', '--resume --stream jobs', '--retry --stream jobs'])
+    await user.succeeds(`group jobs ${action}`);
+  assert.is(await outOf('read --group jobs'), 'c\n');
+
+  assert.is(await outOf('groups jobs --dead --json'), `${await user.call('GET', '/v1/groups/jobs/dead')}`);
+  const [, letter] =
+    /^letter +stream +error\n(\w+) +jobs +no\n\w+ +jobs +no\n$/.exec(await outOf('groups jobs --dead')) ?? [];
+  assert.is(await outOf(`group jobs --discard --letter ${letter}`), 'Discarded 1 dead letter.\n');
+  await user.fails(`group jobs --replay --letter ${letter}`, /is not a dead letter that can be replayed/);
+  assert.is(await outOf('group jobs --replay --json'), '{"group":"jobs","letters":1}\n');
+  assert.is(await outOf('read --group jobs'), 'b\n');
+  await user.fails('group other --pause', /^There is no group other/);
+});
+
 Groups('invalid arguments are reported together', async (user) => {
   const faultsOf = async (line: string) => (await user.exits(2, line)).err.match(/(?<=^ {2})[^\s:]+/gm);
   assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 1'), [
@@ -94,6 +123,8 @@ Groups('invalid arguments are reported together', async (user) => {
     '--lease-ms',
     '--tries',
   ]);
+  assert.equal(await faultsOf('group g --retry --tries 2 --letter 7'), ['--retry', '--letter', '--retry', '--retry']);
+  assert.equal(await faultsOf('group g --delete --stream s'), ['--stream']);
   assert.equal(await faultsOf('read --group .. --stream s --last 1'), ['--group', '--group', '--group']);
 });
 
@@ -102,7 +133,7 @@ Groups('read --group prints values as stored, and acknowledges no more than --li
   await user.call('PUT', 'exact/bytes', { 'Content-Type': 'text/plain' }, 'a line\n');
   await user.node.call('PUT', '/v1/groups/exact', { streams: 'exact/*' });
   const { out } = await user.exits(0, 'read --group exact --limit 1 --json');
-  assert.match(out, /^{"stream":"exact\/json","offset":"\w+","value":12345678901234567890123}\n$/);
+  assert.match(out, /^{"stream":"exact\/json","offset":"\w+","time":"[\dT:.-]+Z","value":12345678901234567890123}\n$/);
   assert.equal(await user.exits(0, 'read --group exact'), { code: 0, out: 'a line\n{"a": 1.0}\ntext\n', err: '' });
 });
 

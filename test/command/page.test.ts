@@ -21,6 +21,7 @@ Page('lists the commands, and shows only options that exist', async () => {
     'append',
     'read',
     'streams',
+    'timers',
     'groups',
     'group',
     'status',

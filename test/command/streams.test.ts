@@ -38,7 +38,7 @@ Streams('append and read use a stream with --stream', async (user) => {
   assert.is((await user.succeeds(exact)).out, '12345678901234567890123\n{"a": 1.0}\nA\n');
   assert.match(
     (await user.succeeds([...exact, '--json'])).out,
-    /^{"stream":"exact","offset":"\w+","value":12345678901234567890123}\n.*:{"a": 1\.0}}\n/,
+    /^{"stream":"exact","offset":"\w+","time":"[\dT:.-]+Z","value":12345678901234567890123}\n.*:{"a": 1\.0}}\n/,
   );
   assert.is((await user.succeeds([...read, '--limit', '2'])).out, 'hello\n{"a":1}\n');
   assert.equal(JSON.parse((await user.succeeds([...read, '--after', offset, '--limit', '1', '--json'])).out).value, {

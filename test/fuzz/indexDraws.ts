@@ -33,10 +33,10 @@ export function historyOf(plan: readonly (readonly (readonly [number, number])[]
     const stream = streams.get(name) ?? { id: at, chunks: [], tail: at, count: 0 };
     const messages = Array.from({ length }, (_, i) => Buffer.from(`${at + 1 + i}`.padStart(20)));
     const before = { previous: stream.tail, earlier: stream.count };
-    stream.chunks.push({ at, ...before, messages });
+    stream.chunks.push({ at, ...before, messages, time: at });
     streams.set(name, Object.assign(stream, { tail: at + length, count: stream.count + length }));
     at += 1 + length;
-    const plain = { settings: null, close: false, producer: null, seq: null };
+    const plain = { settings: null, close: false, producer: null, seq: null, time: at - 1 - length, timers: [] };
     return { head: { kind: 'append' as const, name: `${name}`, id: stream.id, ...before, ...plain }, messages };
   };
   const parts = plan.map((batches) =>

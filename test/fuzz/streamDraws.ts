@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -35,7 +36,10 @@ const copy = record({ upTo: number, parts: list(record({ at: number, last: numbe
 const extent = { first: number, tail: number, count: number, bytes: number };
 const state = { isClosed: flag, isDeleted: flag, seq: maybe(text), copy: maybe(copy) };
 const row = record({ id: number, name: text, settings, ...extent, ...state });
-const group = record({ id: number, name: text, streams: text, leaseMs: number, backoffMs: number, tries: number });
+const waits = { leaseMs: number, backoffMs: number, maxBackoffMs: fc.oneof(number, fc.constant(600_000)) };
+const group = record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag });
+const point = { offset: number, count: number };
+const takenLetters = { group: number, stream: number, taken: list(record({ lane: number, ...point })) };
 const position = record({
   group: number,
   stream: number,
@@ -46,6 +50,10 @@ const position = record({
   isBackingOff: fc.constantFrom(false, true, 'forArchive' as const),
   error: maybe(text),
   lease: maybe(record({ number, size: number, worker: text })),
+  backoff: maybe(record({ ms: number, until: number })),
+  isPaused: flag,
+  isDead: flag,
+  letter: maybe(record(point)),
 });
 export const receipt = record({ stream: number, lease: number, offset: number, count: number });
 
@@ -61,6 +69,8 @@ const operations: Draws<Operation> = {
     previous: number,
     earlier: number,
     settings: maybe(settings),
+    time: number,
+    timers: list(record({ name: text, dueAt: number, value: maybe(text) })),
   }),
   delete: record({ kind: kind('delete'), id: number, removed: list(number) }),
   touch: record({ kind: kind('touch'), id: number }),
@@ -80,10 +90,13 @@ const operations: Draws<Operation> = {
     streams: list(
       record({ row, producers: list(record({ ...producerFields, writtenAt: number })), positions: list(position) }),
     ),
+    letters: list(record({ passed: record(point), ...takenLetters })),
+    timers: list(record({ stream: number, name: text, dueAt: number, value: text, setAt: number })),
   }),
   group: record({ kind: kind('group'), row: group, isFromNow: flag }),
   ungroup: record({ kind: kind('ungroup'), id: number }),
-  position: record({ kind: kind('position'), position }),
+  position: record({ kind: kind('position'), position, finished: fc.option(record(point), { nil: undefined }) }),
+  letters: record({ kind: kind('letters'), ...takenLetters }),
 };
 
 /** Whatever offset a client can name must survive the way to the leader. */
@@ -104,6 +117,7 @@ const requests: Draws<StreamRequest> = {
     contentType: maybe(text),
     ifMissing: maybe(record({ keep: flag })),
     expected: maybe(fc.oneof(offset, fc.constant(noMessage))),
+    timers: list(record({ name: text, ms: number, isDelay: flag, value: maybe(text) })),
   }),
   delete: record({ kind: kind('delete'), name: text }),
   touch: record({ kind: kind('touch'), id: number }),
@@ -112,14 +126,38 @@ const requests: Draws<StreamRequest> = {
     name: text,
     streams: text,
     isFromNow: flag,
-    settings: record({ leaseMs: maybe(number), backoffMs: maybe(number), tries: maybe(number) }),
+    settings: record({
+      leaseMs: maybe(number),
+      backoffMs: maybe(number),
+      tries: maybe(number),
+      maxBackoffMs: maybe(number),
+    }),
   }),
   deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
   claim: record({ kind: kind('claim'), group: number, worker: text, max: number }),
   ack: record({ kind: kind('ack'), group: number, receipt }),
   renew: record({ kind: kind('renew'), group: number, receipt }),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
-  fail: record({ kind: kind('fail'), group: number, receipt, error: maybe(text) }),
+  fail: record({
+    kind: kind('fail'),
+    group: number,
+    receipt,
+    error: maybe(text),
+    isPermanent: flag,
+    retryAfterMs: maybe(number),
+  }),
+  control: record({
+    kind: kind('control'),
+    group: number,
+    action: fc.constantFrom(...controlActions),
+    stream: maybe(text),
+  }),
+  takeLetters: record({
+    kind: kind('takeLetters'),
+    group: number,
+    stream: number,
+    letters: list(record({ ...point, origin: maybe(text) })),
+  }),
 };
 
 const stepsOf = <Head extends { readonly kind: string }>(draws: Draws<Head>): fc.Arbitrary<Step<Head>[]> =>
@@ -133,7 +171,9 @@ const stepsOf = <Head extends { readonly kind: string }>(draws: Draws<Head>): fc
 export const operationSteps = stepsOf(operations);
 export const requestSteps = stepsOf(requests);
 export const appendStep = record({ head: operations.append, messages: list(anyBytes) });
-export const chunks = list(record({ at: number, previous: number, earlier: number, messages: list(anyBytes) }));
+export const chunks = list(
+  record({ at: number, previous: number, earlier: number, messages: list(anyBytes), time: number }),
+);
 
 /** A batch with one write, whose first content has the index and Lamport time `at`. */
 export function streamsBatch(steps: readonly Step<Operation>[], at = 1): Batch {

@@ -51,7 +51,7 @@ Streams('a damaged write is malformed, or the encoding of what it yields', () =>
 );
 
 Streams('so are random bytes after the code of any kind', () => {
-  const code = fc.oneof(fc.nat(12), fc.integer({ min: 100, max: 112 }));
+  const code = fc.oneof(fc.nat(13), fc.integer({ min: 100, max: 114 }));
   holds(
     fc.property(code, fc.nat(2), anyBytes, fc.array(anyBytes, { maxLength: 1 }), (kind, count, fields, rest) =>
       isMalformedOrExact([Buffer.from([kind, count, ...fields]), ...rest]),

@@ -232,6 +232,8 @@ const ofTheRun: readonly InvariantNumber[] = [
   'I33',
   'I34',
   'I35',
+  'I36',
+  'I37',
 ];
 
 Forged('report nothing for a healthy run', () => {

@@ -54,7 +54,7 @@ export interface NamedStreamsPlan {
 export interface GroupsPlan {
   /** The name of each group, and the streams that it reads. */
   readonly groups: readonly (readonly [name: string, streams: string])[];
-  readonly settings: GroupSettings;
+  readonly settings: Omit<GroupSettings, 'maxBackoffMs'>;
   readonly workers: number;
   /** The probability of each kind of mishap in a lease: a crash, a long pause, and a disconnection. */
   readonly mishaps: number;
@@ -64,6 +64,8 @@ export interface GroupsPlan {
   readonly poison: number;
   /** The probability that the operator deletes a group, each time that they look at it. */
   readonly churn: number;
+  /** Whether there are timers, pauses, replays and failures that choose their fate (controller.ts). */
+  readonly hasControl: boolean;
 }
 
 export interface Plan {
@@ -180,6 +182,7 @@ const drawGroups = (random: SeededRandom): GroupsPlan => ({
   slow: random.pick([0.02, 0.1]),
   poison: random.pick([0, 0.01, 0.1]),
   churn: random.pick([0, 0, 0.2]),
+  hasControl: random.fork('control').chance(0.7),
 });
 
 function trimChance({ archive }: PlanOptions, hasStreams: boolean): number {

@@ -4,7 +4,7 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
-import { smallGroupRun } from './groups/smallRun.ts';
+import { smallControlledRun, smallGroupRun } from './groups/smallRun.ts';
 import { diskLosses, drawPlan } from './plan.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -75,6 +75,14 @@ Simulation('uses consumer groups, with expired leases, dead letters and losses, 
   const options = { seed: 1, faults: ['trim'], ...smallGroupRun } as const;
   assertRepeats(options, ['leases', 'leasesRunOut', 'results', 'deadLetters', 'lossNotes']);
 });
+
+Simulation(
+  'fires timers and replays dead letters across failovers and clock steps, and repeats such a run exactly',
+  () => {
+    const options = { seed: 1, faults: ['stop', 'wall clock'], ...smallControlledRun } as const;
+    assertRepeats(options, ['timersFired', 'timersCancelled', 'lettersReplayed', 'lettersDiscarded']);
+  },
+);
 
 Simulation('archives the log, reads from the bucket and restores it, and repeats such a run exactly', () => {
   const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], groups: false, archive: true } as const;

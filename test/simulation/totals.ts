@@ -61,6 +61,7 @@ export class Totals {
         `${n('forks')} forks, ${n('expiries')} expiries, ${n('checkpoints')} checkpoints, ${n('copies')} copies`,
       `groups       ${n('leases')} leases (${n('leasesRunOut')} ran out, ${n('leasesPostponed')} postponed), ${n('results')} results, ` +
         `${n('deadLetters')} dead letters, ${n('lossNotes')} loss notes`,
+      `control      ${n('timersFired')} timers fired, ${n('timersCancelled')} cancelled; ${n('lettersReplayed')} letters replayed, ${n('lettersDiscarded')} discarded`,
       `archive      ${n('timelines')} timelines, ${n('chunks')} chunks (${n('expiredChunks')} expired), ${n('deltas')} deltas, ` +
         `${n('bucketFaults')} faults, ${n('downloads')} downloads, ${n('historyReads')} reads at random places ` +
         `(${n('readsUnavailable')} more got 503), ${n('restores')} restores`,

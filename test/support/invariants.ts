@@ -47,7 +47,7 @@ export const invariants = {
   I25: 'retention by age removes only messages of the agreed age, regardless of wall clocks (R37)',
   I26: 'nodes that serve streams at the same commit have the same streams, groups and positions, also after a restart or a new log (R49, R50)',
   I27: 'a kept stream reads the same before and after any trim (R51)',
-  I28: 'a stream has one lease for each group, which is committed, and only that lease moves the position (R52, R53)',
+  I28: 'a stream has one lease for each group, which is committed, and only that lease moves the position; a pause grants none (R52, R53, R73)',
   I29: 'no lease runs out before its time since the last renewal, even if the leader changes (R55, R58)',
   I30: 'automatic voting removes no id and forms no second cluster, and after healing every node votes (R59)',
   I31: 'every object holds committed batches of one cluster and is never overwritten, and chunks do not overlap (R61 to R63)',
@@ -55,6 +55,8 @@ export const invariants = {
   I33: 'the end that chunks and deltas reach never moves back, and after healing it reaches the commit (R65)',
   I34: 'a read of archived history returns what was committed, or 503 (R66, R67)',
   I35: 'a restore equals the log up to its point, knows its keys, and reuses no id or Lamport time (R69)',
+  I36: 'a timer fires once, in order and not before its time, unless it was cancelled first; and then never (R71)',
+  I37: 'a dead letter is replayed or discarded once, and a replayed one gets one result or is dead again (R74)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 

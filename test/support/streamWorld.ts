@@ -32,7 +32,7 @@ export const forkOf = (source: string, offset: number | null = null): Pick<Creat
 });
 
 export const putGroup = (name: string, streams: string, settings = {}, isFromNow = false): Step<StreamRequest> => {
-  const unset = { leaseMs: null, backoffMs: null, tries: null };
+  const unset = { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null };
   return step({ kind: 'putGroup', name, streams, isFromNow, settings: { ...unset, ...settings } }, []);
 };
 export const toGroup = (request: GroupRequest): Step<StreamRequest> => step(request, []);
@@ -46,6 +46,8 @@ export class StreamWorld {
   readonly table = new StreamTable();
   readonly log: { readonly at: number; readonly steps: readonly Step<Operation>[] }[] = [];
   readonly limits: StreamLimits;
+  /** The leader's wall time. With 0, the log has format 5. */
+  now = 1_000_000;
   #at = 1;
 
   constructor(limits: Partial<StreamLimits> = {}) {
@@ -55,12 +57,15 @@ export class StreamWorld {
   /** Returns 'done', or the reason for the refusal. */
   write(...requests: Step<StreamRequest>[]): string {
     const received = valid(requestCodec.decode(requestCodec.encode(requests)));
-    this.#log(decide(this.table, received, this.#at, this.limits));
+    this.#log(decide(this.table, received, this.moment, this.limits));
     return this.last.kind === 'refused' ? this.last.reason : 'done';
   }
   /** Logs operations of the leader's own. */
   own(...operations: Operation[]): void {
     if (operations.length > 0) this.#log(operations.map((head) => ({ head, messages: [] })));
+  }
+  get moment() {
+    return { at: this.#at, now: this.now };
   }
   get last(): Operation {
     return this.log.at(-1)!.steps[0]!.head;
@@ -81,11 +86,13 @@ export class StreamWorld {
 /** Everything that a table knows, in a form that can be compared. */
 export const contentsOf = (table: StreamTable) => ({
   producers: table.producerCount,
+  timers: [...table.timers].sort((a, b) => a.stream - b.stream || (a.name < b.name ? -1 : 1)),
   groups: table.groups.all
     .sort((a, b) => a.row.id - b.row.id)
-    .map(({ row, positions, lags, ready, lag, leased, backingOff }) => ({
+    .map(({ row, positions, lags, ready, lag, leased, backingOff, pausedStreams, letters }) => ({
       row,
-      counts: { lag, leased, backingOff },
+      counts: { lag, leased, backingOff, pausedStreams, replaying: letters.replaying },
+      letters: [letters.stream, letters.passed, ...letters.taken.values()],
       positions: [...positions.values()].sort((a, b) => a.stream - b.stream),
       lags: [...lags].sort(([a], [b]) => a - b),
       ready: [...ready].sort((a, b) => a - b),

@@ -56,6 +56,9 @@ class FalseLog implements Log<string> {
   listStreams(): never {
     return this.stream();
   }
+  group(): never {
+    return this.stream();
+  }
   listGroups(): never {
     return this.stream();
   }

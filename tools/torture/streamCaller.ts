@@ -15,7 +15,7 @@ import { type CallKind, type Recorder, shortened } from './recorder.ts';
 /** The Lamport time of an offset. No offset stands for the beginning. */
 const timeOf = (offset = '0'): number => Number.parseInt(offset, 10);
 
-const stepOf = ({ stream, values, expected, keep = false }: Append): AppendStep => ({
+const stepOf = ({ stream, values = [], expected, keep = false }: Append): AppendStep => ({
   kind: 'append',
   stream,
   texts: values.map((value) => shortened(String(value))),
@@ -65,7 +65,7 @@ export class StreamCaller {
     const tails = new Map<string, string>();
     let outcome: WriteOutcome;
     try {
-      const { stream, values, keep = false, expected } = appends[0] as Append;
+      const { stream, values = [], keep = false, expected } = appends[0] as Append;
       const offsets =
         appends.length === 1
           ? [await this.#log.stream(stream, { keep }).append(values, { ...options, expected })]
@@ -73,7 +73,7 @@ export class StreamCaller {
       outcome = { kind: 'done', at: timeOf(offsets[0]) - values.length };
       let last = outcome.at - 1;
       for (const [i, append] of appends.entries()) {
-        last += 1 + append.values.length;
+        last += 1 + (append.values?.length ?? 0);
         if (timeOf(offsets[i]) !== last) this.#recorder.complain(`a transaction returned the offsets ${offsets}`);
         tails.set(append.stream, offsets[i] as string);
       }

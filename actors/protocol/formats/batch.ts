@@ -13,6 +13,7 @@
  * - A batch is immutable. `decodeBatch` accepts exactly what `encodeBatch` produces.
  * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
  *   adds configurations, 3 adds configurations with an extent and key checkpoints, 4 adds runs, and 5 adds streams.
+ *   From format 6 on, every `streams` batch has version 6, because its appends carry their time.
  * - The writes of a `streams` batch hold operations on named streams (streams/operations.ts). They take no message ids.
  */
 
@@ -21,7 +22,7 @@ import { type CheckpointEntry, encodeCheckpointEntry, hasRuns, readCheckpointEnt
 import { formatOfRuns, type Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
-import { formatOfStreams } from '../streams/limits.ts';
+import { formatOfStreams, formatOfTimers } from '../streams/limits.ts';
 import { operationCodec } from '../streams/operations.ts';
 import { ByteReader } from './bytes.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
@@ -163,12 +164,13 @@ export function encodeBatch(
   header: BatchHeader,
   writes: readonly EncodedWrite[],
   content: Configuration | CheckpointEntry | null = null,
+  streamsVersion = formatOfStreams,
 ): Batch {
   const tail =
     content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
   let length = batchHeaderBytes + (tail?.length ?? 0);
   let keys = 0;
-  let version = content ? versionOf(content) : header.type === 'streams' ? formatOfStreams : batchVersion;
+  let version = content ? versionOf(content) : header.type === 'streams' ? streamsVersion : batchVersion;
   for (const write of writes) {
     length += write.bytes.length;
     if (write.key || write.run) keys = batchHasKeys;
@@ -216,14 +218,14 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
   if (crc32(bytes.subarray(8)) !== bytes.readUInt32BE(4)) return 'malformed';
   const version = bytes[8] as number;
-  if (version < 1 || version > formatOfStreams || (bytes[9] as number) >= batchTypes.length) return 'malformed';
+  if (version < 1 || version > formatOfTimers || (bytes[9] as number) >= batchTypes.length) return 'malformed';
   const batch = new Batch(bytes);
   if (!isCount(batch.epoch) || !isCount(batch.baseIndex) || !isCount(batch.baseLamport)) return 'malformed';
   if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';
   const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
   const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
   if (batch.type === 'streams') {
-    if (version !== formatOfStreams || (deep && !(hasValidWrites(batch, false) && hasValidOperations(batch))))
+    if (version < formatOfStreams || (deep && !(hasValidWrites(batch, false) && hasValidOperations(batch))))
       return 'malformed';
     return batch;
   }

@@ -1,23 +1,32 @@
 /**
- * The leader's deadlines for leases and back-offs (R55), in monotonic milliseconds. They are only in its memory, so a new leader
- * starts each of them again at full length (R58).
+ * The leader's deadlines for leases and back-offs (R55), in monotonic milliseconds. They are only in its memory, so a new leader starts
+ * each lease again at full length (R58). A back-off ends at its stored time, but never lasts longer than its length under one leader,
+ * whose clock may be far behind that of the previous one (R72).
  */
-import { afterDeadline } from './decide.ts';
-import { type GroupSettings, groupLimits, type Position } from './rows.ts';
+import { Heap } from '../heap.ts';
+import { backoffMsOf } from './leases.ts';
+import type { GroupSettings, Position } from './rows.ts';
 import type { GroupTable } from './table.ts';
-
-/** Each check looks at all deadlines, so checks are at least this far apart. */
-const minCheckGapMs = 20;
 
 /** How long a postponed stream rests, so that the group's other streams get their turns. */
 const postponeMs = 5000;
 
-export const backoffMsOf = ({ backoffMs }: GroupSettings, failures: number): number =>
-  Math.min(groupLimits.maxWaitMs, backoffMs * 2 ** Math.min(failures - 1, 30));
+interface Deadline extends Pick<Position, 'group' | 'stream'> {
+  readonly at: number;
+}
+const keyOf = ({ group, stream }: Pick<Position, 'group' | 'stream'>): string => `${group} ${stream}`;
 
 export class Deadlines {
-  readonly #deadlines = new Map<string, Pick<Position, 'group' | 'stream'> & { readonly at: number }>();
-  #checkAt = Number.POSITIVE_INFINITY;
+  readonly #wallNow: () => number;
+  readonly #current = new Map<string, Deadline>();
+  readonly #heap = new Heap<Deadline>(
+    (a, b) => a.at < b.at,
+    (deadline) => this.#current.get(keyOf(deadline)) === deadline,
+  );
+
+  constructor(wallNow: () => number) {
+    this.#wallNow = wallNow;
+  }
 
   startAll(groups: GroupTable, now: number): void {
     for (const { row, positions } of groups.all)
@@ -25,35 +34,32 @@ export class Deadlines {
   }
 
   /** Call this for every `position` operation. */
-  replace(settings: GroupSettings, { group, stream, lease, isBackingOff, failures }: Position, now: number): void {
-    const key = `${group} ${stream}`;
-    if (!lease && !isBackingOff) return void this.#deadlines.delete(key);
-    const restMs = isBackingOff === 'forArchive' ? postponeMs : backoffMsOf(settings, failures);
-    const at = now + (lease ? settings.leaseMs : restMs);
-    this.#deadlines.set(key, { group, stream, at });
-    this.#checkAt = Math.min(this.#checkAt, at);
+  replace(settings: GroupSettings, position: Position, now: number): void {
+    const { group, stream, lease, isBackingOff } = position;
+    if (!lease && !isBackingOff) return void this.#current.delete(keyOf(position));
+    const deadline = { group, stream, at: now + (lease ? settings.leaseMs : this.#restMsOf(settings, position)) };
+    this.#current.set(keyOf(position), deadline);
+    this.#heap.add(deadline);
   }
 
-  isDue(now: number): boolean {
-    return now >= this.#checkAt;
+  #restMsOf(settings: GroupSettings, { isBackingOff, backoff, failures }: Position): number {
+    if (isBackingOff === 'forArchive') return postponeMs;
+    return backoff ? Math.min(backoff.ms, backoff.until - this.#wallNow()) : backoffMsOf(settings, failures);
   }
 
-  /** Returns the new positions for up to `max` deadlines that have passed, and forgets those deadlines. */
+  get nextAt(): number {
+    return this.#heap.first?.at ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns up to `max` positions whose deadlines have passed, and forgets those deadlines. */
   takeDue(groups: GroupTable, now: number, max: number): Position[] {
     const due: Position[] = [];
-    if (!this.isDue(now)) return due;
-    let next = Number.POSITIVE_INFINITY;
-    for (const [key, { group: id, stream, at }] of this.#deadlines) {
-      if (at > now || due.length === max) {
-        next = Math.min(next, at);
-        continue;
-      }
-      this.#deadlines.delete(key);
-      const group = groups.get(id);
-      const position = group?.positions.get(stream); // The group or the stream may have been deleted.
-      if (group && position) due.push(afterDeadline(group.row, position));
+    while (this.nextAt <= now && due.length < max) {
+      const deadline = this.#heap.takeFirst() as Deadline;
+      this.#current.delete(keyOf(deadline));
+      const position = groups.get(deadline.group)?.positions.get(deadline.stream); // Either may have been deleted.
+      if (position) due.push(position);
     }
-    this.#checkAt = Math.max(next, now + minCheckGapMs);
     return due;
   }
 }

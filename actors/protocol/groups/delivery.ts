@@ -6,12 +6,13 @@ import type { Lamport } from '../epoch.ts';
 import type { StreamChunk } from '../streams/chunks.ts';
 import { rangeFor, type StreamRange } from '../streams/reading.ts';
 import type { StreamRow } from '../streams/rows.ts';
-import { hasUsedAllTries } from './decide.ts';
+import { hasUsedAllTries } from './leases.ts';
 import type { GroupSettings, Point, Position } from './rows.ts';
 
 /** `count` includes the message itself. */
 export interface LeasedMessage extends Point {
   readonly value: Buffer;
+  readonly time: number;
 }
 
 export type Outcome =
@@ -33,7 +34,7 @@ const maxLeaseBytes = 1024 * 1024;
 const overheadBytes = 160;
 
 export const expectedBytesOf = (row: StreamRow, messages: number): number =>
-  Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / row.count) + overheadBytes));
+  Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / (row.count || 1)) + overheadBytes));
 
 export class Delivery {
   readonly #settings: GroupSettings;
@@ -44,7 +45,9 @@ export class Delivery {
 
   constructor(settings: GroupSettings, position: Position) {
     this.#settings = settings;
-    this.#position = position;
+    const { letter } = position;
+    // For a replayed letter, the stream to read is `dead/GROUP`.
+    this.#position = letter ? { ...position, offset: letter.offset - 1, count: letter.count - 1 } : position;
     this.#size = position.lease?.size ?? 0;
   }
 
@@ -64,20 +67,20 @@ export class Delivery {
     if (this.#messages.length === 0) return this.#missing(chunks, asked);
     if (!isComplete && this.#messages.length > before) return null;
     const [message] = this.#messages as [LeasedMessage];
-    return hasUsedAllTries(this.#settings, this.#position.failures)
+    return hasUsedAllTries(this.#settings, this.#position)
       ? { kind: 'dead', message }
       : { kind: 'deliver', messages: this.#messages };
   }
 
   /** Adds messages for as long as each follows the previous one. Returns whether the lease is full. */
   #add(chunks: readonly StreamChunk[], { name }: StreamRow): boolean {
-    for (const { at, earlier, messages } of chunks) {
+    for (const { at, earlier, messages, time } of chunks) {
       if (earlier > this.#point.count) break;
       for (let i = this.#point.count - earlier; i < messages.length; i++) {
         const value = messages[i] as Buffer;
         this.#bytes += value.length + name.length + overheadBytes;
         if (this.#bytes > maxLeaseBytes && this.#messages.length > 0) return true;
-        this.#messages.push({ offset: at + 1 + i, count: earlier + 1 + i, value });
+        this.#messages.push({ offset: at + 1 + i, count: earlier + 1 + i, value, time });
         if (this.#messages.length === this.#size) return true;
       }
     }

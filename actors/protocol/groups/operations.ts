@@ -1,24 +1,31 @@
 /** The operations that the leader logs for consumer groups. Each holds a whole row, so applying it never needs the old one. */
 import type { HeadCodecs } from '../streams/steps.ts';
+import { readTakenLetters, type TakenLetters, writeTakenLetters } from './letters.ts';
 import {
   type GroupId,
   type GroupRow,
+  type Point,
   type Position,
   readGroup,
+  readPoint,
   readPosition,
   writeGroup,
+  writePoint,
   writePosition,
 } from './rows.ts';
 
 export interface PositionOperation {
   readonly kind: 'position';
   readonly position: Position;
+  /** The replayed dead letter that has been acknowledged. */
+  readonly finished?: Point | undefined;
 }
 
 export type GroupOperation =
   /** `isFromNow` is only ever set when the operation creates the group. */
   | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean }
   | { readonly kind: 'ungroup'; readonly id: GroupId }
+  | ({ readonly kind: 'letters' } & TakenLetters)
   | PositionOperation;
 
 /** Why the leader refused a request to a group. The order is part of the log format. */
@@ -29,6 +36,8 @@ export const groupRefusalReasons = [
   'nothingReady',
   'leaseLost',
   'receiptInvalid',
+  'streamNotInGroup',
+  'tooManyLetters',
 ] as const;
 export type GroupRefusalReason = (typeof groupRefusalReasons)[number];
 export const isGroupRefusal = (reason: string): reason is GroupRefusalReason =>
@@ -47,7 +56,15 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
   },
   position: {
     code: 11,
-    write: (out, { position }) => writePosition(out, position),
-    read: (from) => ({ kind: 'position', position: readPosition(from) }),
+    write: (out, { position, finished }) => {
+      writePosition(out, position);
+      if (finished) writePoint(out, finished);
+    },
+    read: (from) => ({
+      kind: 'position',
+      position: readPosition(from),
+      finished: from.left > 0 ? readPoint(from) : undefined,
+    }),
   },
+  letters: { code: 12, write: writeTakenLetters, read: (from) => ({ kind: 'letters', ...readTakenLetters(from) }) },
 };

@@ -1,7 +1,26 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
-import { readNumber, readOptional, readText, writeNumber, writeOptional, writeText } from '../streams/rows.ts';
+import {
+  given,
+  readList,
+  readNumber,
+  readOptional,
+  readText,
+  type StreamId,
+  writeList,
+  writeNumber,
+  writeOptional,
+  writeText,
+} from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
-import { type GroupId, type GroupSettings, type Receipt, readReceipt, writeReceipt } from './rows.ts';
+import {
+  type GroupId,
+  type GroupSettings,
+  type Point,
+  type Receipt,
+  readReceipt,
+  writePoint,
+  writeReceipt,
+} from './rows.ts';
 
 /** Creates a group or updates it. A setting that is null keeps its value, or gets its default. */
 export interface PutGroupRequest {
@@ -19,26 +38,61 @@ export interface ClaimRequest {
   readonly max: number;
 }
 
+export interface Failure {
+  readonly error: string | null;
+  /** Replaces the group's back-off. */
+  readonly retryAfterMs?: number | null;
+  /** Makes the message a dead letter at once. */
+  readonly isPermanent?: boolean;
+}
+
+export const controlActions = ['pause', 'resume', 'retry'] as const;
+/** Without a stream, it pauses or resumes the whole group. `retry` ends a stream's back-off. */
+export interface ControlRequest {
+  readonly kind: 'control';
+  readonly group: GroupId;
+  readonly action: (typeof controlActions)[number];
+  readonly stream: string | null;
+}
+
+/** Replays or discards letters of `dead/GROUP`, which has the id `stream`. Those to replay name the stream that they came from. */
+export interface LettersRequest {
+  readonly kind: 'takeLetters';
+  readonly group: GroupId;
+  readonly stream: StreamId;
+  readonly letters: readonly (Point & { readonly origin: string | null })[];
+}
+
 export type ReceiptRequest =
   | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt }
   | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt }
   /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
   | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
-  | { readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt; readonly error: string | null };
+  | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure);
 
 /** A request names an existing group by its id, because the caller's rights were checked against that group's streams. */
 export type GroupRequest =
   | PutGroupRequest
   | { readonly kind: 'deleteGroup'; readonly group: GroupId }
   | ClaimRequest
+  | ControlRequest
+  | LettersRequest
   | ReceiptRequest;
+
+/** Whether the request needs log format 6. */
+export function controlsJobs(request: GroupRequest): boolean {
+  if (request.kind === 'putGroup') return request.settings.maxBackoffMs !== null;
+  if (request.kind === 'fail') return request.isPermanent === true || typeof request.retryAfterMs === 'number';
+  return request.kind === 'control' || request.kind === 'takeLetters';
+}
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   putGroup: {
     code: 105,
-    write: (out, { name, streams, isFromNow, settings: { leaseMs, backoffMs, tries } }) => {
+    write: (out, { name, streams, isFromNow, settings: { leaseMs, backoffMs, tries, maxBackoffMs } }) => {
       out.text(name).text(streams).bool(isFromNow);
       for (const setting of [leaseMs, backoffMs, tries]) writeOptional(out, setting, writeNumber);
+      if (maxBackoffMs !== null) out.varint(maxBackoffMs);
     },
     read: (from) => ({
       kind: 'putGroup',
@@ -49,6 +103,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
         leaseMs: readOptional(from, readNumber),
         backoffMs: readOptional(from, readNumber),
         tries: readOptional(from, readNumber),
+        maxBackoffMs: from.left > 0 ? from.varint() : null,
       },
     }),
   },
@@ -74,21 +129,53 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   },
   fail: {
     code: 110,
-    write: (out, { group, receipt, error }) => {
-      writeReceipt(out.varint(group), receipt);
-      writeOptional(out, error, writeText);
+    write: (out, request) => {
+      writeReceipt(out.varint(request.group), request.receipt);
+      writeOptional(out, request.error, writeText);
+      if (controlsJobs(request)) out.bool(request.isPermanent === true);
+      if (typeof request.retryAfterMs === 'number') out.varint(request.retryAfterMs);
     },
     read: (from) => ({
       kind: 'fail',
       group: from.varint(),
       receipt: readReceipt(from),
       error: readOptional(from, readText),
+      isPermanent: from.left > 0 && given(from, from.bool()),
+      retryAfterMs: from.left > 0 ? from.varint() : null,
     }),
   },
   postpone: {
     code: 111,
     write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
     read: (from) => ({ kind: 'postpone', group: from.varint(), receipt: readReceipt(from) }),
+  },
+  control: {
+    code: 112,
+    write: (out, { group, action, stream }) =>
+      writeOptional(out.varint(group).u8(controlActions.indexOf(action)), stream, writeText),
+    read: (from) => {
+      const [group, action] = [from.varint(), controlActions[from.u8()]];
+      if (!action) from.fail();
+      return { kind: 'control', group, action: action ?? 'retry', stream: readOptional(from, readText) };
+    },
+  },
+  takeLetters: {
+    code: 113,
+    write: (out, { group, stream, letters }) =>
+      writeList(out.varint(group).varint(stream), letters, (_, letter) => {
+        writePoint(out, letter);
+        writeOptional(out, letter.origin, writeText);
+      }),
+    read: (from) => ({
+      kind: 'takeLetters',
+      group: from.varint(),
+      stream: from.varint(),
+      letters: readList(from, () => ({
+        offset: from.varint(),
+        count: from.varint(),
+        origin: readOptional(from, readText),
+      })),
+    }),
   },
 };
 

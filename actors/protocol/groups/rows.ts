@@ -12,21 +12,27 @@ export interface GroupSettings {
   readonly backoffMs: number;
   /** After this many failures, a message becomes a dead letter (R56). With 0, it never does. */
   readonly tries: number;
+  /** The limit for a back-off after doubling. */
+  readonly maxBackoffMs: number;
 }
-export const defaultSettings: GroupSettings = { leaseMs: 30_000, backoffMs: 1_000, tries: 10 };
+export const defaultSettings: GroupSettings = { leaseMs: 30_000, backoffMs: 1_000, tries: 10, maxBackoffMs: 600_000 };
 
 export const groupLimits = {
   groups: 256,
   /** The most groups that may cover any one name. Every append updates each of them. */
   groupsOnStream: 16,
   minLeaseMs: 1_000,
-  /** The limit for a lease, and for a back-off after doubling. */
+  /** The limit for a lease, and for a first back-off. */
   maxWaitMs: 600_000,
+  /** The limit for `maxBackoffMs`, and for a wait that a worker asks for. */
+  maxBackoffMs: 30 * 86_400_000,
   /** A failure with an unknown culprit counts against the lease's first message, so one try is too few (R56). */
   minTries: 2,
   maxTries: 100,
   leaseMessages: 1_000,
   claimLeases: 256,
+  /** The dead letters of all groups that are being replayed, or are finished while an older one is not. One entry holds them all. */
+  takenLetters: 100_000,
 } as const;
 
 export interface GroupRow extends GroupSettings {
@@ -34,6 +40,7 @@ export interface GroupRow extends GroupSettings {
   readonly name: string;
   /** The name of one stream, or a prefix such as `orders/*`. */
   readonly streams: string;
+  readonly isPaused: boolean;
 }
 
 /** Whether a group's `streams` include this name. If the name is a prefix too, whether they include all of it. */
@@ -69,6 +76,13 @@ export interface Position extends Point {
   readonly lease: Lease | null;
   /** A back-off follows a failure, or a lease that was postponed because the archive was unavailable. */
   readonly isBackingOff: boolean | 'forArchive';
+  /** The back-off's length, and the wall time of its end. It stays until the next lease, and puts the stream ahead of others (R72). */
+  readonly backoff: { readonly ms: number; readonly until: number } | null;
+  readonly isPaused: boolean;
+  /** The worker has given up on the next message, however many tries it has left. */
+  readonly isDead: boolean;
+  /** If set, the lease and the failures are about this replayed dead letter, instead of the next message (R74). */
+  readonly letter: Point | null;
 }
 
 /** The position of a group that has no row for this stream. */
@@ -82,6 +96,10 @@ export const startOf = (group: GroupId, stream: StreamId): Position => ({
   isBackingOff: false,
   error: null,
   lease: null,
+  backoff: null,
+  isPaused: false,
+  isDead: false,
+  letter: null,
 });
 
 /** Names a lease, and a point in its stream. The lease's own receipt stands before its first message (R53). */
@@ -92,43 +110,81 @@ export interface Receipt extends Point {
 
 // ------------------------------------------------------------------------------------------------------- encoding
 
-export function writeGroup(out: ByteWriter, { id, name, streams, leaseMs, backoffMs, tries }: GroupRow): void {
-  out.varint(id).text(name).text(streams).varint(leaseMs).varint(backoffMs).varint(tries);
+export const writePoint = (out: ByteWriter, { offset, count }: Point): void => void out.varint(offset).varint(count);
+export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), count: from.varint() });
+
+/** Format 6 uses bits that are always 0 in format 5 to say that more fields follow. A row without them is the same in both. */
+const groupHasMore = 128;
+const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32 };
+
+const needsMore = ({ isPaused, maxBackoffMs }: GroupRow): boolean =>
+  isPaused || maxBackoffMs !== defaultSettings.maxBackoffMs;
+
+export function writeGroup(out: ByteWriter, row: GroupRow): void {
+  const hasMore = needsMore(row);
+  out.varint(row.id).text(row.name).text(row.streams).varint(row.leaseMs).varint(row.backoffMs);
+  out.varint(row.tries + (hasMore ? groupHasMore : 0));
+  if (hasMore) out.varint(row.maxBackoffMs).bool(row.isPaused);
 }
-export const readGroup = (from: ByteReader): GroupRow => ({
-  id: from.varint(),
-  name: readText(from),
-  streams: readText(from),
-  leaseMs: from.varint(),
-  backoffMs: from.varint(),
-  tries: from.varint(),
-});
+export function readGroup(from: ByteReader): GroupRow {
+  const [id, name, streams, leaseMs, backoffMs] = [
+    from.varint(),
+    readText(from),
+    readText(from),
+    from.varint(),
+    from.varint(),
+  ];
+  const code = from.varint();
+  const hasMore = code >= groupHasMore;
+  const tries = hasMore ? code - groupHasMore : code;
+  const maxBackoffMs = hasMore ? from.varint() : defaultSettings.maxBackoffMs;
+  const row = { id, name, streams, leaseMs, backoffMs, tries, maxBackoffMs, isPaused: hasMore && from.bool() };
+  if (hasMore !== needsMore(row) || tries >= groupHasMore) from.fail();
+  return row;
+}
 
 const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive'];
 
-function readBackoff(from: ByteReader): Position['isBackingOff'] {
-  const code = from.varint();
-  if (code >= backoffCodes.length) from.fail();
-  return backoffCodes[code] ?? false;
-}
-
 export function writePosition(out: ByteWriter, position: Position): void {
+  const { backoff, letter } = position;
+  const flags =
+    backoffCodes.indexOf(position.isBackingOff) |
+    (backoff ? positionFlags.hasBackoff : 0) |
+    (position.isPaused ? positionFlags.isPaused : 0) |
+    (position.isDead ? positionFlags.isDead : 0) |
+    (letter ? positionFlags.hasLetter : 0);
   out.varint(position.group).varint(position.stream).varint(position.offset).varint(position.count);
-  out.varint(position.failures).varint(position.singleTo).varint(backoffCodes.indexOf(position.isBackingOff));
+  out.varint(position.failures).varint(position.singleTo).u8(flags);
   writeOptional(out, position.error, writeText);
   writeOptional(out, position.lease, (_, { number, size, worker }) => out.varint(number).varint(size).text(worker));
+  if (backoff) out.varint(backoff.ms).varint(backoff.until);
+  if (letter) writePoint(out, letter);
 }
-export const readPosition = (from: ByteReader): Position => ({
-  group: from.varint(),
-  stream: from.varint(),
-  offset: from.varint(),
-  count: from.varint(),
-  failures: from.varint(),
-  singleTo: from.varint(),
-  isBackingOff: readBackoff(from),
-  error: readOptional(from, readText),
-  lease: readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) })),
-});
+export function readPosition(from: ByteReader): Position {
+  const group = from.varint();
+  const stream = from.varint();
+  const offset = from.varint();
+  const count = from.varint();
+  const failures = from.varint();
+  const singleTo = from.varint();
+  const flags = from.u8();
+  if (flags % 4 >= backoffCodes.length || flags >= 2 * positionFlags.hasLetter) from.fail();
+  return {
+    group,
+    stream,
+    offset,
+    count,
+    failures,
+    singleTo,
+    isBackingOff: backoffCodes[flags % 4] ?? false,
+    error: readOptional(from, readText),
+    lease: readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) })),
+    backoff: flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null,
+    isPaused: (flags & positionFlags.isPaused) > 0,
+    isDead: (flags & positionFlags.isDead) > 0,
+    letter: flags & positionFlags.hasLetter ? readPoint(from) : null,
+  };
+}
 
 export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {
   out.varint(stream).varint(lease).varint(offset).varint(count);

@@ -3,25 +3,30 @@
  * change to a stream. It also keeps what follows from those rows up to date: each group's lag, and its ready streams.
  */
 import type { StreamId, StreamRow } from '../streams/rows.ts';
-import { covers, type GroupId, type GroupRow, type Position, startOf } from './rows.ts';
+import { Letters, type LettersRow } from './letters.ts';
+import { ReadyQueue } from './readyQueue.ts';
+import { covers, deadLettersOf, type GroupId, type GroupRow, type Position, startOf } from './rows.ts';
+
+const nothingReady = new ReadyQueue();
 
 export class Group {
   row: GroupRow;
   readonly #positions = new Map<StreamId, Position>();
   readonly #lags = new Map<StreamId, number>();
-  readonly #ready = new Set<StreamId>();
-  /** A new iterator would have to skip all the entries that were deleted from the front, so one is kept with its current value. */
-  #readyIterator: Iterator<StreamId, undefined> | undefined;
-  #firstReady: StreamId | undefined;
-  /** The number of unacknowledged messages in all its streams. */
+  readonly #ready = new ReadyQueue();
+  readonly #deadLetters: string;
+  letters = new Letters();
+  /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
   lag = 0;
   leased = 0;
   backingOff = 0;
   /** How many of the streams that back off are waiting for the archive. */
   postponed = 0;
+  pausedStreams = 0;
 
   constructor(row: GroupRow) {
     this.row = row;
+    this.#deadLetters = deadLettersOf(row.name);
   }
 
   get positions(): ReadonlyMap<StreamId, Position> {
@@ -31,15 +36,9 @@ export class Group {
   get lags(): ReadonlyMap<StreamId, number> {
     return this.#lags;
   }
-  /** The streams that have unacknowledged messages, and neither a lease nor a back-off. The longest waiting one is first. */
-  get ready(): ReadonlySet<StreamId> {
-    return this.#ready;
-  }
-  get firstReady(): StreamId | undefined {
-    if (this.#ready.size === 0) return undefined;
-    this.#readyIterator ??= this.#ready.values();
-    this.#firstReady ??= this.#readyIterator.next().value;
-    return this.#firstReady;
+  /** The streams that have unacknowledged messages, and no lease, back-off or pause. */
+  get ready(): Omit<ReadyQueue, 'add' | 'remove'> {
+    return this.row.isPaused ? nothingReady : this.#ready;
   }
   positionIn(stream: StreamId): Position {
     return this.#positions.get(stream) ?? startOf(this.row.id, stream);
@@ -54,24 +53,36 @@ export class Group {
     this.refresh(stream);
   }
 
-  refresh({ id, count, isDeleted }: StreamRow): void {
+  refresh({ id, name, count, isDeleted }: StreamRow): void {
     const position = this.#positions.get(id);
-    const lag = isDeleted ? 0 : count - (position?.count ?? 0);
+    const own = name === this.#deadLetters ? 0 : count - (position?.count ?? 0);
+    const lag = isDeleted ? 0 : own + (this.letters.lanes.get(id)?.size ?? 0);
     this.lag += lag - (this.#lags.get(id) ?? 0);
     if (lag > 0) this.#lags.set(id, lag);
     else this.#lags.delete(id);
-    if (lag > 0 && !position?.lease && !position?.isBackingOff) this.#ready.add(id);
-    else if (this.#ready.delete(id) && id === this.#firstReady) this.#firstReady = undefined;
+    const isHeld = position && (position.lease || position.isBackingOff || position.isPaused);
+    if (lag > 0 && !isHeld) this.#ready.add(id, !!position?.backoff);
+    else this.#ready.remove(id);
+  }
+
+  /** Call this when a stream is deleted. Returns the other streams whose lag has changed. */
+  forgetLettersOf(stream: StreamId): StreamId[] {
+    const { letters } = this;
+    if (stream === letters.stream) this.letters = new Letters();
+    else letters.closeLane(stream);
+    return letters === this.letters ? [] : [...letters.lanes.keys()];
   }
 
   #count(position: Position | undefined, change: 1 | -1): void {
     if (position?.lease) this.leased += change;
     if (position?.isBackingOff) this.backingOff += change;
     if (position?.isBackingOff === 'forArchive') this.postponed += change;
+    if (position?.isPaused) this.pausedStreams += change;
   }
 }
 
 const noGroups: readonly Group[] = [];
+const namesOf = ({ name, streams }: GroupRow): readonly string[] => [streams, deadLettersOf(name)];
 
 export class GroupTable {
   readonly #byId = new Map<GroupId, Group>();
@@ -92,7 +103,25 @@ export class GroupTable {
   named(name: string): Group | undefined {
     return this.#byName.get(name);
   }
-  /** The groups that read the stream with this name. */
+  get letters(): LettersRow[] {
+    return this.all
+      .filter(({ letters }) => letters.stream > 0)
+      .map(({ row, letters: { stream, passed, taken } }) => ({
+        passed,
+        group: row.id,
+        stream,
+        taken: [...taken.values()],
+      }));
+  }
+  restoreLetters(row: LettersRow): void {
+    const group = this.#byId.get(row.group);
+    if (!group) return;
+    group.letters = new Letters();
+    group.letters.passed = row.passed;
+    group.letters.take(row);
+  }
+
+  /** The groups that read the stream with this name. A group also reads its own dead letters, but only to replay them. */
   covering(name: string): readonly Group[] {
     if (this.#byId.size === 0) return noGroups;
     let groups = this.#byStreams.get(name) ?? noGroups;
@@ -116,7 +145,7 @@ export class GroupTable {
     const group = new Group(row);
     this.#byId.set(row.id, group);
     this.#byName.set(row.name, group);
-    this.#byStreams.set(row.streams, [...(this.#byStreams.get(row.streams) ?? []), group]);
+    for (const name of namesOf(row)) this.#byStreams.set(name, [...(this.#byStreams.get(name) ?? []), group]);
     for (const stream of streams) {
       if (stream.isDeleted || stream.count === 0 || !covers(row.streams, stream.name)) continue;
       const atTail = { ...startOf(row.id, stream.id), offset: stream.tail, count: stream.count };
@@ -127,12 +156,13 @@ export class GroupTable {
   remove(id: GroupId): void {
     const group = this.#byId.get(id);
     if (!group) return;
-    const { name, streams } = group.row;
     this.#byId.delete(id);
-    this.#byName.delete(name);
-    const others = (this.#byStreams.get(streams) ?? []).filter((other) => other !== group);
-    if (others.length > 0) this.#byStreams.set(streams, others);
-    else this.#byStreams.delete(streams);
+    this.#byName.delete(group.row.name);
+    for (const name of namesOf(group.row)) {
+      const others = (this.#byStreams.get(name) ?? []).filter((other) => other !== group);
+      if (others.length > 0) this.#byStreams.set(name, others);
+      else this.#byStreams.delete(name);
+    }
   }
 
   appended(stream: StreamRow): void {

@@ -27,9 +27,11 @@ export const maxVoters = 7;
 /** The PEERS of a joining node lists all voters plus the node itself. */
 export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
-/** The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, and 5 streams
- * and archives. */
-export const newestFormat = 5;
+/**
+ * The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, 5 streams and archives,
+ * and 6 timers and job control.
+ */
+export const newestFormat = 6;
 
 export interface Voter {
   readonly id: NodeId;

@@ -10,6 +10,8 @@ export interface StreamChunk {
   readonly previous: Lamport;
   readonly earlier: number;
   readonly messages: readonly Buffer[];
+  /** When they were appended, in milliseconds, or 0 if that was before format 6. */
+  readonly time: number;
 }
 
 export const lastOffsetOf = ({ at, messages }: StreamChunk): Lamport => at + messages.length;
@@ -19,6 +21,7 @@ export function encodeChunks(chunks: readonly StreamChunk[]): Buffer {
   writeList(out, chunks, (_, { at, previous, earlier, messages }) =>
     writeList(out.varint(at).varint(previous).varint(earlier), messages, (_, message) => out.bytes(message)),
   );
+  if (chunks.some(({ time }) => time > 0)) for (const { time } of chunks) out.varint(time);
   return out.finish();
 }
 
@@ -29,6 +32,11 @@ export function decodeChunks(bytes: Buffer): StreamChunk[] | 'malformed' {
     previous: from.varint(),
     earlier: from.varint(),
     messages: readList(from, () => from.bytes()),
+    time: 0,
   }));
+  if (from.left > 0) {
+    for (const chunk of chunks) chunk.time = from.varint();
+    if (chunks.every(({ time }) => time === 0)) from.fail();
+  }
   return from.done ? chunks : 'malformed';
 }

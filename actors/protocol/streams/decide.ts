@@ -4,8 +4,8 @@
  * - Each request becomes one operation with the same messages, so the offsets of a write follow from its first Lamport time.
  * - A write applies whole or not at all. If one request fails, the result is a single refusal.
  */
-import type { Lamport } from '../epoch.ts';
 import { decideForGroup } from '../groups/decide.ts';
+import type { Moment } from '../groups/leases.ts';
 import { isGroupRequest } from '../groups/requests.ts';
 import { type StreamLimits, streamLimits } from './limits.ts';
 import type { AppendOperation, DeleteOperation, Operation, Refusal, RefusalReason } from './operations.ts';
@@ -13,24 +13,29 @@ import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage, ty
 import { type Fork, mediaTypeOf, type Producer, type Settings, type StreamId, type StreamRow } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
 import type { StreamTable } from './table.ts';
+import { noTimers, type Timer, type TimerChange } from './timers.ts';
 
 const binary = 'application/octet-stream';
 
-/** The requests must name different streams, and at most one may go to a group. `firstAt` is the Lamport time of the write's first content. */
+/** The requests must name different streams, and at most one may go to a group. The moment is that of the write's first content. */
 export function decide(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  firstAt: Lamport,
+  { at: firstAt, now }: Moment,
   limits: StreamLimits = streamLimits,
 ): Step<Operation>[] {
   const steps: Step<Operation>[] = [];
   let at = firstAt;
   let streams = table.size;
+  let newTimers = 0;
   for (const { head: request, messages } of requests) {
-    let result = decideOne(table, request, messages, at);
+    let result = decideOne(table, request, messages, { at, now });
     if (typeof result !== 'string' && result.kind === 'append') {
       if (result.settings) streams++;
-      result = exceeded(table, result, bytesOf(messages), streams, limits) ?? result;
+      for (const { name, value } of result.timers)
+        newTimers += Number(value !== null) - Number(!!table.timers.get(result.id, name));
+      const isCrowded = newTimers > 0 && table.timers.size + newTimers > limits.timers;
+      result = exceeded(table, result, bytesOf(messages), streams, limits) ?? (isCrowded ? 'tooManyTimers' : result);
     }
     if (typeof result === 'string') return [{ head: refusal(table, request, result), messages: [] }];
     steps.push({ head: result, messages });
@@ -43,20 +48,50 @@ function decideOne(
   table: StreamTable,
   request: StreamRequest,
   messages: readonly Buffer[],
-  at: Lamport,
+  moment: Moment,
 ): Operation | RefusalReason {
   if (request.kind === 'touch') return request;
-  if (isGroupRequest(request)) return decideForGroup(table, request, at);
+  if (isGroupRequest(request)) return decideForGroup(table, request, moment);
   const row = table.named(request.name);
   if (row?.isDeleted) return 'deleted';
-  if (request.kind === 'create') return create(table, row, request, at);
+  if (request.kind === 'create') return create(table, row, request, moment);
   if (request.kind === 'delete') return row ? deletionOf(table, row) : 'notFound';
-  if (!row) return appendToMissing(request, at);
+  if (!row) return appendToMissing(request, messages.length > 0, moment);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;
   const { name, close, producer, seq } = request;
   const { id, tail: previous, count: earlier } = row;
   const reason = obstacle(row, known, request, messages.length > 0);
-  return reason ?? { kind: 'append', name, id, previous, earlier, settings: null, close, producer, seq };
+  const [time, timers] = [moment.now, timersOf(request, moment)];
+  return reason ?? { kind: 'append', name, id, previous, earlier, settings: null, close, producer, seq, time, timers };
+}
+
+const timersOf = ({ timers }: AppendRequest, { now }: Moment): readonly TimerChange[] =>
+  timers?.length
+    ? timers.map(({ name, value, ms, isDelay }) => ({
+        name,
+        dueAt: Math.min(isDelay ? now + ms : ms, lastDate),
+        value,
+      }))
+    : noTimers;
+const lastDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
+
+/** One operation appends a timer's value and removes its row, so it fires once (R71). */
+export function firingOf(table: StreamTable, timer: Timer, time: number): AppendOperation {
+  const { name, id, tail: previous, count: earlier } = table.get(timer.stream) as StreamRow;
+  const timers = [{ name: timer.name, dueAt: 0, value: null }];
+  return {
+    kind: 'append',
+    name,
+    id,
+    previous,
+    earlier,
+    settings: null,
+    close: false,
+    producer: null,
+    seq: null,
+    time,
+    timers,
+  };
 }
 
 // ------------------------------------------------------------------------------------------------------ appending
@@ -93,13 +128,15 @@ function isTypeOf({ settings }: StreamRow, { contentType, ifMissing }: AppendReq
   return contentType === null || mediaTypeOf(contentType) === own;
 }
 
-function appendToMissing(request: AppendRequest, at: Lamport): AppendOperation | RefusalReason {
+function appendToMissing(request: AppendRequest, hasMessages: boolean, moment: Moment): Operation | RefusalReason {
   const { name, contentType, ifMissing, expected, close, producer, seq } = request;
   if (!ifMissing || (expected !== null && expected !== noMessage)) return 'notFound';
   if (producer && producer.sequence > 0) return 'sequenceGap';
-  const { keep } = ifMissing;
+  const [{ keep }, { at, now: time }, timers] = [ifMissing, moment, timersOf(request, moment)];
+  // To cancel timers is no reason to create a stream.
+  if (!hasMessages && timers.length > 0 && timers.every(({ value }) => value === null)) return { kind: 'touch', id: 0 };
   const settings = { contentType: contentType ?? binary, keep, ttlSeconds: null, expiresAt: null, fork: null };
-  return { kind: 'append', name, id: at, previous: at, earlier: 0, settings, close, producer, seq };
+  return { kind: 'append', name, id: at, previous: at, earlier: 0, settings, close, producer, seq, time, timers };
 }
 
 // ------------------------------------------------------------------------------------------------------- creating
@@ -108,7 +145,7 @@ function create(
   table: StreamTable,
   row: StreamRow | undefined,
   request: CreateRequest,
-  at: Lamport,
+  { at, now: time }: Moment,
 ): AppendOperation | RefusalReason {
   if (row) return isRepeat(table, row, request) ? 'alreadyCreated' : 'settingsDiffer';
   const source = request.fork ? table.named(request.fork.source) : undefined;
@@ -118,7 +155,19 @@ function create(
   if (source && mediaTypeOf(settings.contentType) !== mediaTypeOf(source.settings.contentType)) return 'typeDiffers';
   const { name, close } = request;
   const previous = fork?.upTo ?? at;
-  return { kind: 'append', name, id: at, previous, earlier: 0, settings, close, producer: null, seq: null };
+  return {
+    kind: 'append',
+    name,
+    id: at,
+    previous,
+    earlier: 0,
+    settings,
+    close,
+    producer: null,
+    seq: null,
+    time,
+    timers: noTimers,
+  };
 }
 
 /** A fork inherits its source's type and `keep`, and also its expiry unless it is given one (R48). */

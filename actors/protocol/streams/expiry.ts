@@ -15,6 +15,9 @@ export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: St
 const minCheckGapMs = 100;
 const maxCheckGapMs = 10_000;
 
+const isNeeded = ({ timers, groups }: StreamTable, { id, name, settings }: StreamRow): boolean =>
+  timers.countOf(id) > 0 || (settings.ttlSeconds !== null && groups.covering(name).some(({ lags }) => lags.has(id)));
+
 export class Expiry {
   /** For a time to live, the deadline in monotonic time. For a fixed expiry, the deadline in wall time. */
   readonly #deadlines = new Map<StreamId, number>();
@@ -34,7 +37,7 @@ export class Expiry {
     return now >= this.#checkAt;
   }
 
-  /** Returns up to `max` streams that have expired. A time to live starts again while a group lags on its stream (R57). */
+  /** Returns up to `max` streams that have expired. A stream with timers stays (R71), and so does one with a time to live on which a group lags (R57). */
   takeExpired(table: StreamTable, now: number, wallNow: number, max: number): StreamRow[] {
     const expired: StreamRow[] = [];
     if (!this.isDue(now)) return expired;
@@ -44,8 +47,7 @@ export class Expiry {
       const leftMs = deadline - (row?.settings.ttlSeconds === null ? wallNow : now);
       if (!row || row.isDeleted) this.#deadlines.delete(id);
       else if (leftMs > 0 || expired.length === max) this.#checkIn(leftMs, now);
-      else if (row.settings.ttlSeconds !== null && table.groups.covering(row.name).some(({ lags }) => lags.has(id)))
-        this.used(row, now, wallNow);
+      else if (isNeeded(table, row)) this.used(row, now, wallNow);
       else {
         this.#deadlines.delete(id);
         expired.push(row);

@@ -2,6 +2,8 @@
 
 /** The first log format that can hold named streams. */
 export const formatOfStreams = 5;
+/** The first log format that can hold wall times, and so timers, and the control of retries, pauses and dead letters. */
+export const formatOfTimers = 6;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
@@ -12,6 +14,8 @@ export const shortened = (text: string): string =>
     : `${text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxTextBytes - 3)).read)}…`;
 export const maxStreamsInWrite = 100;
 
+export const timerLimits = { valueBytes: 4096, inWrite: 1_000, delayMs: 10 * 365 * 86_400_000 } as const;
+
 /** The bounds that the leader enforces. Tests lower them, so that they can reach them. */
 export interface StreamLimits {
   readonly streams: number;
@@ -21,6 +25,7 @@ export interface StreamLimits {
   readonly keptBytes: number;
   readonly producersInStream: number;
   readonly producers: number;
+  readonly timers: number;
 }
 export const streamLimits: StreamLimits = {
   streams: 100_000,
@@ -28,6 +33,7 @@ export const streamLimits: StreamLimits = {
   keptBytes: 2 ** 30,
   producersInStream: 1_000,
   producers: 100_000,
+  timers: 1_000_000,
 };
 
 /** Sizes that only affect speed. The simulator lowers these, so that short runs reach them. */

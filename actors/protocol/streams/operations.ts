@@ -3,13 +3,17 @@
  *
  * An operation says everything about its effect on each row, so applying it never looks at another row. A node that starts in
  * the middle of a checkpoint knows only some of the streams, and must still keep those right (R49).
+ *
+ * The fields of format 6 come last, and are left out while they are empty. So an operation without them is one of format 5.
  */
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader } from '../formats/bytes.ts';
+import { type LettersRow, readLettersRow, writeLettersRow } from '../groups/letters.ts';
 import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from '../groups/operations.ts';
 import { type GroupRow, type Position, readGroup, readPosition, writeGroup, writePosition } from '../groups/rows.ts';
 import {
   type Copy,
+  given,
   type Producer,
   type ProducerRow,
   readCopy,
@@ -35,6 +39,15 @@ import {
   writeText,
 } from './rows.ts';
 import { StepCodec } from './steps.ts';
+import {
+  noTimers,
+  readTimer,
+  readTimerChange,
+  type Timer,
+  type TimerChange,
+  writeTimer,
+  writeTimerChange,
+} from './timers.ts';
 
 export interface AppendOperation {
   readonly kind: 'append';
@@ -48,6 +61,9 @@ export interface AppendOperation {
   readonly close: boolean;
   readonly producer: Producer | null;
   readonly seq: string | null;
+  /** The leader's wall time in milliseconds, or 0 before format 6 (R75). */
+  readonly time: number;
+  readonly timers: readonly TimerChange[];
 }
 
 export interface DeleteOperation {
@@ -79,6 +95,7 @@ export const refusalReasons = [
   'forkTooDeep',
   'streamFull',
   ...groupRefusalReasons,
+  'tooManyTimers',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 
@@ -110,11 +127,13 @@ export type Operation =
   /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
   | { readonly kind: 'copy' }
   | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy }
-  /** A part of a checkpoint. The first part has all groups, and the others have none. */
+  /** A part of a checkpoint. The first part has all groups and their letters. Timers come after all streams. */
   | {
       readonly kind: 'checkpoint';
       readonly groups: readonly GroupRow[];
       readonly streams: readonly CheckpointedStream[];
+      readonly letters: readonly LettersRow[];
+      readonly timers: readonly Timer[];
     };
 
 function readReason(from: ByteReader): RefusalReason {
@@ -133,6 +152,8 @@ export const operationCodec = new StepCodec<Operation>({
       writeOptional(out, append.settings, writeSettings);
       writeOptional(out, append.producer, writeProducer);
       writeOptional(out, append.seq, writeText);
+      if (append.time > 0 || append.timers.length > 0) out.varint(append.time);
+      if (append.timers.length > 0) writeList(out, append.timers, writeTimerChange);
     },
     read: (from) => ({
       kind: 'append',
@@ -144,6 +165,8 @@ export const operationCodec = new StepCodec<Operation>({
       settings: readOptional(from, readSettings),
       producer: readOptional(from, readProducer),
       seq: readOptional(from, readText),
+      time: from.left > 0 ? given(from, from.varint()) : 0,
+      timers: from.left > 0 ? given(from, readList(from, readTimerChange)) : noTimers,
     }),
   },
   delete: {
@@ -184,13 +207,15 @@ export const operationCodec = new StepCodec<Operation>({
   },
   checkpoint: {
     code: 6,
-    write: (out, { groups, streams }) => {
+    write: (out, { groups, streams, letters, timers }) => {
       writeList(out, groups, writeGroup);
       writeList(out, streams, (_, { row, producers, positions }) => {
         writeRow(out, row);
         writeList(out, producers, writeProducerRow);
         writeList(out, positions, writePosition);
       });
+      if (letters.length + timers.length > 0) writeList(out, letters, writeLettersRow);
+      if (timers.length > 0) writeList(out, timers, writeTimer);
     },
     read: (from) => ({
       kind: 'checkpoint',
@@ -200,6 +225,8 @@ export const operationCodec = new StepCodec<Operation>({
         producers: readList(from, readProducerRow),
         positions: readList(from, readPosition),
       })),
+      letters: from.left > 0 ? given(from, readList(from, readLettersRow)) : [],
+      timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
     }),
   },
 });

@@ -9,6 +9,9 @@ export interface StreamMessage {
   readonly row: StreamRow;
   readonly offset: Lamport;
   readonly value: Buffer;
+  readonly time: number;
+  /** The number of messages that were appended to its own stream, up to and including this one. */
+  readonly count: number;
 }
 
 /** The own messages of `row`, up to an offset. */
@@ -63,8 +66,8 @@ export function messagesIn(
   upTo: Lamport,
 ): StreamMessage[] {
   const found: StreamMessage[] = [];
-  for (const { at, messages } of chunks)
+  for (const { at, earlier, messages, time } of chunks)
     for (let i = Math.max(0, after - at); i < messages.length && at + i < upTo; i++)
-      found.push({ row, offset: at + 1 + i, value: messages[i] as Buffer });
+      found.push({ row, offset: at + 1 + i, value: messages[i] as Buffer, time, count: earlier + 1 + i });
   return found;
 }

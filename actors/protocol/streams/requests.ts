@@ -1,20 +1,25 @@
 /** What a client asks of a stream, with its conditions. The leader turns each request into one operation (decide.ts). */
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { type GroupRequest, groupRequestCodecs } from '../groups/requests.ts';
+import { controlsJobs, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
+import { formatOfStreams, formatOfTimers } from './limits.ts';
 import {
+  given,
   type Producer,
+  readList,
   readNumber,
   readOptional,
   readProducer,
   readText,
   type StreamId,
+  writeList,
   writeNumber,
   writeOptional,
   writeProducer,
   writeText,
 } from './rows.ts';
-import { StepCodec } from './steps.ts';
+import { type Step, StepCodec } from './steps.ts';
+import { noTimers, readTimerRequest, type TimerRequest, writeTimerRequest } from './timers.ts';
 
 export interface ForkRequest {
   readonly source: string;
@@ -49,6 +54,8 @@ export interface AppendRequest {
   readonly seq: string | null;
   /** The tail that the stream must have, or `noMessage`. */
   readonly expected: Lamport | null;
+  /** Each name occurs once. */
+  readonly timers?: readonly TimerRequest[];
 }
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
@@ -60,6 +67,12 @@ export type StreamRequest =
   | { readonly kind: 'delete'; readonly name: string }
   /** Reports a read, which restarts the stream's time to live (R47). */
   | { readonly kind: 'touch'; readonly id: StreamId };
+
+/** The log format that a write needs. A leader of an older release could not even decode it. */
+export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
+  steps.some(({ head }) => (head.kind === 'append' ? head.timers?.length : isGroupRequest(head) && controlsJobs(head)))
+    ? formatOfTimers
+    : formatOfStreams;
 
 function writeFork(out: ByteWriter, { source, offset, subOffset, resolved }: ForkRequest): void {
   out.text(source).varint(subOffset);
@@ -107,6 +120,7 @@ export const requestCodec = new StepCodec<StreamRequest>({
       writeOptional(out, request.producer, writeProducer);
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
+      if (request.timers?.length) writeList(out, request.timers, writeTimerRequest);
     },
     read: (from) => ({
       kind: 'append',
@@ -117,6 +131,7 @@ export const requestCodec = new StepCodec<StreamRequest>({
       producer: readOptional(from, readProducer),
       seq: readOptional(from, readText),
       expected: readOptional(from, () => from.varint() + noMessage),
+      timers: from.left > 0 ? given(from, readList(from, readTimerRequest)) : noTimers,
     }),
   },
   delete: {

@@ -97,6 +97,12 @@ export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[
   return list;
 }
 
+/** Each value has one encoding, so a field that may be left out at the end must not be empty there. */
+export function given<T extends number | boolean | null | readonly unknown[]>(from: ByteReader, value: T): T {
+  if (from.left === 0 && (Array.isArray(value) ? value.length === 0 : !value)) from.fail();
+  return value;
+}
+
 export const writeText = (out: ByteWriter, text: string): void => void out.text(text);
 export const readText = (from: ByteReader): string => from.text(maxTextBytes);
 export const writeNumber = (out: ByteWriter, value: number): void => void out.varint(value);

@@ -1,21 +1,24 @@
 /**
- * The stream table: a row for each stream, producer, consumer group and position of a group. It is a function of the log, so all
+ * The stream table: a row for each stream, timer, producer, consumer group and position of a group. It is a function of the log, so all
  * nodes with the same commit index have the same table. The leader also keeps a copy that includes its uncommitted entries (R43).
  *
  * A node may start to apply the log anywhere. It skips operations on streams that it does not know, so every row that it has is
  * right. Once it has applied a whole checkpoint, it has every row (R49).
  */
 import type { Lamport } from '../epoch.ts';
-import type { GroupRow, Position } from '../groups/rows.ts';
-import { GroupTable } from '../groups/table.ts';
+import type { TakenLetters } from '../groups/letters.ts';
+import type { PositionOperation } from '../groups/operations.ts';
+import { type Group, GroupTable } from '../groups/table.ts';
 import type { AppendOperation, CheckpointedStream, DeleteOperation, Operation } from './operations.ts';
 import type { ProducerRow, Settings, StreamId, StreamRow } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
+import { TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
 
 export class StreamTable {
   readonly groups = new GroupTable();
+  readonly timers = new TimerTable();
   readonly #rows = new Map<StreamId, StreamRow>();
   readonly #ids = new Map<string, StreamId>();
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
@@ -59,6 +62,8 @@ export class StreamTable {
   copy(): StreamTable {
     const copy = new StreamTable();
     for (const { row } of this.groups.all) copy.groups.put(row, []);
+    for (const letters of this.groups.letters) copy.groups.restoreLetters(letters);
+    for (const timer of this.timers) copy.timers.set(timer);
     for (const row of this.rows) copy.#restore(this.whole(row));
     return copy;
   }
@@ -68,13 +73,14 @@ export class StreamTable {
     let at = firstAt;
     for (const { head, messages } of steps) {
       if (head.kind === 'append') this.#append(head, messages, at);
-      else if (head.kind === 'position') this.#place(head.position);
+      else if (head.kind === 'position') this.#place(head);
+      else if (head.kind === 'letters') this.#take(head);
       else if (head.kind === 'delete') this.#delete(head);
       else if (head.kind === 'forget') this.#forget(head.id, head.producer);
       else if (head.kind === 'copied') this.#update(head.id, { copy: head.copy });
       else if (head.kind === 'group') this.groups.put(head.row, this.rows, head.isFromNow);
       else if (head.kind === 'ungroup') this.groups.remove(head.id);
-      else if (head.kind === 'checkpoint') this.#restoreAll(head.groups, head.streams);
+      else if (head.kind === 'checkpoint') this.#restoreAll(head);
       at += 1 + messages.length;
     }
   }
@@ -102,24 +108,46 @@ export class StreamTable {
     this.#rows.set(id, appended);
     this.groups.appended(appended);
     if (producer) this.#setProducer(id, { ...producer, writtenAt: at });
+    for (const { name, dueAt, value } of append.timers)
+      if (value === null) this.timers.remove(id, name);
+      else this.timers.set({ stream: id, name, dueAt, value, setAt: at });
+    if (append.close) this.timers.removeAll(id);
   }
 
   #delete({ id, removed }: DeleteOperation): void {
     this.#update(id, { isDeleted: true });
     this.#dropProducers(id);
+    this.timers.removeAll(id);
+    for (const group of this.groups.all) this.#refresh(group, group.forgetLettersOf(id));
     const row = this.#rows.get(id);
     if (row) this.groups.restore(row, []);
     for (const each of removed) this.#remove(each);
   }
 
-  #place(position: Position): void {
-    const row = this.#rows.get(position.stream);
-    if (row) this.groups.get(position.group)?.place(row, position);
+  #place({ position, finished }: PositionOperation): void {
+    const [group, row] = [this.groups.get(position.group), this.#rows.get(position.stream)];
+    if (finished) group?.letters.finish(finished);
+    if (row) group?.place(row, position);
   }
 
-  #restoreAll(groups: readonly GroupRow[], streams: readonly CheckpointedStream[]): void {
+  #take(letters: TakenLetters): void {
+    const group = this.groups.get(letters.group);
+    group?.letters.take(letters);
+    if (group)
+      this.#refresh(
+        group,
+        letters.taken.map(({ lane }) => lane),
+      );
+  }
+  #refresh(group: Group, streams: readonly StreamId[]): void {
+    for (const row of streams.flatMap((id) => this.#rows.get(id) ?? [])) group.refresh(row);
+  }
+
+  #restoreAll({ groups, letters, streams, timers }: Extract<Operation, { kind: 'checkpoint' }>): void {
     for (const group of groups) this.groups.put(group, this.rows);
+    for (const row of letters) this.groups.restoreLetters(row);
     for (const stream of streams) this.#restore(stream);
+    for (const timer of timers) if (this.#rows.has(timer.stream)) this.timers.set(timer);
   }
   #restore({ row, producers, positions }: CheckpointedStream): void {
     if (this.#rows.has(row.id)) this.#rows.set(row.id, row);

@@ -33,7 +33,8 @@ export class Checkpointer {
   get isDue(): boolean {
     const { configuration, streams, streamSizes, diskFull } = this.#core;
     if (this.#isWanted || this.#running) return true;
-    const rows = streams.table.size + streams.table.producerCount + streams.table.groups.positionCount;
+    const { size, producerCount, groups, timers } = streams.table;
+    const rows = size + producerCount + groups.positionCount + timers.size;
     const hasGrown = streams.bytesSinceCheckpoint > Math.max(streamSizes.checkpointGapBytes, rows * bytesBetweenPerRow);
     return configuration.tableFrom > 0 && hasGrown && !diskFull;
   }

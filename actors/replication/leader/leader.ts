@@ -50,6 +50,9 @@ interface Forming {
   readonly entry: 'barrier' | InternalEntry | null;
 }
 
+/** An alarm for a later time is set in steps, because the wall clock may drift meanwhile. */
+const maxAlarmMs = 60_000;
+
 /** Marks the read rounds that admin requests wait for. No read has a negative nonce. */
 const adminNonce = -1;
 
@@ -63,6 +66,10 @@ export class Leader {
   readonly #answers: Answers;
   /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
+  /** Fires when the next timer is due, or the next lease or back-off ends. */
+  readonly #nextDue: Wake;
+  /** The leader's own stream writes take turns with those of clients, so that many due timers do not hold clients up. */
+  #wasOwnTurn = false;
   readonly #uncommitted = new Uncommitted();
   #durable: Index = 0;
   #forming: Forming | null = null;
@@ -87,6 +94,7 @@ export class Leader {
     this.epoch = epoch;
     this.#answers = new Answers(core);
     this.#nextTurn = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
+    this.#nextDue = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
     this.reads = new ReadRounds(core);
     this.followers = new Followers(core, epoch, this.reads);
     this.movedAt = core.clock.now();
@@ -130,7 +138,7 @@ export class Leader {
     const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
     const hasTable = core.configuration.tableFrom > 0;
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
-    const entry = this.established && !isHeld() ? (this.changes.next() ?? this.streams.next()) : null;
+    const entry = this.established && !isHeld() ? (this.changes.next() ?? this.#ownWrites(hasTable)) : null;
     if (entry) return this.#form({ writes: [], count: entry.type === 'streams' ? entry.count : 1, entry });
     if (this.changes.isBeginning) return;
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
@@ -141,6 +149,17 @@ export class Leader {
       const writes = this.#newOf(this.#submissions.take(batchLimits, decidesStreams));
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
     }
+  }
+
+  #ownWrites(hasTable: boolean): InternalEntry | null {
+    const isClientsTurn = this.#wasOwnTurn && this.#submissions.hasWrites(hasTable);
+    const entry = isClientsTurn || this.#uncommitted.isFull ? null : this.streams.next();
+    this.#wasOwnTurn = entry !== null;
+    // Heartbeats look too, and so notice when the wall clock has jumped.
+    const { idleMs } = this.streams;
+    if (idleMs > 0 && Number.isFinite(idleMs))
+      this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(idleMs), maxAlarmMs));
+    return entry;
   }
 
   /** Returns the writes that should be appended, stopping at the first run that must be split. */
@@ -216,7 +235,7 @@ export class Leader {
       firstId: content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId,
       count: isStreams ? writes.reduce((sum, { count }) => sum + count, 0) : forming.count,
     };
-    const batch = encodeBatch(header, writes, content);
+    const batch = encodeBatch(header, writes, content, this.streams.version);
     core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
     core.append(previous, batch);
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
@@ -434,6 +453,7 @@ export class Leader {
     this.followers.end();
     this.changes.end();
     this.#nextTurn.cancel();
+    this.#nextDue.cancel();
     const forming = this.#forming?.writes ?? [];
     this.#forming = null;
     const waiting = [...this.#submissions.takeAll(), ...this.#keys.waiting, ...this.#recall.waiting];

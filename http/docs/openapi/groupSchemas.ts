@@ -5,7 +5,7 @@ import { namePattern } from '../../auth/tokenFile.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
-import { envelopeContent, envelopePlace, notKept, streamName } from './streamSchemas.ts';
+import { envelopeContent, envelopePlace, notKept, streamName, time } from './streamSchemas.ts';
 
 export const groupName: Schema = { type: 'string', pattern: namePattern.source };
 
@@ -31,21 +31,34 @@ const tunable = {
   backoff_ms: between(
     0,
     maxWaitMs,
-    `How long a stream waits after a failure, doubled for each earlier one. A new group has ${defaultSettings.backoffMs}.`,
+    `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. A new group has ${defaultSettings.backoffMs}.`,
   ),
   tries: between(
     0,
     maxTries,
     `After this many failures, a message becomes a dead letter. It is at least ${minTries}, or 0 for no limit. A new group has ${defaultSettings.tries}.`,
   ),
+  max_backoff_ms: between(
+    0,
+    groupLimits.maxBackoffMs,
+    `The limit for that wait. A new group has ${defaultSettings.maxBackoffMs}.`,
+  ),
 };
-const settings = { group: { ...groupName, description: 'The name of the group.' }, streams, ...tunable };
+const flag = (description: string): Schema => ({ type: 'boolean', description });
+const settings = {
+  group: { ...groupName, description: 'The name of the group.' },
+  streams,
+  ...tunable,
+  paused: flag('Whether the whole group is paused.'),
+};
 const summary = {
   ...settings,
   lag: whole('The number of unacknowledged messages.'),
   leased: whole('The number of streams that a worker holds.'),
   backing_off: whole('The number of streams that wait after a failure.'),
-  dead: whole('The number of messages in `dead/GROUP`: dead letters, and notes of lost messages.'),
+  dead: whole('The number of dead letters and notes of lost messages that are neither replayed nor discarded.'),
+  replaying: whole('The number of dead letters that wait to be handled again. They count as lag.'),
+  paused_streams: whole('The number of streams that are paused one by one.'),
 };
 const granted = whole('The time that was granted, in milliseconds. Renew the lease after a third of it.');
 const failures = whole('How often the first unacknowledged message has failed.');
@@ -61,6 +74,8 @@ const positions = (maxItems: number, description: string): Schema => ({
   maxItems,
   description: `${description} At most ${maxItems} are listed.`,
 });
+
+const letter: Schema = { ...ref('Offset'), description: 'The offset of a dead letter in `dead/GROUP`.' };
 
 export const groupSchemas = {
   NewGroup: object(
@@ -83,6 +98,7 @@ export const groupSchemas = {
     behind: positions(shownStreams, 'The streams with lag. The most lag comes first.'),
     leases: positions(shownPositions, 'The streams that a worker holds. The oldest lease comes first.'),
     backoffs: positions(shownPositions, 'The streams that are backing off. The most failures come first.'),
+    pauses: positions(shownPositions, 'The streams that are paused.'),
   }),
   GroupPosition: object(
     "A group's progress in one stream.",
@@ -95,6 +111,8 @@ export const groupSchemas = {
     {
       error: { type: 'string', description: 'The error of the last failure.' },
       waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
+      retry_at: time('When its back-off ends.'),
+      paused: flag('The stream is paused.'),
     },
   ),
   Claim: object(
@@ -124,6 +142,7 @@ export const groupSchemas = {
         const: true,
         description: 'Its message may have killed earlier workers. Handle it while you hold no other lease.',
       },
+      replayed: { const: true, description: 'Its message is a dead letter that an operator has replayed.' },
       more: {
         type: 'array',
         items: { type: 'object' },
@@ -149,7 +168,32 @@ export const groupSchemas = {
   Failure: object(
     'The end of a lease in which a message failed.',
     { receipt: receipt("The message that failed, or the lease's own receipt if that is unknown.") },
-    { error: cutText('What went wrong.'), appends },
+    {
+      error: cutText('What went wrong.'),
+      retry_after_ms: between(0, groupLimits.maxBackoffMs, 'Waits exactly this long, in place of the back-off.'),
+      permanent: flag('Makes the message a dead letter at once.'),
+      appends,
+    },
+  ),
+  StreamChoice: object('Without a stream, the call is about the whole group.', {}, { stream: envelopePlace.stream }),
+  LetterChoice: object(
+    'Which dead letters the call is about. Without a field, it is about all.',
+    {},
+    { stream: envelopePlace.stream, letter },
+  ),
+  LetterCount: object('The result of a replay or a discard.', {
+    letters: whole('The number of dead letters that this call took.'),
+  }),
+  DeadLetter: object(
+    'A message that a group gave up on, or a note of trimmed messages.',
+    { letter },
+    {
+      ...envelopePlace,
+      ...envelopeContent,
+      failures,
+      error: { type: ['string', 'null'], description: 'The error of the last failure.' },
+      lost: whole('In a note, the number of trimmed messages.'),
+    },
   ),
   ResultOffsets: object(
     'The result of a call with a receipt.',

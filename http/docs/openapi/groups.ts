@@ -7,7 +7,7 @@ import { offsetText } from '../../request/offsets.ts';
 import { groupName } from './groupSchemas.ts';
 import { keyParameters, lamportTime, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';
-import { appendErrors, readErrors, readParameters, writeErrors, writeParameters } from './streams.ts';
+import { appendErrors, exampleTime, readErrors, readParameters, writeErrors, writeParameters } from './streams.ts';
 import {
   type Answer,
   type Example,
@@ -19,22 +19,41 @@ import {
   type Parameter,
 } from './vocabulary.ts';
 
-const name: Parameter = { name: 'name', in: 'path', schema: groupName, description: 'The name of the group.' };
+export const groupParameter: Parameter = {
+  name: 'name',
+  in: 'path',
+  schema: groupName,
+  description: 'The name of the group.',
+};
 const path = '/v1/groups/:name';
-const writing = { group: 'groups', writes: true, right: 'write' } as const;
+export const writing = { group: 'groups', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'groups', right: 'read' } as const;
 
 const answerOf = (status: number, description: string, name: SchemaName): Answer =>
   jsonAnswer(status, description, schema(name), 'Lamport-Time');
 
 const callErrors: readonly ErrorCode[] = writeErrors.filter((code) => code !== 'STREAM_NOT_FOUND');
-const bodyErrors: readonly ErrorCode[] = [...callErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'];
-const resultErrors: readonly ErrorCode[] = [...appendErrors, 'STREAM_LIMIT', 'GROUP_NOT_FOUND', 'LEASE_LOST'];
+export const bodyErrors: readonly ErrorCode[] = [...callErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'];
+const resultErrors: readonly ErrorCode[] = [
+  ...appendErrors,
+  'STREAM_LIMIT',
+  'TIMER_LIMIT',
+  'GROUP_NOT_FOUND',
+  'LEASE_LOST',
+];
 
 const audit = '/v1/groups/audit';
-const settings = { group: 'audit', streams: 'bank/*', lease_ms: 30_000, backoff_ms: 1_000, tries: 10 };
-const summary = { ...settings, lag: 1, leased: 0, backing_off: 1, dead: 0 };
-const example = (path: string, body: object, status: number, answer: unknown): Example => ({
+const settings = {
+  group: 'audit',
+  streams: 'bank/*',
+  lease_ms: 30_000,
+  backoff_ms: 1_000,
+  tries: 10,
+  max_backoff_ms: 600_000,
+  paused: false,
+};
+const summary = { ...settings, lag: 1, leased: 0, backing_off: 1, dead: 0, replaying: 0, paused_streams: 0 };
+export const example = (path: string, body: object, status: number, answer: unknown): Example => ({
   path,
   body: jsonBody(JSON.stringify(body)),
   status,
@@ -44,7 +63,7 @@ const example = (path: string, body: object, status: number, answer: unknown): E
 function leaseOn(stream: string, offset: number, value: number, lease: number) {
   const receiptAt = (at: number, count: number): string =>
     receiptText({ stream: offset - 1, lease, offset: at, count });
-  const message = { stream, offset: offsetText(offset), value, receipt: receiptAt(offset, 1) };
+  const message = { stream, offset: offsetText(offset), time: exampleTime, value, receipt: receiptAt(offset, 1) };
   return { lease, receipt: receiptAt(0, 0), failures: 0, lease_ms: 30_000, messages: [message] as const };
 }
 const [first, second] = [leaseOn('bank/a', 431, -10, 450), leaseOn('bank/b', 433, 10, 455)];
@@ -58,7 +77,7 @@ const put: Operation = {
   description:
     'The streams need not exist yet, and cannot be changed later. This call and all others that change a group need the ' +
     'right to read its streams, and to write `dead/GROUP`.',
-  parameters: [name, ...writeParameters],
+  parameters: [groupParameter, ...writeParameters],
   body: jsonContent(schema('NewGroup')),
   answers: [
     answerOf(200, 'The group already exists, and now has these settings.', 'GroupSettings'),
@@ -75,10 +94,10 @@ const claim: Operation = {
   path: `${path}/claim`,
   summary: { en: 'Claim messages', es: 'Reclamar mensajes' },
   description:
-    'Leases the next messages of the stream that has waited longest. No other worker gets that stream until the lease ends. ' +
+    'Leases the next messages of a stream whose back-off has ended, or else of the one that has waited longest. No other worker gets that stream until the lease ends. ' +
     'A claim may write to `dead/GROUP`, and returns the error if that is refused.',
   parameters: [
-    name,
+    groupParameter,
     {
       ...timeout,
       schema: { ...timeout.schema, minimum: 0 },
@@ -107,7 +126,11 @@ const claim: Operation = {
   ],
 };
 
-const withReceipt = { ...writing, method: 'POST', parameters: [name, ...writeParameters, ...keyParameters] } as const;
+const withReceipt = {
+  ...writing,
+  method: 'POST',
+  parameters: [groupParameter, ...writeParameters, ...keyParameters],
+} as const;
 
 const renew: Operation = {
   ...withReceipt,
@@ -160,17 +183,19 @@ const fail: Operation = {
   examples: [example(`${audit}/fail`, { receipt: second.messages[0].receipt, error }, 200, { offsets: [] })],
 };
 
-const failed = { stream: 'bank/b', lag: 1, worker: null, failures: 1, error };
+const failed = { stream: 'bank/b', lag: 1, worker: null, failures: 1, error, retry_at: exampleTime };
 const get: Operation = {
   ...reading,
   id: 'getGroup',
   path,
   summary: { en: 'Get a group and its lag', es: 'Obtener un grupo y su retraso' },
   description: "It needs the right to read the group's streams.",
-  parameters: [name, ...readParameters],
+  parameters: [groupParameter, ...readParameters],
   answers: [answerOf(200, 'The group.', 'Group')],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND'],
-  examples: [{ path: audit, status: 200, answer: { ...summary, behind: [failed], leases: [], backoffs: [failed] } }],
+  examples: [
+    { path: audit, status: 200, answer: { ...summary, behind: [failed], leases: [], backoffs: [failed], pauses: [] } },
+  ],
 };
 
 const list: Operation = {
@@ -192,17 +217,17 @@ const list: Operation = {
   examples: [{ path: '/v1/groups', status: 200, type: ndjson, answer: `${JSON.stringify(summary)}\n` }],
 };
 
-const remove: Operation = {
+export const groupDeletion: Operation = {
   ...writing,
   id: 'deleteGroup',
   method: 'DELETE',
   path,
   summary: { en: 'Delete a group', es: 'Borrar un grupo' },
   description: 'Removes its positions and leases. Its streams and dead letters stay.',
-  parameters: [name, ...writeParameters],
+  parameters: [groupParameter, ...writeParameters],
   answers: [{ status: 204, description: 'The group was deleted.', headers: ['Lamport-Time'] }],
   errors: [...callErrors, 'GROUP_NOT_FOUND'],
   examples: [{ path: audit, status: 204 }],
 };
 
-export const groupOperations: readonly Operation[] = [put, claim, renew, ack, fail, get, list, remove];
+export const groupOperations: readonly Operation[] = [put, claim, renew, ack, fail, get, list];

@@ -5,8 +5,9 @@
 import { chaosOperations } from './chaos.ts';
 import { clusterOperations } from './cluster.ts';
 import { descriptionOperations } from './description.ts';
-import { groupOperations } from './groups.ts';
+import { groupDeletion, groupOperations } from './groups.ts';
 import { incidentOperations } from './incidents.ts';
+import { controlOperations } from './jobControl.ts';
 import { liveOperations, socketOperation } from './live.ts';
 import { metricsOperations } from './metrics.ts';
 import { readOperations } from './reads.ts';
@@ -22,6 +23,8 @@ const operations: readonly Operation[] = [
   ...streamOperations,
   socketOperation,
   ...groupOperations,
+  ...controlOperations,
+  groupDeletion,
   ...statusOperations,
   ...clusterOperations,
   ...incidentOperations,

@@ -1,5 +1,5 @@
 /** The schemas of named streams. */
-import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
+import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../../actors/protocol/streams/limits.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 
 const offsetForm = '\\d{16}_0{16}';
@@ -21,7 +21,12 @@ const keep: Schema = { type: 'boolean', description: 'Whether the messages outli
 const list = (items: Schema, description: string): Schema => ({ type: 'array', items, minItems: 1, description });
 
 export const envelopePlace = { stream, offset: ref('Offset') };
+export const time = (description: string): Schema => ({
+  type: 'string',
+  description: `${description} It is in RFC 3339 notation.`,
+});
 export const envelopeContent = {
+  time: time('When the leader appended it, unless that was before log format 6.'),
   value: { description: 'The message, in a JSON stream.' },
   base64: { type: 'string', description: 'The message, in any other stream.' },
 } as const;
@@ -33,15 +38,34 @@ export const streamSchemas = {
   },
   Envelope: object('A message with its stream and offset.', envelopePlace, envelopeContent),
   StreamAppend: object(
-    'Messages for one stream, as either `values` or `base64`.',
+    'Messages for one stream, as either `values` or `base64`, and changes to its timers. With timers, it needs no messages.',
     { stream },
     {
-      values: list({}, 'The messages for a JSON stream.'),
+      values: { type: 'array', items: {}, description: 'The messages for a JSON stream.' },
       base64: list({ type: 'string' }, 'The messages for any other stream.'),
       expected: { ...offsetOr('-1'), description: 'The tail that the stream must have. `-1` means no message yet.' },
       keep: { ...keep, description: 'If this append creates the stream, whether its messages outlive retention.' },
+      timers: {
+        type: 'object',
+        additionalProperties: { anyOf: [ref('NewTimer'), { type: 'null' }] },
+        description: `The timers to set, by name; null cancels one. A write changes at most ${timerLimits.inWrite}.`,
+      },
     },
   ),
+  NewTimer: object(
+    'A message to append later, with either `at` or `after_ms`.',
+    { value: { description: `The message, of at most ${timerLimits.valueBytes} bytes.` } },
+    {
+      at: time('When it is due.'),
+      after_ms: { ...whole('How long after this write it is due.'), maximum: timerLimits.delayMs },
+    },
+  ),
+  Timer: object('A pending timer.', {
+    stream,
+    timer: { type: 'string', description: 'The name of the timer.' },
+    at: time('When it is due.'),
+    value: { description: 'The message that it will append.' },
+  }),
   StreamAppends: object('An atomic write to several streams.', {
     appends: { ...list(ref('StreamAppend'), 'Each stream is named once.'), maxItems: maxStreamsInWrite },
   }),
@@ -70,6 +94,7 @@ export const streamSchemas = {
       ttl_seconds: whole('Its `Stream-TTL`.'),
       expires_at: { type: 'string', description: 'Its `Stream-Expires-At`.' },
       forked_from: { ...streamName, description: 'The source of a fork, if the caller may read it.' },
+      timers: whole('The number of its pending timers, if it has any.'),
     },
   ),
   Folder: object('The totals of the streams whose names begin with a common prefix.', {

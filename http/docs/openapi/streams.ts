@@ -3,6 +3,7 @@ import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
 import { offsetText } from '../../request/offsets.ts';
 import { maxTimeoutMs } from '../../request/query.ts';
+import { maxListedTimers } from '../../streams/timers.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { ofReads, ofWrites } from './errorAnswers.ts';
 import type { Schema } from './jsonSchema.ts';
@@ -70,6 +71,7 @@ const messages = { [json]: { schema: {} }, '*/*': { schema: string } };
 const writing = { group: 'streams', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'streams', right: 'read' } as const;
 const path = '/v1/stream/*name';
+export const exampleTime = '2030-01-31T14:05:00.000Z';
 const tea = '/v1/stream/chat/tea';
 
 const create: Operation = {
@@ -167,7 +169,7 @@ const appendAll: Operation = {
   parameters: [...writeParameters, ...keyParameters],
   body: jsonContent(schema('StreamAppends')),
   answers: [jsonAnswer(200, 'All messages are committed.', schema('StreamOffsets'), 'Lamport-Time')],
-  errors: [...appendErrors, 'STREAM_LIMIT'],
+  errors: [...appendErrors, 'STREAM_LIMIT', 'TIMER_LIMIT'],
   examples: [
     {
       path: '/v1/append',
@@ -198,13 +200,15 @@ const read: Operation = {
     ),
     query('live', { type: 'string', enum: ['long-poll', 'sse'] }, 'Waits for new messages. It needs `offset`.'),
     query('cursor', string, 'The `Stream-Cursor` of the previous live response, which keeps caches from repeating it.'),
-    query('envelope', boolean, 'Returns each message with its stream and offset, about 1 MiB per response.'),
+    query('envelope', boolean, 'Returns each message with its stream, offset and time, about 1 MiB per response.'),
     query(
       'last',
       { type: 'integer', minimum: 1, maximum: 1_000 },
       'Returns this many of the newest messages of one stream, oldest first. It needs `envelope`, and excludes `offset`.',
     ),
     query('before', offsetOr(), 'Makes `last` count back from this offset.'),
+    query('since', string, 'Starts at the first message from this time (RFC 3339), in place of `offset`.'),
+    query('until', string, 'Ends before the first message from this time. It excludes `live` and `last`.'),
     query('touch', boolean, 'With `false`, the read does not restart the `Stream-TTL`.'),
     ifNoneMatch,
     ...readParameters,
@@ -240,8 +244,8 @@ const read: Operation = {
       path: '/v1/stream/bank/*',
       status: 200,
       answer: [
-        { stream: 'bank/a', offset: offsetText(431), value: -10 },
-        { stream: 'bank/b', offset: offsetText(433), value: 10 },
+        { stream: 'bank/a', offset: offsetText(431), time: exampleTime, value: -10 },
+        { stream: 'bank/b', offset: offsetText(433), time: exampleTime, value: 10 },
       ],
     },
   ],
@@ -263,6 +267,7 @@ const list: Operation = {
       { type: 'string', enum: ['/'] },
       'Group the names that have a `/` after the prefix into folders.',
     ),
+    query('timers', boolean, 'Follow each stream with a line for each of its timers.'),
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
     query(
       'limit',
@@ -276,7 +281,9 @@ const list: Operation = {
       status: 200,
       description: 'One line per stream or folder.',
       headers: ['Lamport-Time'],
-      content: { [ndjson]: { schema: string, itemSchema: { oneOf: [schema('Stream'), schema('Folder')] } } },
+      content: {
+        [ndjson]: { schema: string, itemSchema: { oneOf: [schema('Stream'), schema('Folder'), schema('Timer')] } },
+      },
     },
   ],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],
@@ -296,6 +303,34 @@ const list: Operation = {
   ],
 };
 
+const listTimers: Operation = {
+  ...reading,
+  id: 'listTimers',
+  path: '/v1/timers/*name',
+  summary: { en: 'List timers', es: 'Listar los temporizadores' },
+  description: 'Returns the pending timers of a stream, sorted by name. Set them with `POST /v1/append`.',
+  parameters: [
+    name,
+    query('after', string, 'Return only names that sort after this one, to get the next page.'),
+    query(
+      'limit',
+      { type: 'integer', minimum: 1, maximum: maxListedTimers, default: maxListedTimers },
+      'The most lines to return.',
+    ),
+    ...readParameters,
+  ],
+  answers: [
+    {
+      status: 200,
+      description: 'One line per timer.',
+      headers: ['Lamport-Time'],
+      content: { [ndjson]: { schema: string, itemSchema: schema('Timer') } },
+    },
+  ],
+  errors: [...readErrors, 'UNKNOWN_PARAMETER', 'STREAM_NAME_INVALID', 'STREAM_NOT_FOUND', 'STREAM_GONE'],
+  examples: [{ path: '/v1/timers/chat/tea', status: 200, type: ndjson, answer: '' }],
+};
+
 const remove: Operation = {
   ...writing,
   id: 'deleteStream',
@@ -310,4 +345,4 @@ const remove: Operation = {
   examples: [{ path: tea, status: 204 }],
 };
 
-export const streamOperations: readonly Operation[] = [create, append, appendAll, read, list, remove];
+export const streamOperations: readonly Operation[] = [create, append, appendAll, read, list, listTimers, remove];

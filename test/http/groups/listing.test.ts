@@ -1,7 +1,8 @@
 /** The lists of streams in `GET /v1/groups/NAME`, made from a real stream table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firstOf, shownPositions, streamListsOf } from '../../../http/groups/listing.ts';
+import { shownPositions, streamListsOf } from '../../../http/groups/listing.ts';
+import { firstOf } from '../../../http/streams/listingPage.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 
 const Listing = suite('describing a group');
@@ -39,7 +40,7 @@ Listing('shows leases and back-offs on streams that are not among those with the
     { stream: 'jobs/3', lag: 4, worker: 'd', failures: 0 },
   ]);
   assert.equal(backoffs, [
-    { stream: 'jobs/2', lag: 3, worker: null, failures: 1, error: 'no' },
+    { stream: 'jobs/2', lag: 3, worker: null, failures: 1, error: 'no', retry_at: '1970-01-01T00:16:41.131Z' },
     { stream: 'jobs/1', lag: 2, worker: null, failures: 0, waits_for_archive: true },
   ]);
 });

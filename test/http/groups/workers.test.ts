@@ -23,7 +23,14 @@ interface Lease {
   readonly lease: number;
   readonly receipt: string;
   readonly failures: number;
-  readonly messages: readonly { stream: string; offset: string; value?: unknown; base64?: string; receipt: string }[];
+  readonly messages: readonly {
+    stream: string;
+    offset: string;
+    time: string;
+    value?: unknown;
+    base64?: string;
+    receipt: string;
+  }[];
 }
 
 const put = (node: TestNode, name: string, body: object, headers = {}): Promise<HttpAnswer> =>
@@ -48,7 +55,8 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   two,
   three,
 ]) => {
-  const settings = { group: 'billing', streams: 'orders/*', lease_ms: 30_000, backoff_ms: 1_000, tries: 10 };
+  const defaults = { lease_ms: 30_000, backoff_ms: 1_000, tries: 10, max_backoff_ms: 600_000, paused: false };
+  const settings = { group: 'billing', streams: 'orders/*', ...defaults };
   const [created, again] = [
     await put(one, 'billing', { streams: 'orders/*' }),
     await put(two, 'billing', { streams: 'orders/*' }),
@@ -61,8 +69,9 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   assert.equal([valuesIn(lease), lease.messages[0]?.stream, lease.failures], [[{ total: 30 }, 2], 'orders/17', 0]);
   assert.ok(await isIdle(two, 'billing'));
   const behind = [{ stream: 'orders/17', lag: 3, worker: 'w1', failures: 0 }];
-  const lists = { behind, leases: behind, backoffs: [] };
-  assert.equal(await look(two, 'billing'), { ...settings, lag: 3, leased: 1, backing_off: 0, dead: 0, ...lists });
+  const lists = { behind, leases: behind, backoffs: [], pauses: [] };
+  const counts = { lag: 3, leased: 1, backing_off: 0, paused_streams: 0, replaying: 0, dead: 0 };
+  assert.equal(await look(two, 'billing'), { ...settings, ...counts, ...lists });
   assert.equal((await post(three, 'billing/renew', { receipt: lease.receipt })).json, {
     offsets: [],
     lease_ms: 30_000,
@@ -78,7 +87,7 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   assert.equal(valuesIn(await claim(two, 'billing')), [3]);
   assert.match(
     String((await callAt(one, '/v1/groups')).body),
-    /^\{"group":"billing",.*"lag":1,"leased":1,.*"dead":0\}\n$/,
+    /^\{"group":"billing",.*"lag":1,"leased":1,.*"dead":0,.*\}\n$/,
   );
 
   const orphan = post(one, 'billing/claim?timeout=60000');
@@ -95,10 +104,9 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   await append(one, 'picky', [1, 2, 3]);
   const { messages } = await claim(one, 'picky');
   await post(one, 'picky/fail', { receipt: messages[1]?.receipt, error: 'é'.repeat(200) });
-  assert.equal((await look(two, 'picky')).behind, [
-    { stream: 'picky', lag: 2, worker: null, failures: 1, error: `${'é'.repeat(126)}…` },
-  ]);
-  await cluster.advance(1_000);
+  const [{ retry_at, ...behind }] = (await look(two, 'picky')).behind as [{ retry_at: string }];
+  assert.equal(behind, { stream: 'picky', lag: 2, worker: null, failures: 1, error: `${'é'.repeat(126)}…` });
+  await cluster.advance(1_200);
   const second = await claim(two, 'picky'); // This worker never answers.
   assert.equal([valuesIn(second), second.failures], [[2], 1]);
   await cluster.advance(4_000); // The lease runs out, and then the back-off.
@@ -109,7 +117,14 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   assert.equal([valuesIn(third), third.failures], [[3], 0]);
   assert.is(errorOf(await post(two, 'picky/renew', { receipt: second.receipt })), '409 LEASE_LOST');
   const error = `the lease ran out; before that: ${'é'.repeat(110)}…`;
-  const letter = { stream: 'picky', offset: messages[1]?.offset, value: 2, failures: 2, error };
+  const letter = {
+    stream: 'picky',
+    offset: messages[1]?.offset,
+    time: messages[1]?.time,
+    value: 2,
+    failures: 2,
+    error,
+  };
   assert.equal([await read(two, 'dead/picky'), (await look(two, 'picky')).dead], [[letter], 1]);
 });
 

@@ -56,7 +56,8 @@ test('a transaction is whole or absent, stores values as they were written, and 
   assert.equal([errorOf(refused), refused.json.stream, refused.json.tail], ['409 OFFSET_CONFLICT', 'tx/a', offsets[0]]);
   assert.is(errorOf(await get(one, 'tx/c')), '404 STREAM_NOT_FOUND');
   assert.is(String((await get(one, 'tx/a')).body), '[12345678901234567890,{"a" : "],:"}]');
-  assert.equal((await get(one, 'tx/b?envelope=true')).json, [{ stream: 'tx/b', offset: offsets[1], base64: 'AP8=' }]);
+  const envelopes = (await get(one, 'tx/b?envelope=true')).json as unknown as [{ time: string }];
+  assert.equal(envelopes, [{ stream: 'tx/b', offset: offsets[1], time: envelopes[0].time, base64: 'AP8=' }]);
 });
 
 test('an append gets the same response on the fast path, without Koa, and through the router', async ([node]) => {

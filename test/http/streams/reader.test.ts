@@ -35,7 +35,7 @@ function aReader() {
   const commit = (text: string): void => {
     const { tail: previous, count: earlier } = world.row('a');
     world.write(append('a', {}, text));
-    chunks.push({ at: world.row('a').tail - 1, previous, earlier, messages: [Buffer.from(text)] });
+    chunks.push({ at: world.row('a').tail - 1, previous, earlier, messages: [Buffer.from(text)], time: 1 });
     listener(chunks.at(-1)!);
   };
   const next = async (): Promise<string> => {

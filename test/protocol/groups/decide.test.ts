@@ -1,9 +1,10 @@
 /** How the leader decides calls to consumer groups, when it ends leases, and what a node makes of a lease (R52 to R57). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { backoffMsOf, Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
+import { Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
 import { Delivery } from '../../../actors/protocol/groups/delivery.ts';
-import { defaultSettings, type Point, type Receipt, startOf } from '../../../actors/protocol/groups/rows.ts';
+import { backoffMsOf } from '../../../actors/protocol/groups/leases.ts';
+import { defaultSettings, type Point, startOf } from '../../../actors/protocol/groups/rows.ts';
 import { Expiry } from '../../../actors/protocol/streams/expiry.ts';
 import {
   append,
@@ -15,40 +16,9 @@ import {
   StreamWorld,
   toGroup,
 } from '../../support/streamWorld.ts';
+import { GroupWorld, ifMissing } from './groupWorld.ts';
 
 const Groups = suite('consumer groups at the leader');
-const ifMissing = { keep: false };
-
-/** The group `g` on `jobs/*`, and the stream `jobs/a`, whose five messages have the offsets 3 to 7. */
-class GroupWorld extends StreamWorld {
-  constructor(settings = {}) {
-    super();
-    this.write(putGroup('g', 'jobs/*', settings));
-    this.write(append('jobs/a', { ifMissing }, ...'12345'));
-  }
-  get group() {
-    return this.table.groups.named('g')!;
-  }
-  get position() {
-    return this.group.positionIn(this.row('jobs/a').id);
-  }
-  claim(max = 100): string {
-    return this.write(toGroup({ kind: 'claim', group: this.group.row.id, worker: 'w', max }));
-  }
-  /** The receipt of the n-th message of `jobs/a` under the current lease, or the lease's own. */
-  receipt(n?: number): Receipt {
-    const { stream, lease, offset, count } = this.position;
-    return { stream, lease: lease?.number ?? 0, ...(n ? { offset: 2 + n, count: n } : { offset, count }) };
-  }
-  say(kind: 'ack' | 'fail' | 'renew' | 'postpone', receipt: Receipt, ...appends: ReturnType<typeof append>[]): string {
-    return this.write(toGroup({ kind, group: this.group.row.id, receipt, error: 'no' }), ...appends);
-  }
-  passDeadlines(): void {
-    const deadlines = new Deadlines();
-    deadlines.startAll(this.table.groups, 0);
-    for (const position of deadlines.takeDue(this.table.groups, 1e6, 10)) this.own({ kind: 'position', position });
-  }
-}
 
 Groups('a stream has one lease at a time, and the stream that has waited longest goes first', () => {
   const world = new GroupWorld();
@@ -108,9 +78,9 @@ Groups('a postponed lease rests for a while, even without a back-off, and is not
     [world.group.postponed, world.claim(), world.say('postpone', receipt)],
     [1, 'nothingReady', 'leaseLost'],
   );
-  const deadlines = new Deadlines();
+  const deadlines = new Deadlines(() => 0);
   deadlines.startAll(world.table.groups, 0);
-  assert.not(deadlines.isDue(1000));
+  assert.ok(deadlines.nextAt > 1000);
   world.passDeadlines();
   assert.equal([world.position, world.group.postponed], [start, 0]);
 });
@@ -171,7 +141,7 @@ Groups('a back-off doubles with each failure, up to ten minutes', () => {
 
 Groups('every position operation replaces the deadline', () => {
   const world = new GroupWorld();
-  const deadlines = new Deadlines();
+  const deadlines = new Deadlines(() => 0);
   const dueAt = (now: number): number => deadlines.takeDue(world.table.groups, now, 10).length;
   world.claim();
   deadlines.replace(world.group.row, world.position, 0);
@@ -187,7 +157,16 @@ Groups('putting a group again updates only the given settings, and cannot change
   const world = new GroupWorld({ tries: 3, leaseMs: 2_000 });
   const { id } = world.group.row;
   assert.is(world.write(putGroup('g', 'jobs/*', { tries: 0 }, true)), 'done');
-  assert.equal(world.group.row, { id, name: 'g', streams: 'jobs/*', leaseMs: 2_000, backoffMs: 1_000, tries: 0 });
+  assert.equal(world.group.row, {
+    id,
+    name: 'g',
+    streams: 'jobs/*',
+    leaseMs: 2_000,
+    backoffMs: 1_000,
+    tries: 0,
+    maxBackoffMs: 600_000,
+    isPaused: false,
+  });
   assert.is(world.group.lag, 5);
   assert.is(world.write(putGroup('g', 'jobs/a')), 'groupDiffers');
 });
@@ -243,6 +222,7 @@ const chunk = (n: number, value = Buffer.from('x')) => ({
   previous: 10 * n - 8,
   earlier: 2 * (n - 1),
   messages: [value, value],
+  time: 1,
 });
 const delivery = (fields = {}, size = 100): Delivery =>
   new Delivery(defaultSettings, { ...startOf(1, row.id), ...fields, lease: { number: 40, size, worker: '' } });

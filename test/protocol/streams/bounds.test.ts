@@ -20,7 +20,7 @@ function aTable() {
   const table = new StreamTable();
   let at = 1;
   const write = (...requests: Step<StreamRequest>[]): string => {
-    const steps = decide(table, requests, at);
+    const steps = decide(table, requests, { at, now: 1 });
     table.apply(steps, at);
     for (const { messages } of steps) at += 1 + messages.length;
     const head = steps[0]?.head;
@@ -72,7 +72,9 @@ Bounds('a piece has 1 MiB, counting 64 bytes for each envelope, and at least one
   const { table, write } = aTable();
   write(create('a'));
   const countOf = (...sizes: number[]): number =>
-    firstPiece(sizes.map((size, offset) => ({ row: table.named('a')!, offset, value: Buffer.alloc(size) }))).length;
+    firstPiece(
+      sizes.map((size, offset) => ({ row: table.named('a')!, offset, value: Buffer.alloc(size), time: 1, count: 1 })),
+    ).length;
   const half = 2 ** 19 - 64;
   assert.equal([countOf(half, half, 1), countOf(half, half + 1), countOf(2 ** 22, 1)], [2, 1, 1]);
 });

@@ -2,8 +2,10 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { afterDeadline } from '../../../actors/protocol/groups/decide.ts';
+import { afterDeadline, pointAfterLetter } from '../../../actors/protocol/groups/leases.ts';
+import { controlActions } from '../../../actors/protocol/groups/requests.ts';
 import { covers } from '../../../actors/protocol/groups/rows.ts';
+import type { Group } from '../../../actors/protocol/groups/table.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
 import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
@@ -24,7 +26,7 @@ import {
 
 const Table = suite('the stream table');
 
-function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number): void {
+function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number, withControl = true): void {
   const aName = (): string => random.pick(['a', 'b', 'p/c', 'p/d', 'p/e', 'p/q/f', 'p/q/g', 'h']);
   for (let i = 0; i < count; i++) {
     const name = aName();
@@ -36,16 +38,30 @@ function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number):
         create(name, forkOf(aName())),
         append(name, { producer, close: random.chance(0.1) }, 'one', 'two'),
         append(name, { ifMissing: { keep: false }, seq: `${random.int(1000)}` }, 'three'),
+        append(name, {
+          ifMissing: { keep: false },
+          timers: [{ name: aName(), value: random.pick(['1', '2', null]), ms: 5, isDelay: true }],
+        }),
         remove(name),
         remove(name),
       ]),
     );
     world.own(...producersToForget(world.table, world.table.named(name)?.id ?? 0, world.limits));
-    consumeAtRandom(world, random);
+    consumeAtRandom(world, random, withControl);
   }
 }
 
-function consumeAtRandom(world: StreamWorld, random: SeededRandom): void {
+function controlAtRandom(world: StreamWorld, { row }: Group, random: SeededRandom): void {
+  const [stream, dead] = [random.pick(['a', 'p/c', 'p/q/f']), `dead/${row.name}`];
+  if (random.chance(0.3))
+    world.write(toGroup({ kind: 'control', group: row.id, action: random.pick(controlActions), stream }));
+  world.write(random.chance(0.05) ? remove(dead) : append(dead, { ifMissing: { keep: true } }, 'letter'));
+  const { id = 0, count = 0, tail = 0 } = world.table.named(dead) ?? {};
+  const letters = [{ offset: tail, count, origin: random.chance(0.7) ? stream : null }];
+  if (random.chance(0.8)) world.write(toGroup({ kind: 'takeLetters', group: row.id, stream: id, letters }));
+}
+
+function consumeAtRandom(world: StreamWorld, random: SeededRandom, withControl: boolean): void {
   const name = random.pick([...'xyz']);
   const group = world.table.groups.named(name);
   if (!group || random.chance(0.1)) {
@@ -55,10 +71,13 @@ function consumeAtRandom(world: StreamWorld, random: SeededRandom): void {
   const id = group.row.id;
   const held = [...group.positions.values()].find(({ lease, isBackingOff }) => lease || isBackingOff);
   if (random.chance(0.03)) world.write(toGroup({ kind: 'deleteGroup', group: id }));
+  else if (withControl && random.chance(0.4)) controlAtRandom(world, group, random);
   else if (!held || random.chance(0.5)) world.write(toGroup({ kind: 'claim', group: id, worker: 'w', max: 2 }));
-  else if (!held.lease || random.chance(0.2)) world.own({ kind: 'position', position: afterDeadline(group.row, held) });
+  else if (!held.lease || random.chance(0.2))
+    world.own({ kind: 'position', position: afterDeadline(group.row, held, world.moment) });
   else {
-    const { tail: offset, count } = world.table.get(held.stream)!;
+    const { tail, count: all } = world.table.get(held.stream)!;
+    const { offset, count } = held.letter ? pointAfterLetter(held, held.letter) : { offset: tail, count: all };
     const receipt = { stream: held.stream, lease: held.lease.number, offset, count };
     const kind = random.pick(['ack', 'fail', 'renew'] as const);
     assert.is(world.write(toGroup({ kind, group: id, receipt, error: 'no' })), 'done');
@@ -102,7 +121,7 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
   const world = new StreamWorld();
   let leases = 0;
   for (let i = 0; i < 3_000; i++) {
-    writeAtRandom(world, random, 1);
+    writeAtRandom(world, random, 1, false);
     for (const group of world.table.groups.all) {
       const rows = [...world.table.rows].filter((row) => !row.isDeleted && covers(group.row.streams, row.name));
       const streams = rows.map(({ id, count }) => ({

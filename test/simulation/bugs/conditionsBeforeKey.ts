@@ -26,7 +26,8 @@ export class Deduplicator extends real.Deduplicator {
     if (judgement.kind !== 'known' || !submission.write.isStreams) return judgement;
     const requests = requestCodec.decode(readWrite(new ByteReader(submission.write.bytes)).contents);
     const isRefused =
-      requests !== 'malformed' && decide(this.#core.streams.table, requests, 1)[0]?.head.kind === 'refused';
+      requests !== 'malformed' &&
+      decide(this.#core.streams.table, requests, { at: 1, now: 1 })[0]?.head.kind === 'refused';
     return isRefused ? { kind: 'new' } : judgement;
   }
 }

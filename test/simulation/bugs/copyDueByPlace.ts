@@ -12,8 +12,8 @@ export * from '../../../actors/replication/leader/copier.ts';
 
 const byPlace = (write: OwnWrite): OwnWrite => ({
   ...write,
-  head: (at) => {
-    const head = write.head(at);
+  head: (at, now) => {
+    const head = write.head(at, now);
     if (head.kind !== 'copied') return head;
     return { ...head, copy: { ...head.copy, upTo: (head.copy.parts[0]?.at ?? at) - 1 } };
   },

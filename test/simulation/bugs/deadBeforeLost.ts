@@ -3,8 +3,8 @@
  * healthy one becomes the dead letter.
  */
 
-import { hasUsedAllTries } from '../../../actors/protocol/groups/decide.ts';
 import * as real from '../../../actors/protocol/groups/delivery.ts';
+import { hasUsedAllTries } from '../../../actors/protocol/groups/leases.ts';
 import type { GroupSettings, Position } from '../../../actors/protocol/groups/rows.ts';
 import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
 
@@ -15,13 +15,13 @@ export class Delivery extends real.Delivery {
 
   constructor(settings: GroupSettings, position: Position) {
     super(settings, position);
-    this.#hasUsedAllTries = hasUsedAllTries(settings, position.failures);
+    this.#hasUsedAllTries = hasUsedAllTries(settings, position);
   }
   override take(chunks: readonly StreamChunk[], asked: real.StreamNow): real.Outcome | null {
     const outcome = super.take(chunks, asked);
     const [chunk] = chunks;
     const value = chunk?.messages[0];
     if (outcome?.kind !== 'lost' || !this.#hasUsedAllTries || !value) return outcome;
-    return { kind: 'dead', message: { offset: chunk.at + 1, count: chunk.earlier + 1, value } };
+    return { kind: 'dead', message: { offset: chunk.at + 1, count: chunk.earlier + 1, value, time: chunk.time } };
   }
 }

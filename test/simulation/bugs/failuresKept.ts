@@ -4,8 +4,8 @@ import * as real from '../../../actors/protocol/groups/decide.ts';
 
 export * from '../../../actors/protocol/groups/decide.ts';
 
-export const decideForGroup: typeof real.decideForGroup = (table, request, at) => {
-  const decided = real.decideForGroup(table, request, at);
+export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
+  const decided = real.decideForGroup(table, request, moment);
   if (typeof decided === 'string' || decided.kind !== 'position' || request.kind !== 'ack') return decided;
   const failures = table.groups.get(request.group)?.positionIn(request.receipt.stream).failures ?? 0;
   return { ...decided, position: { ...decided.position, failures } };

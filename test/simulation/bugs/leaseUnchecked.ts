@@ -4,8 +4,8 @@ import * as real from '../../../actors/protocol/groups/decide.ts';
 
 export * from '../../../actors/protocol/groups/decide.ts';
 
-export const decideForGroup: typeof real.decideForGroup = (table, request, at) => {
-  const decided = real.decideForGroup(table, request, at);
+export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
+  const decided = real.decideForGroup(table, request, moment);
   if (decided !== 'leaseLost' || request.kind !== 'ack') return decided;
   const { stream, offset, count } = request.receipt;
   const position = table.groups.get(request.group)?.positions.get(stream);

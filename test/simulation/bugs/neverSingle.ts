@@ -7,10 +7,10 @@ import * as real from '../../../actors/protocol/groups/decide.ts';
 
 export * from '../../../actors/protocol/groups/decide.ts';
 
-export const decideForGroup: typeof real.decideForGroup = (table, request, at) => {
-  const decided = real.decideForGroup(table, request, at);
+export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
+  const decided = real.decideForGroup(table, request, moment);
   if (typeof decided === 'string' || decided.kind !== 'position' || request.kind !== 'claim') return decided;
   const { position } = decided;
   const size = Math.min(request.max, table.groups.get(request.group)?.lags.get(position.stream) ?? 1);
-  return { ...decided, position: { ...position, lease: { number: at, size, worker: request.worker } } };
+  return { ...decided, position: { ...position, lease: { number: moment.at, size, worker: request.worker } } };
 };

@@ -7,8 +7,8 @@ import * as real from '../../../actors/protocol/groups/decide.ts';
 
 export * from '../../../actors/protocol/groups/decide.ts';
 
-export const decideForGroup: typeof real.decideForGroup = (table, request, at) => {
-  const decided = real.decideForGroup(table, request, at);
+export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
+  const decided = real.decideForGroup(table, request, moment);
   return typeof decided !== 'string' && decided.kind === 'group'
     ? { ...decided, row: { ...decided.row, tries: 1 } }
     : decided;

@@ -4,9 +4,9 @@ import * as real from '../../../actors/protocol/streams/decide.ts';
 
 export * from '../../../actors/protocol/streams/decide.ts';
 
-export const decide: typeof real.decide = (table, requests, firstAt, limits) => {
-  const steps = real.decide(table, requests, firstAt, limits);
+export const decide: typeof real.decide = (table, requests, moment, limits) => {
+  const steps = real.decide(table, requests, moment, limits);
   const head = steps[0]?.head;
   const isLost = head?.kind === 'refused' && head.reason === 'leaseLost' && requests.length > 1;
-  return isLost ? real.decide(table, requests.slice(1), firstAt, limits) : steps;
+  return isLost ? real.decide(table, requests.slice(1), moment, limits) : steps;
 };

@@ -28,7 +28,7 @@ export interface SeededBug {
   /** Whether a random simulation uses named streams. */
   readonly streams: boolean;
   /** Whether it is a small run of consumer groups instead (groups/smallRun.ts). */
-  readonly groups: boolean;
+  readonly groups: boolean | 'controlled';
   /** The maximum number of seeds to try. It leaves a margin, because changes to the simulator change what a seed does. */
   readonly seeds: number;
   readonly measured: number;
@@ -56,6 +56,7 @@ const bug = (
 });
 const streams = { streams: true };
 const groups = { groups: true };
+const controlled = { groups: 'controlled' } as const;
 
 export const seededBugs: readonly SeededBug[] = [
   // Promises and elections
@@ -156,12 +157,16 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['failuresKept', 'R55', 'protocol/groups/decide', [], 1, /^H26.*healthy/], groups),
   bug(['neverSingle', 'R55', 'protocol/groups/decide', [], 1, /^H26.*crashed/], groups),
   bug(['oneTry', 'R56', 'protocol/groups/decide', [], 2, /^H26.*healthy/], groups),
-  bug(['neverAlone', 'R70', 'protocol/groups/decide', [], 21, /^H26.*healthy/], groups),
+  bug(['neverAlone', 'R70', 'protocol/groups/leases', [], 21, /^H26.*healthy/], groups),
   bug(['gapSkipped', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H24/], groups),
   bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 2, /^H26.*healthy/], groups),
   bug(['checkpointWithoutLeases', 'R49', 'protocol/streams/checkpoint', ['trim'], 1, /^I26/], groups),
   bug(['failoverEndsLeases', 'R58', 'protocol/groups/deadlines', ['stop'], 2, /^I29/], groups),
   bug(['deadlinesForgotten', 'R58', 'protocol/groups/deadlines', ['stop'], 3, /^H26.*lag/], groups),
+  // Timers and job control
+  bug(['timerSurvivesFiring', 'R71', 'protocol/streams/decide', ['stop'], 2, /^I36:.*fired before/], controlled),
+  bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 9, /^I26/], controlled),
+  bug(['lettersTakenTwice', 'R74', 'protocol/groups/decide', [], 1, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'archive/localLog', 'isolatedUploader', 1, /^I31/]),
   bug(['overwrites', 'R62', 'archive/uploader', 'carelessStore', 1, /^I31.*overwritten/]),

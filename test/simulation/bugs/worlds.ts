@@ -2,7 +2,7 @@
 import type { Broken } from '../../support/invariants.ts';
 import * as archiveStories from '../archive/stories.ts';
 import type { FaultName } from '../faults.ts';
-import { smallGroupRun } from '../groups/smallRun.ts';
+import { smallControlledRun, smallGroupRun } from '../groups/smallRun.ts';
 import { runSimulation } from '../run.ts';
 import { deposedReads, lateAppends, longTail, rottenVoter, toldAhead } from './deposed.ts';
 import { figure8, keyAgain, keyOfGone, lateAcks } from './directed.ts';
@@ -45,7 +45,6 @@ export function play({ world, streams, groups }: SeededBug, seed: number, wanted
   if (typeof world === 'string' && world !== 'all') return scripts[world](seed).map(headline);
   const options = world === 'all' ? small : { ...small, faults: world, faultEveryMs: 300 };
   const stopsAt = (broken: Broken): boolean => wanted?.test(describe(broken)) ?? false;
-  return runSimulation({ seed, streams, groups, stopsAt, ...options, ...(groups && smallGroupRun) }).broken.map(
-    describe,
-  );
+  const smallRun = groups && (groups === 'controlled' ? smallControlledRun : smallGroupRun);
+  return runSimulation({ seed, streams, groups: false, stopsAt, ...options, ...smallRun }).broken.map(describe);
 }

@@ -6,7 +6,7 @@ import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow } from '../../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
+import { formatFor, requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { wait } from '../../../actors/protocol/task.ts';
 import { beginsInArchive } from '../../../http/answer/archiveWait.ts';
@@ -27,6 +27,7 @@ export interface Claimed {
   readonly receipt: string;
   readonly lease: Lamport;
   readonly alone?: true;
+  readonly replayed?: true;
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
@@ -78,7 +79,7 @@ export class GroupCalls {
       ...(this.#saysSince && { keySince: this.#heard }),
     };
     return (node, then) => {
-      const request = { contents, timeoutMs, isStreams: true as const, ...options };
+      const request = { contents, timeoutMs, isStreams: true as const, format: formatFor(steps), ...options };
       const answered = (answer: Appended | RequestError | null): void => {
         if (answer?.kind !== 'done') {
           note(node, `${what}: ${answer?.code ?? 'no answer'}`);
@@ -89,7 +90,8 @@ export class GroupCalls {
         note(node, `${what}: ${head?.kind === 'refused' ? head.reason : 'done'} ${at}`);
         this.#heard = Math.max(this.#heard, at);
         answers.push({ at, isRefused: head?.kind === 'refused' });
-        if (head?.kind === 'position') this.#streams.ledger.committed.groups.checkAnswer(lease ?? at, at);
+        if (head?.kind === 'position' && first.kind !== 'control')
+          this.#streams.ledger.committed.groups.checkAnswer(lease ?? at, at);
         cluster.clock.setTimeout(() => then(head), 0); // A node's callbacks must not call into it.
       };
       requests.ask<Appended | RequestError>(

@@ -27,6 +27,8 @@ export interface Logging {
   readonly appendedAt: number;
   /** Whether the leader made it by itself. */
   readonly isOwn: boolean;
+  /** The whole write. */
+  readonly steps: readonly Step<Operation>[];
 }
 
 interface Progress {
@@ -60,7 +62,9 @@ export class GroupLedger {
     const { groups } = this.#table;
     if (head.kind === 'position') this.#placed(head.position, logging);
     if (head.kind === 'group' && head.isFromNow) this.#fromNow.add(head.row.id);
-    if (head.kind === 'append') this.#appended(head.name, messages);
+    const [first] = logging.steps;
+    const isReplay = first?.head.kind === 'position' && first.head.finished; // letterLedger.ts follows those.
+    if (head.kind === 'append' && !isReplay) this.#appended(head.name, messages);
     if (head.kind === 'ungroup')
       for (const each of this.#progress.values()) if (each.group.id === head.id) each.ending ??= 'deleted';
     const deleted = head.kind === 'delete' && this.#table.get(head.id);
@@ -83,7 +87,9 @@ export class GroupLedger {
         if (!row.isDeleted && covers(group.streams, row.name)) this.#progressOf(group, row);
     return [...this.#progress.values()].map(({ group, stream, traces, position, ending }) => {
       const after = Math.max(stream.id, this.#fromNow.has(group.id) ? group.id : 0);
-      const offsets = (messages.get(stream.id) ?? []).map(({ offset }) => offset).filter((offset) => offset > after);
+      const offsets = (covers(group.streams, stream.name) ? (messages.get(stream.id) ?? []) : [])
+        .map(({ offset }) => offset)
+        .filter((offset) => offset > after);
       const names = { group: `${group.name} (${group.id})`, stream: `${stream.name} (${stream.id})` };
       return { ...names, isKept: stream.settings.keep, offsets, position, traces, ...(ending && { ending }) };
     });
@@ -95,13 +101,14 @@ export class GroupLedger {
     const group = this.#table.groups.get(next.group);
     const stream = this.#table.get(next.stream);
     if (!group || !stream || stream.isDeleted) return wrong('I28', 'a position is set after a deletion');
-    const { lease, count, failures } = group.positionIn(stream.id);
+    const { lease, count, failures, isPaused, isBackingOff } = group.positionIn(stream.id);
     const progress = this.#progressOf(group.row, stream);
     if (next.lease && next.lease.number !== (lease?.number ?? at))
       wrong('I28', `lease ${next.lease.number} is valid, although the current one was ${lease?.number ?? 'over'}`);
     if (next.count !== count && (next.count < count || !lease || next.lease || isOwn))
       wrong('I28', `the position moves from ${count} to ${next.count} messages, but not by an acknowledgement`);
-    if (next.isBackingOff === 'forArchive') {
+    if (next.lease && !lease && (isPaused || group.row.isPaused)) wrong('I28', 'a lease is granted during a pause');
+    if (next.isBackingOff === 'forArchive' && !isBackingOff) {
       this.counts.leasesPostponed++;
       if (!lease || next.failures !== failures) wrong('I28', 'an outage of the archive counts as a failure (R67)');
     }

@@ -33,6 +33,16 @@ export const smallGroupRun: PlanOptions = {
       slow: 0.1,
       poison: 0.1,
       churn: 0,
+      hasControl: false,
     },
   }),
+};
+
+/** The same with timers, pauses and replays. */
+export const smallControlledRun: PlanOptions = {
+  ...smallGroupRun,
+  adjust: (plan) => {
+    const small = smallGroupRun.adjust?.(plan) ?? plan;
+    return { ...small, groups: small.groups && { ...small.groups, hasControl: true } };
+  },
 };

@@ -6,10 +6,12 @@
  * - It may hold several leases, which a crash loses together. For one that must run alone, it first gives the others back.
  * - Its mishaps are to crash, to pause beyond its lease, and to disconnect during a claim.
  * - It repeats calls, with or without a key, sometimes even after it was answered.
- * - A few messages are poison: they always fail, or always crash their worker.
+ * - A few messages are poison: they always fail, or always crash their worker. Only a replay may succeed.
+ * - If the plan has job control, a worker also sets timers with its results, chooses its back-off, or gives up at once.
  */
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow, Receipt } from '../../../actors/protocol/groups/rows.ts';
+import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import { parseReceipt } from '../../../http/groups/receipts.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
@@ -19,6 +21,7 @@ import type { GroupsPlan, Plan } from '../plan.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 import type { StreamLedger } from '../streams/ledger.ts';
 import { type Claimed, GroupCalls, type Steps } from './calls.ts';
+import { Controller } from './controller.ts';
 import { resultsOf } from './ledger.ts';
 
 export const noGroupCounts = {
@@ -28,6 +31,10 @@ export const noGroupCounts = {
   results: 0,
   deadLetters: 0,
   lossNotes: 0,
+  lettersReplayed: 0,
+  lettersDiscarded: 0,
+  timersFired: 0,
+  timersCancelled: 0,
 };
 export type GroupCounts = typeof noGroupCounts;
 
@@ -42,6 +49,7 @@ export class Workers {
   readonly #cluster: SimulatedCluster;
   readonly #ledger: StreamLedger;
   readonly #calls: GroupCalls;
+  readonly #controller: Controller;
   readonly #random: SeededRandom;
   readonly #plan: GroupsPlan;
   readonly #hasOtherFaults: boolean;
@@ -56,13 +64,15 @@ export class Workers {
     this.#cluster = surroundings.cluster;
     this.#ledger = streams.ledger;
     this.#calls = new GroupCalls(surroundings, streams, plan.clients.saysSince);
+    this.#controller = new Controller(this.#cluster, streams, this.#calls, random.fork('controller'));
     this.#random = random;
     this.#plan = groups;
     this.#hasOtherFaults = groups.mishaps > 0 || plan.faults.some((name) => name !== 'trim');
   }
 
   get counts(): GroupCounts {
-    return this.#ledger.committed.groups.counts;
+    const { groups, letters, timers } = this.#ledger.committed;
+    return { ...groups.counts, ...letters.counts, ...timers.counts };
   }
   get hasCaughtUp(): boolean {
     return this.#ledger.committed.table.groups.all.every(({ lag }) => lag === 0);
@@ -89,14 +99,17 @@ export class Workers {
   start(): void {
     for (const [name, streams] of this.#plan.groups) this.#operate(name, streams);
     for (let i = 1; i <= this.#plan.workers; i++) this.#work(`worker ${i}`);
+    if (this.#plan.hasControl) this.#control();
   }
   /** Ends the mishaps and the operator's work. Workers go on at these nodes until they are stopped. */
   heal(nodes: () => readonly NodeId[]): void {
     this.#healthy = nodes;
+    this.#controller.isHealed = true;
   }
-  /** Starts no further claims. */
+  /** Starts no further claims. Call it when the cluster has been quiet for a while. */
   stop(): void {
     this.#isStopping = true;
+    this.#controller.checkFired();
   }
 
   #later(minMs: number, maxMs: number, act: () => void): void {
@@ -109,6 +122,18 @@ export class Workers {
   }
   #hasMishap(): boolean {
     return !this.#healthy && this.#random.chance(this.#plan.mishaps);
+  }
+
+  #control(): void {
+    this.#later(0, this.#healthy ? 1000 : 150, () => {
+      if (this.#isStopping) return;
+      this.#controller.act(this.#anyNode());
+      this.#control();
+    });
+  }
+  #usesControl(): boolean {
+    const isAgreed = this.#cluster.invariants.configurations.some(({ format }) => format >= formatOfTimers);
+    return this.#plan.hasControl && !this.#healthy && isAgreed && this.#random.chance(0.3);
   }
 
   #operate(name: string, streams: string): void {
@@ -179,11 +204,12 @@ export class Workers {
     const { leaseMs } = group;
     const finish = (): void => {
       if (life.isOver) return;
-      const fates = messages.map(({ offset }) => this.#fateOf(Number.parseInt(offset, 10)));
+      const isRepaired = claimed.replayed && (this.#healthy || this.#random.chance(0.5));
+      const fates = messages.map(({ offset }) => (isRepaired ? 'succeeds' : this.#fateOf(Number.parseInt(offset, 10))));
       const bad = fates.findIndex((fate) => fate !== 'succeeds');
       if (fates[bad] !== 'crashes') return this.#send(this.#settlement(group, claimed, bad), next);
       const offset = Number.parseInt(messages[bad]?.offset ?? '', 10);
-      this.#crashes.push({ group: `${group.name} (${group.id})`, offset, lease });
+      if (!claimed.replayed) this.#crashes.push({ group: `${group.name} (${group.id})`, offset, lease });
       crash();
     };
     const renewal = [toGroup({ kind: 'renew', group: group.id, receipt: receiptIn(claimed) })];
@@ -203,8 +229,8 @@ export class Workers {
   /** The `ack` or `fail` of a lease, with the results. `bad` is the place of the first message that fails, or -1. */
   #settlement({ id: group, name }: GroupRow, claimed: Claimed, bad: number): Steps {
     const { messages } = claimed;
-    const fail = (culprit: Pick<Claimed, 'receipt'>) =>
-      toGroup({ kind: 'fail', group, receipt: receiptIn(culprit), error: 'poison' });
+    const fail = (culprit: Pick<Claimed, 'receipt'>, more = {}) =>
+      toGroup({ kind: 'fail', group, receipt: receiptIn(culprit), error: 'poison', ...more });
     // Sometimes a worker cannot tell which message failed, and sometimes it stops before the end of its lease.
     if (bad >= 0 && this.#random.chance(0.2)) return [fail(claimed)];
     const count = bad >= 0 ? bad : this.#random.chance(0.1) ? this.#random.int(messages.length) : messages.length;
@@ -214,7 +240,9 @@ export class Workers {
       .slice(0, count)
       .map(({ stream, offset }) => JSON.stringify({ stream, offset: String(Number.parseInt(offset, 10)) }));
     const appends = append(resultsOf(name), { contentType: json, ifMissing: { keep: false } }, ...results);
-    return [culprit ? fail(culprit) : ack, ...(count > 0 ? [appends] : [])];
+    const more = this.#usesControl() ? this.#random.pick([{ isPermanent: true }, { retryAfterMs: 200 }]) : {};
+    const timers = this.#usesControl() ? [this.#controller.timerStep()] : [];
+    return [culprit ? fail(culprit, more) : ack, ...(count > 0 ? [appends] : []), ...timers];
   }
 
   /** Now and then an answer is lost on its way, so the worker repeats a call that was decided long ago. */

@@ -15,6 +15,8 @@ import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
 import { GroupLedger } from '../groups/ledger.ts';
+import { LetterLedger } from '../groups/letterLedger.ts';
+import { TimerLedger } from '../timers/ledger.ts';
 import { signatureOfLogged } from './writes.ts';
 
 const describe = (table: StreamTable): string => JSON.stringify(contentsOf(table));
@@ -33,9 +35,13 @@ class Replayed {
   readonly lost: { readonly after: Lamport; readonly before: Lamport }[] = [];
   readonly counts = { forks: 0, copies: 0 };
   readonly groups: GroupLedger;
+  readonly letters: LetterLedger;
+  readonly timers: TimerLedger;
 
   constructor(invariants: Invariants) {
     this.groups = new GroupLedger(this.table, invariants);
+    this.letters = new LetterLedger(invariants);
+    this.timers = new TimerLedger(invariants);
   }
 
   apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
@@ -47,7 +53,8 @@ class Replayed {
     else if (signature) this.effects.push({ signature, at: firstAt });
     let at = firstAt;
     for (const { head, messages } of steps) {
-      this.groups.observe({ head, messages }, { at, appendedAt, isOwn: tag.origin === 0 });
+      for (const ledger of [this.groups, this.letters, this.timers])
+        ledger.observe({ head, messages }, { at, appendedAt, isOwn: tag.origin === 0, steps });
       if (head.kind === 'copied') this.counts.copies++;
       if (head.kind === 'append') {
         const fork = head.settings?.fork;

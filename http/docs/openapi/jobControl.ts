@@ -1,0 +1,103 @@
+/** An operator's calls to a consumer group. Their examples continue those of groups.ts, in which a message of `bank/b` has failed. */
+import { maxListedLetters } from '../../groups/letterRoutes.ts';
+import { bodyErrors, example, groupParameter, writing } from './groups.ts';
+import { keyParameters, query } from './parameters.ts';
+import { schema } from './schemas.ts';
+import { offsetOr, streamName } from './streamSchemas.ts';
+import { readErrors, readParameters, writeParameters } from './streams.ts';
+import { jsonAnswer, jsonContent, ndjson, type Operation } from './vocabulary.ts';
+
+type Words = Pick<Operation, 'id' | 'summary' | 'description'>;
+
+const call = (action: string, words: Words) =>
+  ({ ...writing, ...words, method: 'POST', path: `/v1/groups/:name/${action}`, bodyOptional: true }) as const;
+
+const control = (action: string, words: Words): Operation => ({
+  ...call(action, words),
+  parameters: [groupParameter, ...writeParameters, ...keyParameters],
+  body: jsonContent(schema('StreamChoice')),
+  answers: [{ status: 204, description: 'The change is committed.', headers: ['Lamport-Time'] }],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND'],
+  examples: [example(`/v1/groups/audit/${action}`, { stream: 'bank/a' }, 204, undefined)],
+});
+
+const take = (action: string, words: Words): Operation => ({
+  ...call(action, words),
+  parameters: [groupParameter, ...writeParameters],
+  body: jsonContent(schema('LetterChoice')),
+  answers: [
+    jsonAnswer(
+      200,
+      'The change is committed. After an error, repeat the call for the rest.',
+      schema('LetterCount'),
+      'Lamport-Time',
+    ),
+  ],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'LETTER_LIMIT', 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
+  examples: [example(`/v1/groups/audit/${action}`, { stream: 'bank/b' }, 200, { letters: 0 })],
+});
+
+const listLetters: Operation = {
+  id: 'listDeadLetters',
+  method: 'GET',
+  path: '/v1/groups/:name/dead',
+  group: 'groups',
+  right: 'read',
+  summary: { en: 'List dead letters', es: 'Listar los mensajes muertos' },
+  description:
+    'Returns the dead letters that have been neither replayed nor discarded, oldest first. Continue with `after` until a page is ' +
+    "empty. It needs the right to read the group's streams and `dead/GROUP`.",
+  parameters: [
+    groupParameter,
+    query('stream', streamName, 'Return only the letters from this stream.'),
+    query('after', offsetOr(), 'Return only the letters after this one.'),
+    query(
+      'limit',
+      { type: 'integer', minimum: 1, maximum: maxListedLetters, default: maxListedLetters },
+      'The most lines to return.',
+    ),
+    ...readParameters,
+  ],
+  answers: [
+    {
+      status: 200,
+      description: 'One line per letter.',
+      headers: ['Lamport-Time'],
+      content: { [ndjson]: { schema: { type: 'string' }, itemSchema: schema('DeadLetter') } },
+    },
+  ],
+  errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND', 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
+  examples: [{ path: '/v1/groups/audit/dead', status: 200, type: ndjson, answer: '' }],
+};
+
+export const controlOperations: readonly Operation[] = [
+  control('pause', {
+    id: 'pauseGroup',
+    summary: { en: 'Pause a group or a stream', es: 'Pausar un grupo o un flujo' },
+    description:
+      'Grants no further leases on this stream or, without one, on any. Leases that workers hold run to their end.',
+  }),
+  control('resume', {
+    id: 'resumeGroup',
+    summary: { en: 'Resume a group or a stream', es: 'Reanudar un grupo o un flujo' },
+    description: 'Ends a pause. Resuming the group does not resume the streams that were paused one by one.',
+  }),
+  control('retry', {
+    id: 'retryStream',
+    summary: { en: 'End a back-off', es: 'Terminar una espera' },
+    description: 'Ends the back-off of a stream now, if it has one. The body must name the stream.',
+  }),
+  listLetters,
+  take('replay', {
+    id: 'replayDeadLetters',
+    summary: { en: 'Replay dead letters', es: 'Reintentar los mensajes muertos' },
+    description:
+      'Delivers dead letters again, to this group only, with their original stream, offset and value, and with all their tries. ' +
+      "They go ahead of their stream's next message. Notes of lost messages stay until they are discarded.",
+  }),
+  take('discard', {
+    id: 'discardDeadLetters',
+    summary: { en: 'Discard dead letters', es: 'Descartar los mensajes muertos' },
+    description: 'Gives up on dead letters, so that they no longer count and cannot be replayed.',
+  }),
+];

@@ -1,0 +1,94 @@
+/** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
+import type { StreamsFacade } from '../../actors/facade.ts';
+import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { refuse, send, sendJson } from '../answer/answer.ts';
+import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { Exchange, LiveExchange } from '../answer/exchange.ts';
+import { requireRights } from '../auth/routeRights.ts';
+import { oneLine } from '../request/json.ts';
+import { offsetText, parseOffset } from '../request/offsets.ts';
+import { defaultTimeoutMs, integerOf, parametersOf } from '../request/query.ts';
+import { callOf } from '../request/writes.ts';
+import { type WriteNeeds, write } from '../streams/calls.ts';
+import { pieceBytes, readWith } from '../streams/reader.ts';
+import { viewFor } from '../streams/views.ts';
+import { choiceIn } from './bodies.ts';
+import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
+import { type Letter, OpenLetters, requestsFor } from './letters.ts';
+
+export const maxListedLetters = 1_000;
+
+const patient = ({ node }: WriteNeeds): StreamsFacade =>
+  withArchiveWait(node.streams, archiveWaitFor(defaultTimeoutMs));
+
+function lineOf({ message, members }: Letter): string {
+  const fields = [...members]
+    .filter(([name]) => name !== 'letter')
+    .map(([name, json]) => `,${JSON.stringify(name)}:${json}`);
+  return `{"letter":"${offsetText(message.offset)}"${oneLine(fields.join(''))}}\n`;
+}
+
+/** A page ends at `limit`, or at about a megabyte. Only an empty one means that there are no more. */
+export async function listLetters(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
+  const query = parametersOf(ctx.req.url ?? '', ['stream', 'after', 'limit', 'consistency', 'timeout']);
+  if (query instanceof HttpError) return refuse(ctx, query);
+  const limit = integerOf(query, 'limit', { min: 1, max: maxListedLetters, otherwise: maxListedLetters });
+  if (limit instanceof HttpError) return refuse(ctx, limit);
+  const after = query.has('after') ? parseOffset(query.get('after') ?? '') : 0;
+  if (after === undefined)
+    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'after must be the "letter" of an earlier line'));
+  const view = await viewFor(edge.node, ctx, query);
+  if (view instanceof HttpError) return refuse(ctx, view);
+  const group = view.table.groups.named(name);
+  if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
+  const denial = denialToLook(edge, ctx, group.row) ?? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]);
+  if (denial) return refuse(ctx, denial);
+  const streams = patient(edge);
+  const open = new OpenLetters(streams, view, group, { stream: query.get('stream') ?? null, letter: null }, after);
+  let lines: string[] = [];
+  for (let bytes = 0; !open.isDone && lines.length < limit && bytes < pieceBytes; ) {
+    const letters = await readWith(streams, open.next());
+    if (letters instanceof HttpError) return refuse(ctx, letters);
+    lines = lines.concat(letters.slice(0, limit - lines.length).map(lineOf));
+    for (const { message } of letters) bytes += message.value.length;
+  }
+  send(ctx, 200, 'application/x-ndjson', lines.join(''));
+}
+
+/** Many letters take several writes. After an error some may have been taken, and a repeat takes the rest. */
+export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: string, replays: boolean): Promise<void> {
+  const call = await callOf(edge, ctx);
+  if (!call) return;
+  const choice = choiceIn(call.body);
+  if (choice instanceof HttpError) return refuse(ctx, choice);
+  const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs, linearizable: true });
+  if (group instanceof HttpError) return refuse(ctx, group);
+  const streams = patient(edge);
+  const view = streams.view();
+  if (view.kind === 'trouble') return refuse(ctx, refusalOf(view));
+  let [count, token] = [0, view.commit];
+  const fail = (error: HttpError): void =>
+    refuse(
+      ctx,
+      count === 0
+        ? error
+        : new HttpError(error.code, `${error.detail}; ${count} letters were taken before that`, undefined, {
+            outcome: 'unknown',
+          }),
+      true,
+    );
+  for (const open = new OpenLetters(streams, view, group, choice); !open.isDone; ) {
+    const letters = await readWith(streams, open.next());
+    if (letters instanceof HttpError) return fail(letters);
+    for (const head of requestsFor(group, letters, replays)) {
+      if (ctx.res.closed) return;
+      const result = await write(edge, [{ head, messages: [] }], call);
+      if (result instanceof HttpError) return fail(result);
+      if (result.head?.kind === 'refused') return fail(errorFor(result.head, name));
+      if (result.head?.kind === 'letters') count += result.head.taken.length;
+      token = result.token;
+    }
+  }
+  sendJson(ctx, 200, { letters: count }, ['Lamport-Time', `${token}`]);
+}

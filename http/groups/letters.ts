@@ -1,0 +1,103 @@
+/** Reads a group's open dead letters, and prepares the writes that replay or discard them (R74). The simulator runs this too. */
+import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
+import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import type { Group } from '../../actors/protocol/groups/table.ts';
+import { nameError } from '../../actors/protocol/streams/limits.ts';
+import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
+import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import { HttpError } from '../answer/errors.ts';
+import { checkedJson, membersOf, parsed } from '../request/json.ts';
+import { parseOffset } from '../request/offsets.ts';
+import { type Reading, StreamReader } from '../streams/reader.ts';
+
+/** Which letters a call is about. `letter` is an offset in `dead/GROUP`. Without either, it is about all. */
+export interface Choice {
+  readonly stream: string | null;
+  readonly letter: Lamport | null;
+}
+
+export interface Letter {
+  readonly message: StreamMessage;
+  /** Its members as JSON. Anyone with the right may append to `dead/GROUP`, so there may be none. */
+  readonly members: ReadonlyMap<string, string>;
+  readonly stream: string | null;
+}
+
+export function letterOf(message: StreamMessage): Letter {
+  const json = checkedJson(message.value);
+  const members = (json instanceof HttpError ? undefined : membersOf(json)) ?? new Map<string, string>();
+  const stream = parsed(members.get('stream'));
+  return { message, members, stream: typeof stream === 'string' && nameError(stream) === null ? stream : null };
+}
+
+/** The members of the envelope that the letter was made from. Returns null if it has none, as a note of lost messages does. */
+export function originalOf({ members, stream }: Letter): string | null {
+  const offset = parsed(members.get('offset'));
+  const hasContent = members.has('value') !== members.has('base64');
+  if (stream === null || typeof offset !== 'string' || parseOffset(offset) === undefined || !hasContent) return null;
+  const names = ['stream', 'offset', 'time', 'value', 'base64'].filter((name) => members.has(name));
+  return names.map((name) => `"${name}":${members.get(name)}`).join();
+}
+
+export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group): StreamRow | undefined {
+  const dead = table.named(deadLettersOf(row.name));
+  return dead?.isDeleted ? undefined : dead;
+}
+
+/** The number of dead letters and notes of lost messages that have been neither replayed nor discarded. */
+export function openCountOf(view: Pick<StreamsView, 'table'>, group: Group): number {
+  const { passed, taken } = group.letters;
+  return (deadRowOf(view, group)?.count ?? 0) - passed.count - taken.size;
+}
+
+/** Reads the letters that exist now. Later ones are left out, so that a replay does not chase the letters that die again. */
+export class OpenLetters {
+  readonly #group: Group;
+  readonly #choice: Choice;
+  readonly #reader: StreamReader | undefined;
+
+  constructor(streams: StreamsFacade, view: StreamsView, group: Group, choice: Choice, after: Lamport = 0) {
+    this.#group = group;
+    this.#choice = choice;
+    const dead = deadRowOf(view, group);
+    if (!dead) return;
+    const from = Math.max(after, dead.id, group.letters.passed.offset, (choice.letter ?? 1) - 1);
+    this.#reader = new StreamReader(
+      streams,
+      view,
+      { ...dead, tail: Math.min(dead.tail, choice.letter ?? dead.tail) },
+      from,
+    );
+  }
+
+  get isDone(): boolean {
+    return this.#reader?.isUpToDate ?? true;
+  }
+
+  *next(): Reading<readonly Letter[]> {
+    const messages = this.#reader ? yield* this.#reader.reading() : [];
+    if (messages instanceof HttpError) return messages;
+    const { stream } = this.#choice;
+    const open = messages.filter(({ count }) => this.#group.letters.isOpen(count)).map(letterOf);
+    return open.filter((letter) => stream === null || letter.stream === stream);
+  }
+}
+
+const lettersInWrite = 1_000;
+
+/** Letters outlive their group, and a later one of that name may have no right to read them. So it replays only those of its streams. */
+export function requestsFor({ row }: Group, letters: readonly Letter[], replays: boolean): LettersRequest[] {
+  const wanted = replays
+    ? letters.filter((letter) => originalOf(letter) !== null && covers(row.streams, letter.stream ?? ''))
+    : letters;
+  return Array.from({ length: Math.ceil(wanted.length / lettersInWrite) }, (_, i) => ({
+    kind: 'takeLetters',
+    group: row.id,
+    stream: wanted[0]?.message.row.id ?? 0,
+    letters: wanted
+      .slice(i * lettersInWrite, (i + 1) * lettersInWrite)
+      .map(({ message: { offset, count }, stream }) => ({ offset, count, origin: replays ? stream : null })),
+  }));
+}

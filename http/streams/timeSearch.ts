@@ -1,0 +1,94 @@
+/**
+ * Turns a wall time into an offset, for `since` and `until` (R75). Both searches are binary, and take times to rise along the log.
+ * If a leader's clock was set back, the result can be off by as much.
+ */
+import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
+import { StreamReader, unreadable } from './reader.ts';
+
+/** A plain message has the time at which it reached its node, which may be a while before the leader appended it. */
+const plainSlackMs = 10_000;
+const probeBytes = 16 * 1024;
+
+/**
+ * The offset after which all messages are from `time` or later. It is 0 if that may include trimmed ones, so that the reader reports
+ * them. `row` is the stream to read, unless that is a prefix.
+ */
+export async function offsetBefore(
+  streams: StreamsFacade,
+  view: StreamsView,
+  row: StreamRow | null,
+  time: number,
+): Promise<Lamport | HttpError> {
+  const offset = await searchLog(streams, view, time);
+  return offset === 0 && view.start > 0 && row?.settings.keep ? searchCopy(streams, view, row, time) : offset;
+}
+
+/** Returns the Lamport time of the last content that is known to be older, or 0. */
+async function searchLog(streams: StreamsFacade, view: StreamsView, time: number): Promise<Lamport | HttpError> {
+  let offset = 0;
+  for (let [low, high] = [view.startIndex - 1, view.commitIndex]; low < high; ) {
+    const middle = Math.floor((low + high) / 2);
+    const probe = await firstTelling(streams, middle, high, time);
+    if (probe instanceof HttpError) return probe;
+    const end = probe ? olderUpTo(probe, time) : 0;
+    offset = Math.max(offset, end);
+    if (probe && end === probe.endLamport) low = probe.endIndex;
+    else if (end > 0) break;
+    else high = Math.min(middle, (probe?.baseIndex ?? high) - 1);
+  }
+  return offset;
+}
+
+/** The first batch between the two indexes whose times show on which side of `time` it lies. */
+async function firstTelling(
+  streams: StreamsFacade,
+  after: Index,
+  upTo: Index,
+  time: number,
+): Promise<Batch | undefined | HttpError> {
+  for (let index = after; index < upTo; ) {
+    const batches = await streams.scan(index, probeBytes);
+    if ('kind' in batches) return refusalOf(batches);
+    if (batches.length === 0) return unreadable; // A trim has overtaken the search.
+    for (const batch of batches.filter(({ baseIndex }) => baseIndex <= upTo)) {
+      const ms = 1000 * (batch.outlines()[0]?.physicalSeconds ?? 0);
+      if (ms > 0 && (batch.type === 'streams' || Math.abs(ms - time) > plainSlackMs)) return batch;
+      index = batch.endIndex;
+    }
+    if (batches.some(({ endIndex }) => endIndex >= upTo)) break;
+  }
+  return undefined;
+}
+
+/** The end of the batch's leading writes that are older than `time`, or 0 if the first one is not. */
+function olderUpTo(batch: Batch, time: number): Lamport {
+  let end = batch.baseLamport - 1;
+  for (const { physicalSeconds, count } of batch.outlines()) {
+    if (Math.round(1000 * physicalSeconds) >= time) break;
+    end += count;
+  }
+  return end < batch.baseLamport ? 0 : end;
+}
+
+/** A kept stream also has messages from before the start of the log. Those from before format 6 have no time, and count as older. */
+async function searchCopy(
+  streams: StreamsFacade,
+  view: StreamsView,
+  row: StreamRow,
+  time: number,
+): Promise<Lamport | HttpError> {
+  let low = 0;
+  for (let high = Math.min(row.tail, view.start); low < high; ) {
+    const middle = Math.floor((low + high) / 2);
+    const messages = await new StreamReader(streams, view, row, middle, 1).next();
+    if (messages instanceof HttpError) return messages;
+    const older = messages.findLast((message) => message.time < time);
+    if (older) low = older.offset;
+    else high = middle;
+  }
+  return low;
+}

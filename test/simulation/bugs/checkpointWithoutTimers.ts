@@ -1,0 +1,13 @@
+/** A checkpoint leaves out the timers (R49, R71). A node that starts from it does not know them, and as the leader never fires them. */
+
+import * as real from '../../../actors/protocol/streams/checkpoint.ts';
+import type { Operation } from '../../../actors/protocol/streams/operations.ts';
+
+export * from '../../../actors/protocol/streams/checkpoint.ts';
+
+export class Checkpoint extends real.Checkpoint {
+  override nextPart(): Operation {
+    const part = super.nextPart();
+    return part.kind === 'checkpoint' ? { ...part, timers: [] } : part;
+  }
+}

@@ -1,0 +1,48 @@
+/** Follows dead letters through the committed log, with a model of its own (I37). */
+import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import type { GroupId } from '../../../actors/protocol/groups/rows.ts';
+import type { Operation } from '../../../actors/protocol/streams/operations.ts';
+import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
+import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import type { Invariants } from '../../support/invariants.ts';
+import type { Logging } from './ledger.ts';
+
+/** The message that a letter or a result is about. */
+function subjectOf(json: Buffer): string {
+  const { stream, offset } = JSON.parse(`${json}`);
+  return `${stream} ${Number.parseInt(offset, 10)}`;
+}
+
+export class LetterLedger {
+  readonly counts = { lettersReplayed: 0, lettersDiscarded: 0 };
+  readonly #invariants: Pick<Invariants, 'report' | 'gaps'>;
+  readonly #subjects = new Map<Lamport, string>();
+  /** For each letter that a group has taken, the stream in which it waits, or 0 once it is finished. */
+  readonly #lanes = new Map<`${GroupId} ${Lamport}`, StreamId>();
+
+  constructor(invariants: Pick<Invariants, 'report' | 'gaps'>) {
+    this.#invariants = invariants;
+  }
+
+  observe({ head, messages }: Step<Operation>, { at, steps }: Logging): void {
+    const wrong = (words: string): void => this.#invariants.report('I37', `at ${at}, the letter ${words}`);
+    if (head.kind === 'append' && head.name.startsWith('dead/'))
+      for (const [i, message] of messages.entries()) this.#subjects.set(at + 1 + i, subjectOf(message));
+    if (head.kind === 'delete') for (const [key, lane] of this.#lanes) if (lane === head.id) this.#lanes.delete(key);
+    if (head.kind === 'letters')
+      for (const { offset, lane } of head.taken) {
+        if (this.#lanes.has(`${head.group} ${offset}`)) wrong(`${offset} is taken twice`);
+        this.#lanes.set(`${head.group} ${offset}`, lane);
+        if (lane === 0) this.counts.lettersDiscarded++;
+      }
+    if (head.kind !== 'position' || !head.finished) return;
+    const [{ offset }, { group, stream }] = [head.finished, head.position];
+    if (this.#lanes.get(`${group} ${offset}`) !== stream) wrong(`${offset} is handled, but was not waiting for that`);
+    this.#lanes.set(`${group} ${offset}`, 0);
+    this.counts.lettersReplayed++;
+    const outcomes = steps.flatMap(({ messages }) => messages).map(subjectOf);
+    const mayBeLost = outcomes.length === 0 && this.#invariants.gaps.length > 0; // R42
+    if (outcomes.join() !== this.#subjects.get(offset) && !mayBeLost)
+      wrong(`${offset} is about ${this.#subjects.get(offset)}, but its result or new letter about [${outcomes}]`);
+  }
+}
