@@ -11,7 +11,7 @@ const datasource = { type: 'prometheus', uid: '$datasource' };
 const node = '{{instance}}';
 const pair = '{{instance}} → {{peer}}';
 /** Every node reports every consumer group. The median ignores the stale figure of a node that is cut off. */
-const byGroup = (metric) => [`quantile by (group) (0.5, ${metric}{%})`, '{{group}}'];
+const byGroup = (metric, legend = '') => [`quantile by (group) (0.5, ${metric}{%})`, `{{group}}${legend}`];
 
 // --------------------------------------------------------------------------------------------------------- panels
 
@@ -286,21 +286,28 @@ const panels = [
     [[rate('dlog_copied_bytes_total{%}', 'instance'), node]],
     { width: 6 },
   ),
+  lines('Timers', 'Timers that are pending, and how many fire each second.', 'short', [
+    ['max(dlog_timers{%})', 'pending'],
+    [`max(${rate('dlog_timers_fired_total{%}', 'instance')})`, 'fired'],
+  ]),
 
   row('Consumer groups'),
   lines('Group lag', 'Messages that each group has not acknowledged.', 'short', [byGroup('dlog_group_lag')]),
   lines(
     'Leases',
-    'Streams that workers hold. Lag without leases means that no worker runs, or that streams back off.',
+    'Streams that workers hold. If a group with lag has none and nothing waits, no worker runs.',
     'short',
     [byGroup('dlog_group_leases')],
   ),
-  lines(
-    'Dead letters',
-    'Messages that failed too often, and notes of messages that retention removed first.',
-    'short',
-    [byGroup('dlog_group_dead_letters')],
-  ),
+  lines('Dead letters', 'Messages that failed too often, and notes of trimmed ones.', 'short', [
+    byGroup('dlog_group_dead_letters'),
+    byGroup('dlog_group_replaying', ' replaying'),
+  ]),
+  lines('Waiting', 'Streams that back off or are paused, and groups that are paused as a whole.', 'short', [
+    byGroup('dlog_group_backoffs', ' backing off'),
+    byGroup('dlog_group_paused_streams', ' paused streams'),
+    byGroup('dlog_group_paused', ' paused'),
+  ]),
 
   row('HTTP'),
   lines('Requests', 'By method and route.', 'reqps', [

@@ -19,10 +19,11 @@ const examples = [
   { name: 'chat', isPage: true, about: 'a web page with rooms and scrollback' },
   { name: 'ledger', isPage: false, about: 'concurrent transfers that never overdraw' },
   { name: 'orders', isPage: false, about: 'a state machine for each order, and workers that write each invoice once' },
+  { name: 'webhooks', isPage: false, about: 'timers, retries, pauses and dead letters, against a flaky receiver' },
 ] as const;
 type Example = (typeof examples)[number];
 
-const list = examples.map(({ name, about }) => `  npm run example -- ${name.padEnd(8)}${about}`).join('\n');
+const list = examples.map(({ name, about }) => `  npm run example -- ${name.padEnd(10)}${about}`).join('\n');
 const help = `Runs an example on a temporary cluster of three nodes.
 
 ${list}

@@ -26,6 +26,13 @@ Programs('orders writes one invoice for each paid order, while the leader is kil
   }),
 );
 
+Programs('webhooks delivers every event to a flaky receiver, while the leader is killed', () =>
+  withExample('webhooks', async ({ ends, text }) => {
+    assert.is(await ends(withinMs), 0, text());
+    assert.match(text(), /Killed the leader.*replaying 5 dead letters.*reminder.*Checked: all 27 events arrived/s);
+  }),
+);
+
 Programs('exits with 1 when the result of an example does not hold', () =>
   withExample('ledger', async ({ says, ends, text }, ports) => {
     await says(/Opened \d accounts/);
@@ -41,7 +48,7 @@ Programs('lists the examples when the name is missing or unknown', async () => {
   for (const args of [[], ['shop']]) {
     const { ends, text } = run(runner, args, {});
     assert.is(await ends(), 2);
-    for (const name of ['chat', 'ledger', 'orders']) assert.match(text(), `npm run example -- ${name} `);
+    for (const name of ['chat', 'ledger', 'orders', 'webhooks']) assert.match(text(), `npm run example -- ${name} `);
   }
 });
 
