@@ -21,6 +21,7 @@ import { strangers } from './strangers.ts';
 import { streamCold } from './streams/coldRead.ts';
 import { streamReaders } from './streams/liveReaders.ts';
 import { streamTable } from './streams/manyStreams.ts';
+import { timers } from './streams/timers.ts';
 import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
@@ -32,5 +33,5 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],
-  ...[streamCold, streamReaders, streamTable, groupWake, replicaStart, groupFailover, archive],
+  ...[streamCold, streamReaders, streamTable, timers, groupWake, replicaStart, groupFailover, archive],
 ];
