@@ -1,6 +1,8 @@
 /** The client's public types. See docs/client.md for examples. */
+import type { Append, CallOptions, Due, Envelope } from './commonTypes.ts';
 import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './groupTypes.ts';
 
+export type * from './commonTypes.ts';
 export type * from './groupTypes.ts';
 
 /** Options for `connect()`. */
@@ -163,39 +165,10 @@ export interface ListedFolder extends Pick<ListedStream, 'messages' | 'bytes'> {
   readonly streams: number;
 }
 
-/** One stream's part of `appendAll()`. */
-export interface Append {
-  readonly stream: string;
-  /** Either JSON values or `Uint8Array`s that are not empty. There must be at least one, unless there are `timers`. */
-  readonly values?: readonly unknown[];
-  /** The timers to set, by name. `null` cancels one. A value has at most 4 KiB as JSON, and a write at most 1,000 timers. */
-  readonly timers?: Readonly<Record<string, (Due & { readonly value: unknown }) | null>> | undefined;
-  /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
-  readonly expected?: string | undefined;
-  /**
-   * If this append creates the stream, the stream keeps its messages when the log is trimmed. If the stream exists and is not kept,
-   * that is reported to `notice`. Default: false.
-   */
-  readonly keep?: boolean | undefined;
-}
-
-/** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */
-export type Due =
-  | { readonly at: Date | string; readonly afterMs?: never }
-  | { readonly afterMs: number; readonly at?: never };
+/** A timer that has not fired yet. */
 export interface PendingTimer<V> {
   readonly name: string;
   readonly at: Date;
-  readonly value: V;
-}
-
-/** A message of a named stream. */
-export interface Envelope<V> {
-  readonly stream: string;
-  /** The message's position. Offsets increase along the log, and can be compared as strings. */
-  readonly offset: string;
-  /** When the leader appended it. Messages from before log format 6 have no time. */
-  readonly time?: Date;
   readonly value: V;
 }
 
@@ -240,16 +213,6 @@ export interface Replica<S, E> {
   close(): void;
 }
 
-/** Options that every call accepts. */
-export interface CallOptions {
-  /** Aborts the call, which then rejects with the code ABORTED. A write that was already sent may still be committed. */
-  readonly signal?: AbortSignal;
-  /**
-   * Timeout in milliseconds, including retries. It applies to each wait for more messages in `read()`, to each (re)connection in
-   * `follow()`, and to each acknowledgement in `appendFrom()`. Default: the client's setting (30,000 ms); none for `follow()`.
-   */
-  readonly timeoutMs?: number;
-}
 /** Options for `append()` and `appendBatch()`. */
 export interface AppendOptions extends CallOptions {
   /**
