@@ -20,6 +20,7 @@ const blurred = (text: string): string =>
   text
     .trim()
     .replace(receiptPattern, '')
+    .replace(/(?<="time":")\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, 'TIME')
     .replace(/\d{16}_|(?<="lease":)\d+/g, '');
 
 const Page = suite('docs/consumers.md');

@@ -16,7 +16,7 @@ import { succeeds, urlsOf } from '../support/operator.ts';
 import { freePort, longTimeouts, type RealCluster, type RealNode, until, untilTrue } from '../support/realCluster.ts';
 import { startSeaweed } from '../support/seaweed.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
-import { bill, createGroup, type Lease, postJson, startShop } from '../support/shopLoad.ts';
+import { bill, createGroup, type Envelope, type Lease, postJson, startShop } from '../support/shopLoad.ts';
 import { backwards, drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
 
 const Archive = suite('the archive in S3');
@@ -194,7 +194,7 @@ test('after a trim, every node gives the same messages, streams and deliveries',
     prefix: await forwards(node, 'same/*'),
   });
   const before = await readAll(one);
-  assert.is((before.prefix as unknown[]).length, 2400);
+  assert.is((before.prefix as Envelope[]).filter(({ time }) => time).length, 2400);
   // A trim waits only a few seconds for the archive, and the store may need longer for the padding.
   await untilArchived(world, last);
   // The first third of the streams is then only in the bucket, and the last third still on the disks.
@@ -256,6 +256,8 @@ test('wrong credentials and a missing bucket are named, and nothing is lost once
   const append = () =>
     ok(postJson(leader, '/v1/append', { appends: [{ stream: 'mistakes', values: values.slice(-1) }] }));
   await append();
+  // In a log without an earlier message, the trim would remove nothing.
+  await untilArchived(world, await write(leader, 'trimmed'));
   await trimAll(nodes);
   const mistakes = [
     [{ AWS_SECRET_ACCESS_KEY: wrongSecret }, /credentials|AWS_SECRET_ACCESS_KEY/],
@@ -314,6 +316,10 @@ test('all nodes are killed under load and lose their disks, and one command brin
     const [messages, appends] = [acknowledged.messages.length + more, acknowledged.appends.length + more];
     return untilTrue('load', () => acknowledged.messages.length > messages && acknowledged.appends.length > appends);
   };
+  const shopAt = async (node: RealNode) => [
+    ...(await forwards(node, 'orders/*')),
+    ...(await forwards(node, 'invoices/*')),
+  ];
   const loseEverything = async () => {
     await progress(50);
     const start = await trimAll(nodes);
@@ -322,14 +328,15 @@ test('all nodes are killed under load and lose their disks, and one command brin
       .json as unknown as Lease;
     await ok(postJson(one, '/v1/groups/audit/ack', { receipt: audited.at(-1)?.receipt }));
     const promised = structuredClone(acknowledged);
+    const times = new Map((await shopAt(one)).map(({ offset, time }) => [offset, time]));
     const mark = await write(two, 'the mark');
     const list = await ok(one.call(listAfter(0, mark)));
     await untilArchived(world, mark);
     await progress(10);
     await Promise.all(nodes.map((node) => node.kill('SIGKILL')));
-    return { start, audited, promised, mark, list };
+    return { start, audited, promised, times, mark, list };
   };
-  const { start, audited, promised, mark, list } = await loseEverything().finally(shop.stop);
+  const { start, audited, promised, times, mark, list } = await loseEverything().finally(shop.stop);
   for (const { dataDir } of nodes) rmSync(dataDir, { recursive: true });
 
   await documented(world, 'archive restore');
@@ -348,9 +355,9 @@ test('all nodes are killed under load and lose their disks, and one command brin
     const again = await ok(node.call(listAfter(0, mark)));
     assert.ok(again.body.equals(list.body), `the messages at ${node.id} differ`);
     assert.is(again.headers['log-id'], list.headers['log-id'] ?? 'a Log-Id');
-    const restored = [...(await forwards(node, 'orders/*')), ...(await forwards(node, 'invoices/*'))];
-    const byOffset = new Map(restored.map((envelope) => [envelope.offset, envelope]));
-    for (const envelope of promised.appends) assert.equal(byOffset.get(envelope.offset), envelope);
+    const byOffset = new Map((await shopAt(node)).map((envelope) => [envelope.offset, envelope]));
+    for (const envelope of promised.appends)
+      assert.equal(byOffset.get(envelope.offset), { ...envelope, time: times.get(envelope.offset) ?? 'a time' });
   }
   const repeats = promised.messages.filter((_, i, all) => i < 50 || i >= all.length - 50);
   for (const { key, answer } of repeats) assert.equal((await ok(two.post(key, { key }))).json, answer);

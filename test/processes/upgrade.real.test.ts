@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
@@ -83,12 +84,13 @@ async function upgradesFormat(cluster: RealCluster, clients: Clients, release: s
   assert.is(await cluster.violations(), 0);
   await first.kill();
   const { code, out, err } = await upgrade(cluster);
-  assert.equal([code, out], [0, 'The log has format 5 now.\n'], err);
+  assert.equal([code, out], [0, `The log has format ${newestFormat} now.\n`], err);
 
   // Node 1 missed the upgrade. The release starts there, but the others do not let it take part.
   first.release = release;
   first.start();
-  await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes('agreed on format 5')));
+  const why = `agreed on format ${newestFormat}`;
+  await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes(why)));
   await clients.served(20, [second, third]);
   await first.kill();
   first.release = undefined;

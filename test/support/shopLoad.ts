@@ -9,6 +9,7 @@ import { pause } from './waiting.ts';
 export interface Envelope {
   readonly stream: string;
   readonly offset: string;
+  readonly time?: string;
   readonly value: unknown;
 }
 export interface Lease {

@@ -43,7 +43,7 @@ export async function drain(node: RealNode, group: string): Promise<Envelope[]> 
   while ((await ok(node.call(`/v1/groups/${group}`))).json.lag !== 0) {
     const { messages } = (await ok(postJson(node, `/v1/groups/${group}/claim`, { max: 700 }))).json as unknown as Lease;
     await ok(postJson(node, `/v1/groups/${group}/ack`, { receipt: messages.at(-1)?.receipt }));
-    all.push(...messages.map(({ stream, offset, value }) => ({ stream, offset, value })));
+    all.push(...messages.map(({ receipt, ...envelope }) => envelope));
   }
   return all.sort((a, b) => a.offset.localeCompare(b.offset));
 }
