@@ -202,7 +202,7 @@ async function catchUp(): Promise<void> {
 
 export function startFeed(): void {
   // Catch up after a hello or a new subscription to messages, and again after the first view that follows, because the feed does
-  // not deliver what was committed between the two.
+  // not deliver what was committed between the two. Views do not count while the node is still reading its log.
   let isOwed = false;
   const owe = (): void => {
     isOwed = true;
@@ -211,7 +211,7 @@ export function startFeed(): void {
   state.onMessage((message) => {
     if (message.type === 'hello') return owe();
     if (!isOwed || !showsMessages.peek() || !message.views.some(({ view }) => view.node === facts.value.self)) return;
-    isOwed = false;
+    isOwed = own.value?.view?.status.role === 'starting';
     void catchUp();
   });
   effect(() => {

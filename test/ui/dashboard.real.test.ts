@@ -60,6 +60,8 @@ test('fetches the backlog once on opening, and again after a reconnect', async (
     feed.drop();
     await showsRows(page, ['old 252', 'old 251', 'old 250', 'old 249']);
     // The feed does not report messages committed between the hello and the first view, so the page must fetch them.
+    // A view from a node that is still reading its log does not count, because it has no messages yet.
+    feed.tick({ views: [seen(aView(8001, { status: { role: 'starting', lastId: 0 } }))] });
     feed.log = [aLogLine(253)];
     feed.tick({ views: views(253) });
     await see(page, 'old 253');

@@ -54,7 +54,17 @@ test('show every write as text, show the new leader after a crash, and reconnect
       const visits: Visit[] = [];
       for (const node of cluster.nodes) visits.push(await open(browser, node));
       const see = (visit: Visit, text: string | RegExp): Promise<void> =>
-        visit.page.getByText(text).first().waitFor({ timeout: withinMs });
+        visit.page
+          .getByText(text)
+          .first()
+          .waitFor({ timeout: withinMs })
+          .catch(async (cause) => {
+            const rows = await visit.page.locator('.rows tbody tr').allInnerTexts();
+            const node = cluster.nodes[visits.indexOf(visit)]?.id;
+            throw new Error(`the page of node ${node} did not show "${text}"; its rows: ${JSON.stringify(rows)}`, {
+              cause,
+            });
+          });
       for (const visit of visits) await see(visit, 'Live');
 
       const written = ['from the first', '<img src=x onerror="document.title=1">', '{"json": true}'];
