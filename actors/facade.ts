@@ -12,6 +12,7 @@ import type { OrderAnswer } from './protocol/formats/frames.ts';
 import type { Order } from './protocol/membership/changes.ts';
 import type { Ids } from './protocol/membership/configurations.ts';
 import type { StreamChunk } from './protocol/streams/chunks.ts';
+import type { StreamLimits } from './protocol/streams/limits.ts';
 import type { Operation } from './protocol/streams/operations.ts';
 import type { StreamRange } from './protocol/streams/reading.ts';
 import type { StreamRequest } from './protocol/streams/requests.ts';
@@ -133,10 +134,10 @@ export interface Message {
 /** The committed state of the streams at this node. Use it at once, because the table changes with the next commit. */
 export interface StreamsView {
   readonly kind: 'view';
-  readonly table: Pick<
-    StreamTable,
-    'size' | 'rows' | 'get' | 'named' | 'sourceOf' | 'producersOf' | 'producerCount' | 'groups' | 'timers'
-  >;
+  readonly table: Readonly<Omit<StreamTable, 'apply' | 'draft'>>;
+  /** The limits as this node would enforce them. */
+  readonly limits: StreamLimits;
+  readonly wallClock: { now(): number };
   /** The log format that the cluster has agreed on. */
   readonly format: number;
   readonly commit: Lamport;

@@ -74,7 +74,7 @@ import type { KeyMemory } from './protocol/dedup/keyTable.ts';
 import { defaultTiming } from './protocol/election/timing.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { hasJoined } from './protocol/formats/identityRecord.ts';
-import { streamSizes } from './protocol/streams/limits.ts';
+import { streamLimits, streamSizes } from './protocol/streams/limits.ts';
 import { sessions } from './reads/reads.ts';
 import { pipeline } from './replication/pipeline.ts';
 import { replicator } from './replication/replicator.ts';
@@ -236,7 +236,7 @@ export const nodeMachine = setup({
         voters,
         segmentBytes,
         tailBytes,
-        recentStreamBytes: streamSizes.recentBytes,
+        streamSizes,
         keyMemory,
         memory,
       }),
@@ -364,6 +364,7 @@ export function createNode(options: NodeOptions): Node {
     tailBytes: 8 * 1024 * 1024,
     keyMemory,
     streamSizes,
+    streamLimits,
     archiveSizes,
     memory: false,
     autoVote: false,

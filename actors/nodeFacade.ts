@@ -10,6 +10,7 @@ import type { Batch } from './protocol/formats/batch.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
 import { startOf } from './protocol/membership/configuration.ts';
+import { limitsIn } from './protocol/streams/limits.ts';
 import { formatFor, requestCodec } from './protocol/streams/requests.ts';
 import type { HistoryRead } from './runtime/archiveEvents.ts';
 import type { Viewer } from './runtime/events.ts';
@@ -99,6 +100,8 @@ function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['
       return {
         kind: 'view',
         table: core.streams.table,
+        limits: limitsIn(configuration.format, core.streamLimits),
+        wallClock: core.wallClock,
         format: configuration.format,
         commit: commitLamport,
         start: start.lamport,

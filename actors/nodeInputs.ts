@@ -9,7 +9,7 @@ import type { TimingConfig } from './protocol/election/timing.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import type { About } from './protocol/formats/frames.ts';
 import { LogicalLog } from './protocol/logicalLog.ts';
-import type { StreamSizes } from './protocol/streams/limits.ts';
+import type { StreamLimits, StreamSizes } from './protocol/streams/limits.ts';
 import type { Recovered } from './runtime/events.ts';
 
 export interface NodeOptions {
@@ -28,6 +28,8 @@ export interface NodeOptions {
   readonly keyMemory?: KeyMemory;
   /** The sizes of checkpoints and copies of named streams. */
   readonly streamSizes?: StreamSizes;
+  /** They apply while this node leads, so they should be the same on all nodes. */
+  readonly streamLimits?: StreamLimits;
   readonly archiveSizes?: ArchiveSizes;
   /** The segments are kept in memory (`--memory`). */
   readonly memory?: boolean;
@@ -98,6 +100,7 @@ export const pipelineInput = (context: NodeContext) => ({
   recovered: recoveredOf(context),
   tailBytes: context.tailBytes,
   streamSizes: context.streamSizes,
+  streamLimits: context.streamLimits,
   archiveRandom: context.ports.archive && context.ports.random,
 });
 export function electionInput(context: NodeContext) {

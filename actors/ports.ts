@@ -74,6 +74,8 @@ export interface Disk {
   /** Durable on completion. Replaces any existing file with the new name. */
   rename(from: string, to: string, done: DiskCallback): void;
   remove(name: string, done: DiskCallback): void;
+  /** Cuts zeros off the end of a file, to free their space. A crash may bring them back. */
+  shorten(name: string, bytes: number, done: DiskCallback): void;
   space(done: DiskCallback<{ readonly freeBytes: number; readonly totalBytes: number }>): void;
 }
 

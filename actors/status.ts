@@ -151,6 +151,8 @@ export interface NodeStatus {
   readonly memoryLost: boolean;
   /** Damage was found while this node ran. The next start repairs it. */
   readonly damageFound: boolean;
+  /** How long ago the oldest data that is still in this node's segments was deleted. Null if they hold none (R78). */
+  readonly erasureAgeSeconds: number | null;
   /** Only the leader knows this. */
   readonly blockedTrim: BlockedTrim | null;
   /** Null if this node has no `ARCHIVE_URL`. */

@@ -21,10 +21,12 @@ export interface Append {
   /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
   readonly expected?: string | undefined;
   /**
-   * If this append creates the stream, the stream keeps its messages when the log is trimmed. If the stream exists and is not kept,
-   * that is reported to `notice`. Default: false.
+   * Makes the stream keep its messages when the log is trimmed. Fails with STREAM_CONFLICT if some are gone already. Before log
+   * format 6, an existing stream cannot become kept, which is reported to `notice`. Default: leave the stream as it is.
    */
   readonly keep?: boolean | undefined;
+  /** If this append creates the stream, it is deleted after this many seconds without a read or a write. Default: never. */
+  readonly ttlSeconds?: number | undefined;
 }
 
 /** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */

@@ -2,7 +2,7 @@
 import { InvalidAnswer } from './errors.ts';
 import { groupPathOf } from './groupCalls.ts';
 import { askLines } from './listings.ts';
-import { ask, jsonHeaders, jsonType, type StreamSource, write } from './streamCalls.ts';
+import { ask, confirmed, jsonHeaders, jsonType, type StreamSource, write } from './streamCalls.ts';
 import { envelopeOf } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type { DeadLetter, Group, LetterChoice } from './types.ts';
@@ -23,9 +23,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
       const [headers, body] = [jsonHeaders(source), bodyOf(options)];
       return write(source, options, {
         call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers, body }),
-        read: async ({ response }) => {
-          if (response.status !== 204) throw new InvalidAnswer('a confirmation of this write');
-        },
+        read: confirmed,
       });
     };
 

@@ -2,6 +2,7 @@
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
 import { groupOf } from './group.ts';
+import { lifetime } from './lifetime.ts';
 import { listings } from './listings.ts';
 import { randomName } from './nodes.ts';
 import { serverTransport } from './request.ts';
@@ -15,5 +16,5 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket: openWebSocket,
   transport: serverTransport,
-  full: { ...listings, group: groupOf, consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`) },
+  full: { ...listings, ...lifetime, group: groupOf, consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`) },
 });

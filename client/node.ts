@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
 import { groupOf } from './group.ts';
+import { lifetime } from './lifetime.ts';
 import { listings } from './listings.ts';
 import { openSocket } from './nodeSocket.ts';
 import { serverTransport } from './request.ts';
@@ -15,5 +16,5 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket,
   transport: serverTransport,
-  full: { ...listings, group: groupOf, consume: consumeAs(() => `${hostname()}:${process.pid}`) },
+  full: { ...listings, ...lifetime, group: groupOf, consume: consumeAs(() => `${hostname()}:${process.pid}`) },
 });

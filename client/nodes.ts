@@ -26,7 +26,7 @@ import { onAbort, type Signal, sleep, within } from './waiting.ts';
 
 export interface Call {
   readonly path: string;
-  readonly method?: 'POST' | 'PUT' | 'DELETE';
+  readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array<ArrayBuffer>;
 }

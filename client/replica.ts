@@ -36,6 +36,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #source: StreamSource;
   readonly #stream: string;
   readonly #logic: Logic<S, E>;
+  readonly #ttlSeconds: number | undefined;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
   readonly #ended = new AbortController();
   readonly #subscribers = new Set<(state: S) => void>();
@@ -51,11 +52,12 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   /** Ends the wait for the next page. The follower waits only while the stream is missing, and a send only while it is not. */
   #wake: (() => void) | undefined;
 
-  constructor(source: StreamSource, stream: string, logic: Logic<S, E>) {
+  constructor(source: StreamSource, stream: string, logic: Logic<S, E>, ttlSeconds?: number) {
     if (stream.endsWith('*')) throw new TypeError('a replica needs one stream, not a prefix');
     this.#source = source;
     this.#stream = stream;
     this.#logic = logic;
+    this.#ttlSeconds = ttlSeconds;
     this.#state = frozen(logic.initial);
     if (logic.version !== undefined)
       this.#snapshots = new Snapshots({ ...source, closing: this.#ended.signal }, stream, logic as Logic<S, never>);
@@ -204,7 +206,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const event = asRead(made);
     if (logic.accepts && !logic.accepts(state, event))
       throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
-    return [{ stream, values: [made], expected: this.#offset, keep: true }, frozen(this.#reduce(state, event))];
+    const append = { stream, values: [made], expected: this.#offset, keep: true, ttlSeconds: this.#ttlSeconds };
+    return [append, frozen(this.#reduce(state, event))];
   }
 
   /** A `reduce` that returns its argument has either ignored the event or modified the state. Only the first few are checked. */
@@ -281,7 +284,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     this.#wake?.();
     if (this.#eventsSinceSnapshot < eventsPerSnapshot || !headers.has('stream-up-to-date')) return;
     this.#eventsSinceSnapshot = 0;
-    this.#snapshots?.save({ state: this.state, offset: this.#offset, headers });
+    this.#snapshots?.save({ state: this.state, offset: this.#offset, headers }, this.#ttlSeconds);
   }
 
   /** A tail goes back only when a rescue has lost events that the state already includes. */

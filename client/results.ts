@@ -46,7 +46,7 @@ export class Results {
     return true;
   }
 
-  /** One append for each stream. The first result for a stream decides `expected` and `keep`, and the last one each timer. */
+  /** One append for each stream. The first result for a stream decides `expected` and the settings, and the last one each timer. */
   joined(): EncodedAppend[] {
     const byStream = new Map<string, EncodedAppend>();
     for (const { stream, encoded } of this.#appends) {

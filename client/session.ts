@@ -4,6 +4,7 @@ import { Stream, type StreamParts } from './appendFrom.ts';
 import type { Consume } from './consumer.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { groupOf } from './group.ts';
+import type { lifetime } from './lifetime.ts';
 import type { listings } from './listings.ts';
 import { SessionPosition } from './memory.ts';
 import { checkedMessage, Received } from './message.ts';
@@ -11,7 +12,7 @@ import type { Nodes } from './nodes.ts';
 import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
 import type { Transport } from './request.ts';
-import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
+import { appendAll, deleteStream, type StreamSource, truncateStream } from './streamCalls.ts';
 import { readStream } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type {
@@ -21,6 +22,7 @@ import type {
   Codec,
   Command,
   Consumer,
+  DeleteOptions,
   Group,
   GroupStatus,
   GroupSummary,
@@ -37,6 +39,7 @@ import type {
   Replica,
   Session,
   StreamOptions,
+  StreamSettings,
   Tally,
   WorkerOptions,
 } from './types.ts';
@@ -49,7 +52,7 @@ export interface Platform {
   readonly openSocket: OpenSocket;
   readonly transport: Transport;
   /** The calls that the entry point for browsers leaves out. */
-  readonly full?: typeof listings & { readonly consume: Consume; readonly group: typeof groupOf };
+  readonly full?: typeof listings & typeof lifetime & { readonly consume: Consume; readonly group: typeof groupOf };
 }
 
 /** What all sessions of a client have in common. */
@@ -123,17 +126,20 @@ class ClientSession<T> implements Session<T> {
     // The overloads of `Session` say when the result has folders too.
     return this.#full().listStreams(this.#source(), options) as Promise<ListedStream[]>;
   }
-  stream<V>(name: string, { keep }: { readonly keep?: boolean } = {}): NamedStream<V> {
+  async deleteStreams(options: DeleteOptions): Promise<number> {
+    return this.#full().deleteStreams(() => this.#source(), options);
+  }
+  stream<V>(name: string, { keep, ttlSeconds }: StreamSettings = {}): NamedStream<V> {
     return {
       append: async (values, options = {}) => {
         const { expected, timers } = options;
-        const [offset] = await this.appendAll([{ stream: name, values, expected, keep, timers }], options);
+        const [offset] = await this.appendAll([{ stream: name, values, expected, keep, ttlSeconds, timers }], options);
         return offset as string;
       },
       schedule: async (value, options) => {
         // A repeat under the same key must have the same body.
         const timer = options.name ?? options.key ?? this.#shared.nodes.newKey();
-        await this.appendAll([{ stream: name, keep, timers: { [timer]: { ...options, value } } }], options);
+        await this.appendAll([{ stream: name, keep, ttlSeconds, timers: { [timer]: { ...options, value } } }], options);
         return timer;
       },
       cancel: async (timer, options) =>
@@ -141,6 +147,8 @@ class ClientSession<T> implements Session<T> {
       timers: async (options) => this.#full().listTimers(this.#source(), name, options),
       read: (options = {}) => readStream(this.#source(), name, options, false),
       follow: (options = {}) => readStream(this.#source(), name, options, true),
+      configure: async (options) => this.#full().configureStream(this.#source(), name, options),
+      truncate: async (options) => truncateStream(this.#source(), name, options),
       delete: async (options = {}) => deleteStream(this.#source(), name, options),
     };
   }
@@ -148,8 +156,8 @@ class ClientSession<T> implements Session<T> {
     return appendAll(this.#source(), appends, options);
   }
 
-  async state<S, E>(stream: string, logic: Logic<S, E>): Promise<Replica<S, E>> {
-    return new StreamReplica(this.#source(), stream, logic).open();
+  async state<S, E>(stream: string, logic: Logic<S, E>, options?: StreamSettings): Promise<Replica<S, E>> {
+    return new StreamReplica(this.#source(), stream, logic, options?.ttlSeconds).open();
   }
   async sendAll<S, E>(
     sends: readonly (readonly [Replica<S, E>, Command<S, E>])[],

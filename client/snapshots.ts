@@ -3,7 +3,7 @@
 import type { LogError } from './errors.ts';
 import type { ReplyHeaders } from './request.ts';
 import { differenceOf } from './states.ts';
-import { appendAll, isOffset, isOvertaken, noOffset, type StreamSource } from './streamCalls.ts';
+import { appendAll, isOffset, isOvertaken, noOffset, type StreamSource, truncateStream } from './streamCalls.ts';
 import { type Page, readPages } from './streamReader.ts';
 import type { Logic } from './types.ts';
 
@@ -44,8 +44,8 @@ export class Snapshots<S> {
   }
 
   /** All replicas try this at about the same time. They expect the same tail, so only one of them succeeds. */
-  save(point: Point<S>): void {
-    this.#save(point).catch((error) => {
+  save(point: Point<S>, ttlSeconds: number | undefined): void {
+    this.#save(point, ttlSeconds).catch((error) => {
       if (isOvertaken(error)) this.#tail = error.tail ?? noOffset;
       else this.#notice(error);
     });
@@ -54,7 +54,7 @@ export class Snapshots<S> {
   async #load(): Promise<Point<S> | undefined> {
     const { messages, next } = await this.#firstPage<Snapshot | null>(this.#name, 'last').catch((error) => {
       if (error.code !== 'OFFSET_GONE') throw error;
-      return this.#firstPage<null>(this.#name, 'now'); // All snapshots were trimmed, but writing the next one needs the tail.
+      return this.#firstPage<null>(this.#name, 'now'); // All snapshots are gone, but writing the next one needs the tail.
     });
     this.#tail = next;
     const saved = messages.at(-1)?.value;
@@ -67,7 +67,7 @@ export class Snapshots<S> {
     return { state: this.#loaded(saved.state), offset: saved.offset, headers };
   }
 
-  async #save({ state, offset, headers }: Point<S>): Promise<void> {
+  async #save({ state, offset, headers }: Point<S>, ttlSeconds: number | undefined): Promise<void> {
     const logic = this.#logic;
     const saved = logic.save ? logic.save(state) : state;
     const loaded = this.#loaded(JSON.parse(JSON.stringify({ saved })).saved);
@@ -79,7 +79,11 @@ export class Snapshots<S> {
       );
     const [logId, streamId] = [headers.get('log-id'), headers.get('stream-id')];
     const values = [{ version: logic.version, logId, streamId, offset, state: saved, checked: true }];
-    [this.#tail = noOffset] = await appendAll(this.#source, [{ stream: this.#name, values, expected: this.#tail }], {});
+    const [stream, expected] = [this.#name, this.#tail];
+    const [tail = noOffset] = await appendAll(this.#source, [{ stream, values, expected, ttlSeconds }], {});
+    this.#tail = tail;
+    // Only the newest snapshot is ever read. If this fails, as it does before log format 6, the others just wait for retention.
+    if (expected !== noOffset) await truncateStream(this.#source, stream, { before: tail }).catch(() => {});
   }
 
   #loaded(saved: unknown): S {

@@ -1,11 +1,11 @@
-/** The requests of named streams, and the writes: appending and deleting. Reading is in streamReader.ts. */
+/** The requests of named streams, and the writes: appending, truncating and deleting. Reading is in streamReader.ts. */
 import { json } from './codec.ts';
 import { InvalidAnswer, LogError, type Outcome } from './errors.ts';
 import type { RetriedCall } from './nodes.ts';
 import type { Source } from './reader.ts';
 import type { Reply } from './request.ts';
 import { Attempts } from './tries.ts';
-import type { Append, AppendOptions, CallOptions } from './types.ts';
+import type { Append, AppendOptions, CallOptions, TruncateOptions } from './types.ts';
 import { onAbort, Stop } from './waiting.ts';
 import { keyHeaders } from './write.ts';
 import type { Busy } from './writer.ts';
@@ -48,20 +48,22 @@ export const ask = <R>(
   question: Omit<RetriedCall<R, Reply>, 'memory'> & { readonly overHttp?: true },
 ): Promise<R> =>
   nodes.ask({ memory, ...question }, !question.overHttp).catch((error) => {
-    throw error.code === 'NOT_FOUND' || newFieldRefusal.test(error.message) ? tooOld(error.outcome) : error;
+    throw /^(NOT_FOUND|METHOD_NOT_ALLOWED)$/.test(error.code) || newFieldRefusal.test(error.message)
+      ? tooOld(error.outcome)
+      : error;
   });
 
 /** Sends a write that `close()` waits for. */
 export function write<R>(
   source: StreamSource,
   { signal, timeoutMs = source.timeoutMs }: CallOptions,
-  { call, read }: Pick<RetriedCall<R, Reply>, 'call' | 'read'>,
+  question: Pick<RetriedCall<R, Reply>, 'call' | 'read'> & { readonly overHttp?: true },
 ): Promise<R> {
   const stop = new Stop();
   const abandon = (reason: unknown): void => stop.abort(reason);
   const unsubscribe = onAbort(signal, () => abandon(signal?.reason));
   if (signal?.aborted) abandon(signal.reason);
-  const idle = ask(source, { until: Date.now() + timeoutMs, signal: stop, tries: new Attempts('write'), call, read });
+  const idle = ask(source, { until: Date.now() + timeoutMs, signal: stop, tries: new Attempts('write'), ...question });
   const busy = { idle, abandon };
   source.busy.add(busy);
   return idle.finally(() => {
@@ -105,11 +107,15 @@ export interface EncodedAppend {
   readonly timers: Map<string, string> | undefined;
 }
 
-export function encodeAppend({ stream, values = [], expected, keep, timers }: Append): EncodedAppend {
+/** JSON would turn NaN and Infinity into null, which means no time to live. As text, the node refuses them. */
+export const forJson = <T>(seconds: T): T | string =>
+  seconds == null || Number.isFinite(seconds) ? seconds : `${seconds}`;
+
+export function encodeAppend({ stream, values = [], expected, keep, ttlSeconds, timers }: Append): EncodedAppend {
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
-  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
+  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep, ttl_seconds: forJson(ttlSeconds) }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
   return { head, items: [...(isBinary ? base64 : values)].map(encode), timers: timers && encodeTimers(timers) };
 }
@@ -134,8 +140,20 @@ export function deleteStream(source: StreamSource, name: string, options: CallOp
   const headers = keyHeaders(source.nodes.newKey(), source.memory.lamport);
   return write(source, options, {
     call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'DELETE', headers, body: '' }),
-    read: async ({ response }) => {
-      if (response.status !== 204) throw new InvalidAnswer('a confirmation of this write');
-    },
+    read: confirmed,
   });
+}
+
+/** Sockets do not carry this call. A repeat changes nothing, unless `before` is `now`. */
+export function truncateStream(source: StreamSource, stream: string, options: TruncateOptions): Promise<void> {
+  const body = JSON.stringify({ stream, before: options.before });
+  return write(source, options, {
+    overHttp: true,
+    call: (tryMs) => ({ path: `/v1/truncate?timeout=${tryMs}`, headers: jsonType, body }),
+    read: confirmed,
+  });
+}
+
+export async function confirmed({ response }: { readonly response: Reply }): Promise<void> {
+  if (response.status !== 204) throw new InvalidAnswer('a confirmation of this write');
 }

@@ -73,16 +73,23 @@ export interface Session<T> {
    * Returns a handle for a named stream, such as `chat/tea`, without contacting a node. A name that ends in `/*` stands for all
    * streams below it, and `*` for all streams; these can only be read. The client's codec does not apply to named streams.
    *
-   * @param options With `keep`, a stream that this handle creates keeps its messages when the log is trimmed. Default: false.
+   * @param options They apply to every write of this handle, as they do to an `Append`.
    */
-  stream<V = unknown>(name: string, options?: { readonly keep?: boolean }): NamedStream<V>;
+  stream<V = unknown>(name: string, options?: StreamSettings): NamedStream<V>;
+  /**
+   * Deletes the streams whose names begin with a prefix, one by one. Resolves with their number, which misses some if a request had
+   * to be retried. After a failure some may be gone, and a repeat deletes the rest. `timeoutMs` applies to each step.
+   */
+  deleteStreams(options: DeleteOptions): Promise<number>;
   /** Appends to up to 100 named streams atomically: either all change, or none does. Resolves with the new tail of each. */
   appendAll(appends: readonly Append[], options?: AppendOptions): Promise<string[]>;
   /**
    * Folds the events of a named stream into a state. Resolves with a replica that is up to date, and that follows the stream until
    * it or the client is closed. A missing stream has the initial state. See docs/state.md.
+   *
+   * @param options The time to live of the stream and of its snapshots, if this replica creates them.
    */
-  state<S, E>(stream: string, logic: Logic<S, E>): Promise<Replica<S, E>>;
+  state<S, E>(stream: string, logic: Logic<S, E>, options?: Pick<Append, 'ttlSeconds'>): Promise<Replica<S, E>>;
   /** Like `Replica.send`, for up to 100 replicas of different streams atomically: either all events are appended, or none is. */
   sendAll<S, E>(sends: readonly (readonly [Replica<S, E>, Command<S, E>])[], options?: AppendOptions): Promise<void>;
   /**
@@ -129,6 +136,34 @@ export interface NamedStream<V> {
   follow(options?: CallOptions & Pick<StreamReadOptions, 'after' | 'since'>): AsyncIterable<Envelope<V>>;
   /** Deletes the stream. Retries share an idempotency key, so they spare a stream that was created again in the meantime. */
   delete(options?: CallOptions): Promise<void>;
+  /** Changes the settings of an existing stream. A new time to live begins now. A fork or its source cannot change `keep`. */
+  configure(options: ConfigureOptions): Promise<void>;
+  /** Deletes the oldest messages. A read that would need them fails with OFFSET_GONE. A fork or its source cannot be truncated. */
+  truncate(options: TruncateOptions): Promise<void>;
+}
+
+/** Options for `stream()`. */
+export type StreamSettings = Pick<Append, 'keep' | 'ttlSeconds'>;
+/** Options for `configure()`. A setting that you omit keeps its value. */
+export interface ConfigureOptions extends CallOptions, Pick<Append, 'keep'> {
+  /** The time to live, or `null` for none. Either replaces a fixed expiry time. */
+  readonly ttlSeconds?: number | null | undefined;
+}
+/** Options for `truncate()`. */
+export interface TruncateOptions extends CallOptions {
+  /** The offset of the first message that stays, or `'now'` to delete all. */
+  readonly before: string;
+}
+/** Options for `deleteStreams()`. */
+export interface DeleteOptions extends CallOptions {
+  /** The beginning of the names, such as `orders/`. It cannot be empty. */
+  readonly prefix: string;
+  /** Delete only streams that have had no write for this long, and have neither timers nor unacknowledged messages. Default: all. */
+  readonly idleMs?: number;
+  /** Only count the streams. Default: false. */
+  readonly dryRun?: boolean;
+  /** Called after each step, with the number of streams so far. */
+  readonly progress?: (count: number) => void;
 }
 
 /** Options for `listStreams()`. */
@@ -139,10 +174,10 @@ export interface ListOptions extends CallOptions {
   readonly delimiter?: '/' | undefined;
   /** Start after this stream or folder, to get the next page. Default: start at the first name. */
   readonly after?: string;
-  /** The most entries to return, up to 100,000. Default: 1,000. */
+  /** The most entries to return, up to 100,000 at nodes of 0.8.0. Default: 1,000. */
   readonly limit?: number;
 }
-/** A line of `GET /v1/streams`. `messages` and `bytes` include what has been trimmed, but not what a fork inherits. */
+/** A line of `GET /v1/streams`. `messages` and `bytes` include what was trimmed, but not what was truncated or a fork inherits. */
 export interface ListedStream {
   readonly stream: string;
   /** It changes if the stream is deleted and created again. */
@@ -158,6 +193,10 @@ export interface ListedStream {
   readonly forked_from?: string;
   /** The number of pending timers, if there are any. */
   readonly timers?: number;
+  /** The offset of the last truncated message, if there is one. */
+  readonly truncated_to?: string;
+  /** The time of the last write, unless that was before log format 6. */
+  readonly written_at?: string;
 }
 /** The totals of all streams whose names begin with `folder`, which ends in `/`. */
 export interface ListedFolder extends Pick<ListedStream, 'messages' | 'bytes'> {
@@ -254,8 +293,8 @@ export interface ReadOptions extends CallOptions {
 /** Options for reading a named stream. */
 export interface StreamReadOptions extends CallOptions {
   /**
-   * Start after this offset. `'now'` skips all existing messages, and `'first'` starts at the oldest one that has not been trimmed.
-   * Default: start at the beginning, and fail with OFFSET_GONE if messages have been trimmed.
+   * Start after this offset. `'now'` skips all existing messages, and `'first'` starts at the oldest one that is left.
+   * Default: start at the beginning, and fail with OFFSET_GONE if messages have been trimmed or truncated.
    */
   readonly after?: string | undefined;
   /** Start at the first message from this time on. Cannot be combined with `after` or `last`. */

@@ -26,6 +26,7 @@ import {
   readdir,
   rename,
   statfs,
+  truncate,
   unlink,
   writev,
 } from 'node:fs';
@@ -171,17 +172,18 @@ function makeAll(folder: string): string | undefined {
 
 /**
  * A Disk on an existing folder that no other process may write to (folderLock.ts). It ignores files that start with a dot. With
- * `isSparse`, a new file reads as zeros but has no blocks yet, which suits only a caller that fills it at once.
+ * `isSparse`, a new file reads as zeros but has no blocks yet, which suits only a caller that fills it at once. `spareMs` is how
+ * long a deleted file waits to be recycled.
  */
 export function fileDisk(
   folder: string,
   fileSystem: FileSystem = fileSystemAt(folder),
-  { isSparse = false } = {},
+  { isSparse = false, spareMs = 600_000 } = {},
 ): Disk {
   const { hasSyncFlag, folderFlags } = fileSystem;
   const fileFlags = hasSyncFlag ? constants.O_RDWR | constants.O_DSYNC : constants.O_RDWR;
   const path = (name: string): string => join(folder, name);
-  const spares = new SpareFiles(folder);
+  const spares = new SpareFiles(folder, spareMs);
   /** The files whose descriptor is still open, including closed files with operations in flight. */
   const inUse = new Set<DiskFile>();
 
@@ -224,11 +226,16 @@ export function fileDisk(
       ftruncate(fd, bytes, (fault) => (fault ? done(failure(fault)) : fsync(fd, report(done))));
     });
   };
-  const fillAndName = (name: string, fd: number, bytes: number, done: DiskCallback<DiskFile>): void => {
-    (isSparse ? stretch : fill)(fd, 0, bytes, (filled) => {
-      closeFile(fd, () => {
-        if (!filled.ok) return unlink(path(hidden(name)), () => done(filled)); // Frees the space.
-        renameFile(hidden(name), name, (renamed) => (renamed.ok ? openFile(name, done) : done(renamed)));
+  /** A spare keeps its name until it holds only zeros, so that the next process finds and frees it after a crash. */
+  const fillAndName = (spare: string | null, name: string, bytes: number, done: DiskCallback<DiskFile>): void => {
+    const from = spare ?? hidden(name);
+    open(path(from), spare ? 'r+' : 'w', (error, fd) => {
+      if (error) return done(failure(error));
+      (isSparse ? stretch : fill)(fd, 0, bytes, (filled) => {
+        closeFile(fd, () => {
+          if (!filled.ok) return unlink(path(from), () => done(filled)); // Frees the space.
+          renameFile(from, name, (renamed) => (renamed.ok ? openFile(name, done) : done(renamed)));
+        });
       });
     });
   };
@@ -245,12 +252,8 @@ export function fileDisk(
     create(name, bytes, done) {
       access(path(name), (missing) => {
         if (!missing) return done({ ok: false, error: { kind: 'exists', message: `${path(name)} exists` } });
-        spares.take(path(hidden(name)), bytes, (isTaken) =>
-          open(path(hidden(name)), isTaken ? 'r+' : 'w', (error, fd) => {
-            if (error) done(failure(error));
-            else fillAndName(name, fd, bytes, done);
-          }),
-        );
+        // A crash may have left an unfinished file.
+        unlink(path(hidden(name)), () => spares.take(bytes, (spare) => fillAndName(spare, name, bytes, done)));
       });
     },
     open: openFile,
@@ -261,6 +264,7 @@ export function fileDisk(
       if ([...inUse].some((file) => file.name === name)) return unlink(path(name), removed);
       spares.put(path(name), (isPut) => (isPut ? syncFolder(done) : unlink(path(name), removed)));
     },
+    shorten: (name, bytes, done) => truncate(path(name), bytes, report(done, name)),
     space(done) {
       statfs(folder, (error, stats) => {
         if (error) return done(failure(error));

@@ -75,6 +75,12 @@ export function memoryDisk(
       ok(done, undefined);
     },
     remove: (name, done) => (files.delete(name) ? ok(done, undefined) : fail(done, 'missing', name)),
+    shorten(name, bytes, done) {
+      const content = files.get(name);
+      if (!content) return fail(done, 'missing', name);
+      files.set(name, Buffer.from(content.subarray(0, bytes)));
+      ok(done, undefined);
+    },
     space: (done) => ok(done, { freeBytes: totalBytes - used(), totalBytes }),
   };
 }
@@ -98,6 +104,7 @@ export function logInMemory(real: Disk, memory: Disk = memoryDisk()): Disk {
     open: (name, done) => at(name).open(name, done),
     rename: (from, to, done) => at(from).rename(from, to, done),
     remove: (name, done) => at(name).remove(name, done),
+    shorten: (name, bytes, done) => at(name).shorten(name, bytes, done),
     space: (done) => real.space(done),
   };
 }

@@ -3,12 +3,13 @@
  * (ext4 with `discard`) stalls every write while it does so, and a log with retention deletes one file for each that it creates.
  *
  * - Up to `sparesMax` files are kept. Any more are freed within about ten minutes, in small pieces so that no write stalls long.
+ * - A spare still holds its old messages, so one that is not needed soon is freed too (R78).
  * - When the disk is nearly full, no new spares are kept and surplus ones are deleted at once, because the space is needed.
  * - Spares are named like unfinished files, so `list` hides them and every release ignores them.
  * - Recycling is best effort. If it fails, the file is deleted or created normally.
  */
 import { close, fstat, fsync, ftruncate, open, rename, type Stats, stat, statfs, truncate, unlink } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 const sparesMax = 4;
 /** Smaller files are not worth recycling. */
@@ -24,13 +25,17 @@ const prefix = '.new-spare-';
 
 export class SpareFiles {
   readonly #folder: string;
-  #paths: string[] = [];
+  readonly #keepMs: number;
+  /** Oldest first. */
+  readonly #paths: string[] = [];
+  readonly #expired = new Set<string>();
   #number = 0;
   #hasLooked = false;
   #isGivingBack = false;
 
-  constructor(folder: string) {
+  constructor(folder: string, keepMs: number) {
     this.#folder = folder;
+    this.#keepMs = keepMs;
   }
 
   /** Picks up the spares that an earlier process left. Runs only once: any later spare is already known or is being freed. */
@@ -39,7 +44,7 @@ export class SpareFiles {
     this.#hasLooked = true;
     const spares = names.filter((name) => name.startsWith(prefix));
     this.#number = spares.reduce((highest, name) => Math.max(highest, Number(name.slice(prefix.length)) || 0), 0);
-    this.#paths = spares.map((name) => join(this.#folder, name));
+    for (const name of spares) this.#keep(join(this.#folder, name));
     this.#freeSurplus();
   }
 
@@ -51,7 +56,7 @@ export class SpareFiles {
         if (!hasRoom) return done(false);
         const spare = join(this.#folder, `${prefix}${++this.#number}`);
         rename(path, spare, (error) => {
-          if (!error) this.#paths.push(spare);
+          if (!error) this.#keep(spare);
           done(!error);
           this.#freeSurplus();
         });
@@ -59,11 +64,20 @@ export class SpareFiles {
     });
   }
 
-  /** Tries to move a spare to `path` and resize it to `bytes`. Reports whether that worked. The content is arbitrary. */
-  take(path: string, bytes: number, done: (isTaken: boolean) => void): void {
+  /** Tries to resize a spare to `bytes`, and yields its name or null. The content is arbitrary. */
+  take(bytes: number, done: (name: string | null) => void): void {
     const spare = bytes < leastBytes ? undefined : this.#paths.pop();
-    if (spare === undefined) return done(false);
-    rename(spare, path, (error) => (error ? done(false) : truncate(path, bytes, (fault) => done(!fault))));
+    if (spare === undefined) return done(null);
+    this.#expired.delete(spare);
+    truncate(spare, bytes, (error) => (error ? unlink(spare, () => done(null)) : done(basename(spare))));
+  }
+
+  #keep(path: string): void {
+    this.#paths.push(path);
+    setTimeout(() => {
+      if (this.#paths.includes(path)) this.#expired.add(path);
+      this.#freeSurplus();
+    }, this.#keepMs).unref();
   }
 
   /** Reports whether the disk has enough free space to keep spares. */
@@ -71,11 +85,12 @@ export class SpareFiles {
     statfs(this.#folder, (unknown, disk) => done(!unknown && disk.bavail >= disk.blocks * leastFree));
   }
 
-  /** Frees the surplus spares, one at a time. If the process exits first, the next one continues. */
+  /** Frees the surplus and the expired spares, one at a time. If the process exits first, the next one continues. */
   #freeSurplus(): void {
-    if (this.#isGivingBack || this.#paths.length <= sparesMax) return;
+    if (this.#isGivingBack || (this.#paths.length <= sparesMax && this.#expired.size === 0)) return;
     this.#isGivingBack = true;
     const path = this.#paths.shift() as string;
+    this.#expired.delete(path);
     const remove = (): void =>
       unlink(path, () => {
         this.#isGivingBack = false;

@@ -14,6 +14,7 @@ import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import { covers, type Timeline, type TrimTarget } from '../protocol/archive/state.ts';
 import type { Index } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
+import { closingSeconds } from '../protocol/streams/erasures.ts';
 import type { Bucket } from './bucket.ts';
 import type { Catalog } from './catalog.ts';
 import type { LocalLog } from './localLog.ts';
@@ -36,6 +37,13 @@ const pollMs = 100;
 const blocksPerRead = 8;
 
 const conflict = (why: string): ArchiveError => new ArchiveError('conflict', why);
+
+/** The archive expires only whole chunks, so with age limits a quiet log must not gather one for long (R78). */
+function isOld({ before, end: { configuration } }: ObjectBuilder): boolean {
+  if (!configuration?.archive?.seconds || configuration.keep.seconds === 0 || configuration.tableFrom === 0)
+    return false;
+  return configuration.time - (before.configuration?.time ?? 0) >= closingSeconds(configuration.keep.seconds);
+}
 
 export class Uploader {
   protected readonly parts: ArchiveParts;
@@ -138,7 +146,7 @@ export class Uploader {
     for (let deltas = 0; ; ) {
       const isFull = yield* this.#gather(chunk, delta);
       const isWanted = this.wanted !== null && !covers(before, this.wanted);
-      if (chunk.bytes > 0 && (isFull || isFirst || isWanted || deltas >= sizes.deltasPerChunk)) {
+      if (chunk.bytes > 0 && (isFull || isFirst || isWanted || isOld(chunk) || deltas >= sizes.deltasPerChunk)) {
         const end = yield* this.writeChunk(chunk);
         this.#reached(end.index);
         return end;

@@ -2,6 +2,7 @@
  * Reads the state of a node's actors for the facade and for dashboard views. It never changes anything. Most actors do not
  * exist until the log is recovered, so until then it reports a node that is starting.
  */
+
 import type { SnapshotFrom } from 'xstate';
 import type { Archive } from '../archive/archive.ts';
 import type { LamportClock } from '../clock.ts';
@@ -20,6 +21,7 @@ import { formatOf } from '../protocol/formats/frames.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
 import { newestFormat, type Voter } from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
+import { oldestErasuresFrom } from '../protocol/streams/erasures.ts';
 import type { Sessions } from '../reads/reads.ts';
 import { Leading } from '../replication/leader/leading.ts';
 import type { Pipeline } from '../replication/pipeline.ts';
@@ -213,6 +215,7 @@ export class StateReader {
       refused,
       memoryLost: formation?.memoryLost ?? false,
       damageFound: this.inside('writer')?.damageFound ?? false,
+      erasureAgeSeconds: this.#erasureAgeSeconds,
       blockedTrim: (leader === nodeId && this.inside('pipeline')?.core.blockedTrim()) || null,
       archive: this.inside('archive')?.progress(log?.commit ?? 0) ?? null,
       lastIndex: log?.last.index ?? 0,
@@ -222,6 +225,12 @@ export class StateReader {
       voters,
       peers: this.peers.map((peer) => this.#peer(peer)),
     };
+  }
+
+  get #erasureAgeSeconds(): number | null {
+    const core = this.inside('pipeline')?.core;
+    const oldest = core && oldestErasuresFrom(core.streams.table.erasures, this.inside('writer')?.lowestLamport ?? 0);
+    return oldest ? Math.max(0, Math.floor((core.wallClock.now() - oldest.time) / 1000)) : null;
   }
 
   get cluster(): ClusterStatus {

@@ -2,6 +2,7 @@
 import type { StreamListener } from '../facade.ts';
 import type { StreamChunk } from '../protocol/streams/chunks.ts';
 import type { LoggedWrite } from '../protocol/streams/logged.ts';
+import { idAt, packedIn } from '../protocol/streams/packing.ts';
 import type { StreamId } from '../protocol/streams/rows.ts';
 
 export class StreamWatchers {
@@ -28,8 +29,10 @@ export class StreamWatchers {
       for (const { head, messages } of steps) {
         if (head.kind === 'delete') this.#wake(head.id, null);
         // A node whose log was replaced may learn of a stream's changes only from a checkpoint (R34).
-        else if (head.kind === 'checkpoint') for (const { row } of head.streams) this.#wake(row.id, null);
-        else if (head.kind === 'append') {
+        else if (head.kind === 'checkpoint') {
+          for (const { row } of head.streams) this.#wake(row.id, null);
+          for (const { encoded } of packedIn(head.packed)) this.#wake(idAt(encoded, 0), null);
+        } else if (head.kind === 'append') {
           this.#wake(head.id, { at, previous: head.previous, earlier: head.earlier, messages, time: head.time });
           this.#wake('', null);
           for (let end = head.name.indexOf('/'); end >= 0; end = head.name.indexOf('/', end + 1))

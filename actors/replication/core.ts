@@ -22,7 +22,8 @@ import {
   newestFormat,
   type Voter,
 } from '../protocol/membership/configuration.ts';
-import type { StreamSizes } from '../protocol/streams/limits.ts';
+import { closingSeconds } from '../protocol/streams/erasures.ts';
+import type { StreamLimits, StreamSizes } from '../protocol/streams/limits.ts';
 import { CommittedStreams } from '../protocol/streams/logged.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';
@@ -40,6 +41,7 @@ export interface CoreInput {
   readonly wallClock: WallClock;
   readonly failpoints: Failpoints;
   readonly streamSizes: StreamSizes;
+  readonly streamLimits: StreamLimits;
   /** Names new timelines. Only a node with an archive has it. */
   readonly archiveRandom?: RandomSource | undefined;
 }
@@ -56,7 +58,10 @@ export class Core {
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
   streams: CommittedStreams;
+  /** When this node learned the newest committed reading of the stream clock (R47). */
+  streamClockSeenAt: number;
   readonly streamSizes: StreamSizes;
+  readonly streamLimits: StreamLimits;
   readonly archiveRandom: RandomSource | undefined;
   clusterId: string | null;
   readonly scope: Scope;
@@ -83,6 +88,7 @@ export class Core {
   #fsyncMsMax = 0;
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
+  #closedAt = Number.NEGATIVE_INFINITY;
   /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
@@ -100,7 +106,9 @@ export class Core {
     this.log = log;
     this.keys = keys;
     this.streams = streams;
+    this.streamClockSeenAt = this.clock.now();
     this.streamSizes = input.streamSizes;
+    this.streamLimits = input.streamLimits;
     this.wallClock = input.wallClock;
     this.archiveRandom = input.archiveRandom;
     this.clusterId = identity.clusterId;
@@ -222,7 +230,7 @@ export class Core {
     if (!this.storeIdle || batch.baseIndex !== previous.index + 1) return false;
     this.log.replaceLog(previous, batch);
     this.keys.beginAnew(batch.baseIndex);
-    this.streams = new CommittedStreams();
+    this.streams = new CommittedStreams(this.streamSizes);
     this.#appended(batch, batch.baseLamport - 1); // There is no predecessor to compare with.
     this.persist(epoch, previous, batch, 'begins');
     tell(this.scope, 'ingress', { type: 'log.begun' });
@@ -283,6 +291,16 @@ export class Core {
     this.#reported = last;
     this.#fsyncMsMax = 0;
     this.#dropOld(sendingFrom);
+    this.#closeErased();
+  }
+  /** Retention deletes only whole segments, and a quiet log might never fill the one that holds an erasure (R78). */
+  #closeErased(): void {
+    const [newest, now] = [this.streams.table.erasures.at(-1), this.clock.now()];
+    const { seconds } = this.configuration.keep;
+    if (!newest || seconds === 0 || now < this.#closedAt + closingSeconds(seconds) * 1000) return;
+    this.#closedAt = now;
+    const freeBytes = this.space?.free ?? Number.POSITIVE_INFINITY;
+    tell(this.scope, 'writer', { type: 'segment.close', after: newest.to, freeBytes });
   }
 
   /** The agreed start of the log (R32), according to the configuration that is committed here. */
@@ -323,7 +341,9 @@ export class Core {
     );
     const batches = this.log.commitTo(index);
     const marks = batches.reduce((sum, batch) => sum + this.keys.commit(batch).count, 0);
+    const { clock: reading } = this.streams.table;
     const streamWrites = batches.flatMap((batch) => this.streams.commit(batch));
+    if (this.streams.table.clock > reading) this.streamClockSeenAt = this.clock.now();
     if (batches.some(({ type }) => type === 'config')) {
       this.#datedAt = this.clock.now();
       const configuration = this.log.configurations.committedAt(index);

@@ -37,6 +37,7 @@ export class StagedFolder {
       open: (name, done) => real.open(staged(name), this.#tracked(Number.POSITIVE_INFINITY, done)),
       rename: (from, to, done) => real.rename(from, to, done),
       remove: (name, done) => real.remove(name, done),
+      shorten: (name, bytes, done) => real.shorten(name, bytes, done),
       space: (done) => real.space(done),
     };
   }

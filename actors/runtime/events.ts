@@ -326,6 +326,8 @@ export type WriterEvent =
   | { readonly type: 'log.drop'; readonly before: Index; readonly commit: Index }
   /** Like `log.drop`, but the new start may be known only from a leader's ping. It is applied only if the disk is full (R35). */
   | { readonly type: 'start.heard'; readonly index: Index }
+  /** Closes the current segment early if it holds the erasure at this Lamport time (R78). */
+  | { readonly type: 'segment.close'; readonly after: Lamport; readonly freeBytes: number }
   | { readonly type: 'space.measured'; readonly freeBytes: number }
   /** Passes on the commit index when there is no batch to carry it. */
   | { readonly type: 'commit.noted'; readonly commit: Index }

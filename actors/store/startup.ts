@@ -20,6 +20,7 @@ import type { Batch } from '../protocol/formats/batch.ts';
 import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import { Configurations } from '../protocol/membership/configurations.ts';
+import type { StreamSizes } from '../protocol/streams/limits.ts';
 import { CommittedStreams } from '../protocol/streams/logged.ts';
 import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
@@ -36,7 +37,7 @@ export interface RecoveryInput {
   readonly failpoints: Failpoints;
   readonly segmentBytes: number;
   readonly tailBytes: number;
-  readonly recentStreamBytes?: number;
+  readonly streamSizes?: StreamSizes;
   readonly keyMemory: KeyMemory;
   /** Whether the segments are kept in memory (`--memory`). */
   readonly memory: boolean;
@@ -122,7 +123,7 @@ function recoverLog(
   const segments = new SegmentedLog(input.disk, {
     segmentBytes,
     cacheBytes: tailBytes,
-    recentStreamBytes: input.recentStreamBytes ?? 0,
+    recentStreamBytes: input.streamSizes?.recentBytes ?? 0,
     ...(!input.memory && { stamp }),
   });
   let keys = new KeyTable(input.keyMemory, seed);
@@ -130,7 +131,7 @@ function recoverLog(
   let segmentsRead = 0;
   /** The key table reflects only the committed log, so these key digests wait until their batches are known to be committed. */
   const keyed: BatchMarks[] = [];
-  let streams = new CommittedStreams();
+  let streams = new CommittedStreams(input.streamSizes);
   const streamBatches: Batch[] = [];
   const commitTo = (commit: Index): void => {
     while ((streamBatches[0]?.endIndex ?? Number.POSITIVE_INFINITY) <= commit)
@@ -158,7 +159,7 @@ function recoverLog(
       },
       onCommit: commitTo,
       onTable: (from) => {
-        streams = new CommittedStreams(from);
+        streams = new CommittedStreams(input.streamSizes, from);
       },
       onSegment: (segment, last) => {
         input.onSegment?.(segment, last);
@@ -177,7 +178,7 @@ function recoverLog(
         keys = new KeyTable(input.keyMemory, seed, keys.floor);
         violations.length = 0;
         keyed.length = 0;
-        streams = new CommittedStreams(streams.knownFrom);
+        streams = new CommittedStreams(input.streamSizes, streams.knownFrom);
         streamBatches.length = 0;
       },
     },

@@ -20,7 +20,7 @@
  */
 
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
-import type { Index } from '../protocol/epoch.ts';
+import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { ReadReply, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
@@ -76,6 +76,10 @@ export class Writer {
   get bytes(): number {
     return this.#input.queue.segments.bytes;
   }
+  /** The Lamport time at which the files begin. */
+  get lowestLamport(): Lamport {
+    return this.#input.queue.segments.lowestLamport;
+  }
   get damageFound(): boolean {
     return this.#input.queue.segments.damageFound;
   }
@@ -115,6 +119,8 @@ export class Writer {
       case 'start.heard':
         this.#heardStart = event.index;
         return;
+      case 'segment.close':
+        return queue.segments.closeAfter(event.after, event.freeBytes);
       case 'commit.noted':
         queue.commit = event.commit;
         return this.#scheduleMarker();

@@ -54,7 +54,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5, and timers and job control format 6. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'Named streams need log format 5, and timers, job control, truncation and changes of settings format 6. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,
@@ -245,9 +245,17 @@ export const errors = {
     error: 'Stream closed',
     hint: 'A closed stream takes no more messages. Fork it to continue.',
   },
-  STREAM_LIMIT: { status: 403, error: 'Stream limit reached', hint: 'Delete streams that are no longer needed.' },
+  STREAM_LIMIT: {
+    status: 403,
+    error: 'Stream limit reached',
+    hint: 'Delete streams that are no longer needed, or raise MAX_STREAMS. Before log format 6, the limit is 100,000.',
+  },
   STREAM_FULL: { status: 403, error: 'Stream full', hint: 'Continue in a new stream.' },
-  TIMER_LIMIT: { status: 403, error: 'Timer limit reached', hint: 'Cancel timers, or wait until some have fired.' },
+  TIMER_LIMIT: {
+    status: 403,
+    error: 'Timer limit reached',
+    hint: 'Cancel timers, wait until some have fired, or raise MAX_TIMERS.',
+  },
   OFFSET_CONFLICT: {
     status: 409,
     error: 'Offset conflict',
@@ -256,7 +264,7 @@ export const errors = {
   OFFSET_GONE: {
     status: 410,
     error: 'Offset gone',
-    hint: 'Retention has removed these messages. Read with offset=first to get those that are left.',
+    hint: 'Retention or a truncation has removed these messages. Read with offset=first to get those that are left.',
   },
   SEQUENCE_CONFLICT: {
     status: 409,

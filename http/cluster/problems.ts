@@ -11,6 +11,7 @@ import { archiveProblem, heldBackByArchive } from './archiveProblems.ts';
 import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
 import { formatOfLimits, hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
+import { limitUses } from './limitUse.ts';
 
 export type HealthNeeds = Pick<
   Edge,
@@ -38,6 +39,7 @@ export const problemCodes = [
   'DISK_NEARLY_FULL',
   'DISK_TOO_SMALL',
   'TRIM_BLOCKED',
+  'LIMIT_NEARLY_REACHED',
   'FEW_CONNECTIONS_LEFT',
   'CERTIFICATE_INVALID',
   'CERTIFICATE_EXPIRING',
@@ -252,6 +254,12 @@ const blockedTrim: Kind = ({ blockedTrim: blocked }) => {
   return { code: 'TRIM_BLOCKED', stream_id: blocked.streamId, hint };
 };
 
+const nearLimits: Kind = (_, { node }) =>
+  limitUses(node.streams).flatMap(({ name, used, limit, remedy }) => {
+    const hint = `The cluster has ${used} ${name}, and refuses new ones at its limit of ${limit}. ${remedy}`;
+    return used / limit < 0.8 ? [] : [{ code: 'LIMIT_NEARLY_REACHED', hint }];
+  });
+
 /** Warns before the node runs out of connections. */
 const fewConnections: Kind = (_, { openConnections, limits: { maxConnections } }) => {
   const open = openConnections();
@@ -289,6 +297,7 @@ const kinds: readonly Kind[] = [
   nearlyFullDisk,
   smallDisks,
   blockedTrim,
+  nearLimits,
   fewConnections,
 ];
 

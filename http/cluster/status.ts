@@ -23,6 +23,7 @@ export function getHealth(edge: HealthNeeds, ctx: Context): void {
     lamport_time: status.lamportTime,
     uptime: status.uptimeSeconds,
     ...(lag !== null && { archive_lag_seconds: lag }),
+    ...(status.erasureAgeSeconds !== null && { erasure_age_seconds: status.erasureAgeSeconds }),
     ...(status.diskFull && { disk_full: true }),
     ...(strangers && { wrong_secret: strangers }),
     ...(problems.length > 0 && { troubles: problems }),

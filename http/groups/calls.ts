@@ -1,9 +1,9 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
 import type { ReadRequest } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import type { Group } from '../../actors/protocol/groups/table.ts';
 import type { Refusal } from '../../actors/protocol/streams/operations.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';

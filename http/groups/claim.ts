@@ -8,9 +8,9 @@ import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
 import { expectedBytesOf, type Outcome } from '../../actors/protocol/groups/delivery.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
-import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
-import type { Group } from '../../actors/protocol/groups/table.ts';
+import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
@@ -132,16 +132,16 @@ export class Claim {
     return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
   }
 
-  /** How many of the next `count` ready streams fit into an answer, and at least one. */
+  /** How many of the next `count` ready streams fit into an answer, and at least one. Those that this node does not track may fit. */
   #fitting({ ready, lags }: Group, count: number): number {
     const view = this.#ports.view();
     let [fitting, bytes] = [0, 0];
     for (const id of ready) {
       const row = view.kind === 'view' ? view.table.get(id) : undefined;
       bytes += row ? expectedBytesOf(row, Math.min(this.#options.max, lags.get(id) ?? 1)) : 0;
-      if (bytes > answerBytes || ++fitting === count) break;
+      if (bytes > answerBytes || ++fitting === count) return Math.max(1, fitting);
     }
-    return Math.max(1, fitting);
+    return count;
   }
 
   /** Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). */
@@ -198,7 +198,7 @@ export class Claim {
       return outcome.kind === 'trouble' ? refusalOf(outcome) : unreadable;
     }
     // If the dead letter is refused, the lease stays, so that this stream fails only one claim in each lease time (R56).
-    const skip = lease.skip(outcome);
+    const skip = lease.skip(outcome, view.table.named(deadLettersOf(group.name))?.settings.keep ?? true);
     if (skip.some(({ messages }) => bytesOf(messages) > maxLetterBytes))
       return new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`);
     const logged = yield* ports.write(skip);

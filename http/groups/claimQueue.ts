@@ -66,12 +66,12 @@ export class ClaimQueue {
 
   #advance(group: GroupId, line: Line): void {
     const view = this.#streams.view();
-    const ready = view.kind === 'view' ? view.table.groups.get(group)?.ready : undefined;
+    const ready = view.kind === 'view' ? view.table.groups.get(group)?.readyCount : undefined;
     for (const [tell, wanted] of line.waiting) {
-      const count = Math.min(wanted, (ready?.size ?? 0) - line.submitted);
-      if (ready && count <= 0) return;
-      if (ready) line.submitted += count;
-      tell(ready ? count : 0);
+      const count = ready === undefined ? 0 : Math.min(wanted, ready - line.submitted);
+      if (ready !== undefined && count <= 0) return;
+      line.submitted += count;
+      tell(count);
     }
   }
 }

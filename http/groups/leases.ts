@@ -79,7 +79,7 @@ export class GrantedLease {
   }
 
   /** The write that moves past messages which no worker gets, and says so in the group's dead letters (R56, R57). */
-  skip(outcome: Extract<Outcome, { readonly kind: 'dead' | 'lost' }>): Step<StreamRequest>[] {
+  skip(outcome: Extract<Outcome, { readonly kind: 'dead' | 'lost' }>, keep: boolean): Step<StreamRequest>[] {
     const { count, failures, error } = this.#position;
     // Somebody has deleted the letter, so there is nothing to tell.
     if (outcome.kind === 'lost' && this.#position.letter) return [this.#ack(this.#pointAfter(outcome.upTo))];
@@ -90,7 +90,7 @@ export class GrantedLease {
     const target = {
       name: deadLettersOf(this.#group.name),
       contentType: 'application/json',
-      ifMissing: { keep: true },
+      ifMissing: { keep },
     };
     const head = { kind: 'append', ...target, close: false, producer: null, seq: null, expected: null } as const;
     return [

@@ -1,9 +1,9 @@
 /** Reads a group's open dead letters, and prepares the writes that replay or discard them (R74). The simulator runs this too. */
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import type { Group } from '../../actors/protocol/groups/table.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
@@ -49,7 +49,9 @@ export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group)
 /** The number of dead letters and notes of lost messages that have been neither replayed nor discarded. */
 export function openCountOf(view: Pick<StreamsView, 'table'>, group: Group): number {
   const { passed, taken } = group.letters;
-  return (deadRowOf(view, group)?.count ?? 0) - passed.count - taken.size;
+  const dead = deadRowOf(view, group);
+  if (!dead || dead.cut.count <= passed.count) return (dead?.count ?? 0) - passed.count - taken.size;
+  return dead.count - dead.cut.count - [...taken.keys()].filter((count) => count > dead.cut.count).length;
 }
 
 /** Reads the letters that exist now. Later ones are left out, so that a replay does not chase the letters that die again. */
@@ -63,7 +65,7 @@ export class OpenLetters {
     this.#choice = choice;
     const dead = deadRowOf(view, group);
     if (!dead) return;
-    const from = Math.max(after, dead.id, group.letters.passed.offset, (choice.letter ?? 1) - 1);
+    const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset, (choice.letter ?? 1) - 1);
     this.#reader = new StreamReader(
       streams,
       view,

@@ -1,15 +1,14 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 
 import type { StreamsView } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
-import type { Group } from '../../actors/protocol/groups/table.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
-import { firstOf } from '../streams/listingPage.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';
@@ -40,11 +39,24 @@ const summaryOf = (view: StreamsView, group: Group): object => ({
   paused_streams: group.pausedStreams,
 });
 
-/** The streams with the most lag, the oldest leases, the back-offs with the most failures, and the oldest paused streams. */
+/** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
+export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
+  let kept: T[] = [];
+  let worst: T | undefined;
+  for (const item of items) {
+    if (worst !== undefined && compare(item, worst) >= 0) continue;
+    if (kept.push(item) < 2 * count) continue;
+    kept = kept.sort(compare).slice(0, count);
+    worst = kept.at(-1);
+  }
+  return kept.sort(compare).slice(0, count);
+}
+
+/** The tracked streams with the most lag, the oldest leases, the back-offs with the most failures, and the oldest paused streams. */
 export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Group) {
   const [leased, waiting, paused]: [Position[], Position[], Position[]] = [[], [], []];
-  for (const position of group.positions.values()) {
-    if (leased.length + waiting.length + paused.length === group.leased + group.backingOff + group.pausedStreams) break;
+  group.sweep();
+  for (const position of group.held.values()) {
     if (position.lease) leased.push(position);
     if (position.isBackingOff) waiting.push(position);
     if (position.isPaused) paused.push(position);

@@ -38,6 +38,11 @@ function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void
     ...archiveFamilies(node.cluster(), status),
     ...readingFamilies(reading),
     ...streamFamilies(node.streams, reading),
+    gauge(
+      'erasure_age_seconds',
+      "How long ago the oldest data that is still in this node's log was deleted; 0 if there is none.",
+      status.erasureAgeSeconds ?? 0,
+    ),
     ...edgeFamilies(edge),
     ...certificateFamilies(edge.certificateValidity()),
     ...processFamilies(status.nodeId, eventLoop),

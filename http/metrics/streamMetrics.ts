@@ -1,13 +1,14 @@
-/** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be 100,000 of them. */
+/** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be millions. */
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
-import type { Group } from '../../actors/protocol/groups/table.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { type LimitUse, limitUses } from '../cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { type Family, gauge } from './prometheus.ts';
 
 /** The gauges have no value while this node does not know all streams. */
 export function streamFamilies(streams: StreamsFacade, { streamWrites }: MetricsReading): Family[] {
   const view = streams.view();
-  const rows = view.kind === 'view' ? [...view.table.rows] : null;
+  const table = view.kind === 'view' ? view.table : undefined;
   const byGroup = (name: string, help: string, countOf: (group: Group, view: StreamsView) => number): Family => ({
     type: 'gauge',
     name,
@@ -17,12 +18,20 @@ export function streamFamilies(streams: StreamsFacade, { streamWrites }: Metrics
         ? view.table.groups.all.map((group) => ({ labels: { group: group.row.name }, value: countOf(group, view) }))
         : [],
   });
+  const byLimit = (name: string, help: string, of: (use: LimitUse) => number): Family => ({
+    type: 'gauge',
+    name,
+    help,
+    samples: limitUses(streams).map((use) => ({ labels: { limit: use.name }, value: of(use) })),
+  });
   return [
-    gauge('streams', 'Number of named streams, including deleted ones that still have forks.', rows?.length ?? null),
+    byLimit('limit', 'The most streams, timers or consumer groups that the cluster accepts.', ({ limit }) => limit),
+    byLimit('limit_used_ratio', 'How much of that limit is used.', ({ used, limit }) => used / limit),
+    gauge('streams', 'Number of named streams, including deleted ones that still have forks.', table?.size ?? null),
     gauge(
       'kept_bytes',
       'Size of the messages in kept streams, which retention copies instead of removing.',
-      rows?.reduce((sum, { settings, bytes }) => (settings.keep ? sum + bytes : sum), 0) ?? null,
+      table?.keptBytes ?? null,
     ),
     {
       type: 'counter',
@@ -45,6 +54,6 @@ export function streamFamilies(streams: StreamsFacade, { streamWrites }: Metrics
       'Streams that are paused in the consumer group.',
       ({ pausedStreams }) => pausedStreams,
     ),
-    gauge('timers', 'Timers that are pending.', view.kind === 'view' ? view.table.timers.size : null),
+    gauge('timers', 'Timers that are pending.', table?.timers.size ?? null),
   ];
 }

@@ -11,8 +11,12 @@ import { timersIn } from './timers.ts';
 
 export type Appends = readonly Step<AppendRequest>[];
 
-const fields = ['stream', 'values', 'base64', 'expected', 'keep', 'timers'];
+const fields = ['stream', 'values', 'base64', 'expected', 'keep', 'ttl_seconds', 'timers'];
 const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
+
+export const isTtl = (value: unknown): value is number | null =>
+  value === null || (Number.isSafeInteger(value) && (value as number) >= 0);
+export const ttlRule = '"ttl_seconds" must be a whole number of seconds, or null';
 
 export function appendsIn(body: Buffer): Appends | HttpError {
   const json = checkedJson(body);
@@ -59,6 +63,8 @@ function appendIn(element: string): Step<AppendRequest> | string {
     text === undefined ? null : text === '-1' ? noMessage : typeof text === 'string' ? parseOffset(text) : undefined;
   if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
+  const ttlSeconds = parsed(members.get('ttl_seconds') ?? 'null');
+  if (!isTtl(ttlSeconds)) return ttlRule;
   const timers = members.has('timers') ? timersIn(members.get('timers') as string) : noTimers;
   if (typeof timers === 'string') return timers;
   const isJson = !members.has('base64');
@@ -71,7 +77,18 @@ function appendIn(element: string): Step<AppendRequest> | string {
   const contentType = isJson ? 'application/json' : 'application/octet-stream';
   const ifMissing = { keep };
   return {
-    head: { kind: 'append', name, contentType, ifMissing, expected, close: false, producer: null, seq: null, timers },
+    head: {
+      kind: 'append',
+      name,
+      contentType,
+      ifMissing,
+      expected,
+      close: false,
+      producer: null,
+      seq: null,
+      timers,
+      ttlSeconds,
+    },
     messages,
   };
 }

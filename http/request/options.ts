@@ -28,7 +28,7 @@ const local: Rules = { dropped: /[?&](consistency)=linearizable/, hint: 'This en
 const position = /[?&](offset|before|last|since|until)=/;
 const several: Rules = {
   headers: keys,
-  hint: 'Set "expected" and "keep" on each append in the body. To give a stream other settings, create it with PUT first.',
+  hint: 'Set "expected", "keep" and "ttl_seconds" on each append in the body. To give a stream other settings, create it with PUT first.',
 };
 const each = (routes: readonly string[], rules: Rules) => Object.fromEntries(routes.map((route) => [route, rules]));
 
@@ -44,6 +44,7 @@ const rulesByRoute: Readonly<Record<string, Rules>> = {
     { headers: keys },
   ),
   'PUT /v1/stream/*name': { headers: [...settingHeaders, 'Stream-Closed'], dropped: position },
+  'PATCH /v1/stream/*name': { hint: 'Give "keep" and "ttl_seconds" in the body.' },
   'POST /v1/stream/*name': { headers: all, dropped: position },
   'DELETE /v1/stream/*name': {
     headers: [...keys, ...settingHeaders],

@@ -76,7 +76,7 @@ export const pieceHeaders = (
   'Lamport-Time': Math.max(reader.offset, Number(res.getHeader('Lamport-Time'))),
 });
 
-export type FailureReason = Exclude<RefusalReason, `already${string}` | GroupRefusalReason>;
+export type FailureReason = Exclude<RefusalReason, `already${string}` | 'notIdle' | GroupRefusalReason>;
 
 const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail: string]>> = {
   notFound: ['STREAM_NOT_FOUND', 'does not exist'],
@@ -92,12 +92,11 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   sourceNotFound: ['STREAM_NOT_FOUND', 'cannot be created, because its source does not exist'],
   sourceDeleted: ['STREAM_CONFLICT', 'cannot be created, because its source has been deleted'],
   forkBeyondTail: ['HEADER_INVALID', 'cannot be created, because Stream-Fork-Offset is beyond the end of its source'],
-  tooManyStreams: ['STREAM_LIMIT', `cannot be created, because the limit is ${streamLimits.streams} streams`],
+  tooManyStreams: ['STREAM_LIMIT', 'cannot be created, because the cluster has reached its limit of streams'],
   forkTooDeep: ['STREAM_LIMIT', `cannot be created, because forks go at most ${streamLimits.forkDepth} deep`],
-  tooManyTimers: [
-    'TIMER_LIMIT',
-    `cannot have more timers, because the limit for all streams is ${streamLimits.timers}`,
-  ],
+  tooManyTimers: ['TIMER_LIMIT', 'cannot have more timers, because the cluster has reached its limit of timers'],
+  partlyGone: ['STREAM_CONFLICT', 'cannot be kept, because retention has already removed some of its messages'],
+  hasForks: ['STREAM_CONFLICT', 'is a fork or has forks, so it cannot be truncated, and "keep" cannot change'],
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };
 

@@ -1,4 +1,4 @@
-/** What a write's node checks in its own table, before or after the leader decides. The settings of a stream never change. */
+/** What a write's node checks in its own table, before or after the leader decides. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeFacade, StreamsView } from '../../actors/facade.ts';
@@ -47,7 +47,7 @@ export async function settingsConflict(
   };
   const header = settingHeaders.find((each) => headers[each.toLowerCase()] !== undefined && !matches[each]);
   if (header === undefined) return undefined;
-  const detail = `the stream ${JSON.stringify(name)} was not created with this ${header}, and its settings cannot change`;
+  const detail = `the stream ${JSON.stringify(name)} does not have this ${header}, and only PATCH changes its settings`;
   return new HttpError('STREAM_CONFLICT', detail, { stream: name });
 }
 

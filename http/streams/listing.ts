@@ -1,8 +1,9 @@
 /** `GET /v1/streams`: lists the streams by name, a page at a time. A page shows the table at one commit, however long it is. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
+import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
@@ -10,18 +11,23 @@ import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { offsetText } from '../request/offsets.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
-import { type Folder, pageOf } from './listingPage.ts';
+import { timeText } from '../request/times.ts';
+import { type Folder, type PageRequest, pageOf } from './listingPage.ts';
 import { timerLineOf } from './timers.ts';
 import { viewFor } from './views.ts';
 
 /** The default size of a page. A longer one is sent in pieces of this size. */
 const pageRows = 1_000;
+export const maxListedStreams = 1_000_000_000;
+const turnMs = 5;
 const ndjson = 'application/x-ndjson';
 
-export async function listStreams(edge: Pick<Edge, 'node' | 'limits' | 'access'>, ctx: Context): Promise<void> {
+type Needs = Pick<Edge, 'node' | 'limits' | 'access'>;
+
+export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.url, ['prefix', 'delimiter', 'after', 'limit', 'timers', 'consistency', 'timeout']);
   if (query instanceof HttpError) return refuse(ctx, query);
-  const limit = integerOf(query, 'limit', { min: 1, max: streamLimits.streams, otherwise: pageRows });
+  const limit = integerOf(query, 'limit', { min: 1, max: maxListedStreams, otherwise: pageRows });
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const delimiter = query.get('delimiter');
   if (delimiter !== undefined && delimiter !== '/')
@@ -31,36 +37,57 @@ export async function listStreams(edge: Pick<Edge, 'node' | 'limits' | 'access'>
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
   const view = requireRights(edge, ctx, [`read:${prefix}`]) ?? (await viewFor(edge.node, ctx, query));
   if (view instanceof HttpError) return refuse(ctx, view);
-  const page = pageOf(view.table.rows, { prefix, after, limit, hasFolders: delimiter === '/' });
-  // Rows never change, so the lines can be made later, as long as the table is read now.
-  const lines = page.flatMap((entry): (() => string)[] => {
-    if (!('id' in entry)) return [() => folderLineOf(entry)];
-    const { timers } = view.table;
-    const [source, count] = [view.table.sourceOf(entry), timers.countOf(entry.id)];
-    const shown = source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
-    const own = withTimers ? Array.from(timers.of(entry.id), (timer) => () => timerLineOf(entry.name, timer)) : [];
-    return [() => lineOf(entry, shown, count), ...own];
-  });
-  const pieceAt = (at: number): string =>
-    lines
-      .slice(at, at + pageRows)
-      .map((line) => line())
-      .join('');
-  if (lines.length <= pageRows) return send(ctx, 200, ndjson, pieceAt(0));
-  begin(ctx, 200, ndjson, []);
-  const response = new ResponseStream(edge, ctx);
-  for (let at = 0; at < lines.length && !response.closed; at += pageRows) {
-    await response.write(pieceAt(at));
-    await nextTurn();
-  }
-  response.end('');
+  const snapshot = view.table.snapshot();
+  const sourceOf = (fork: StreamRow): StreamRow | undefined => {
+    const source = view.table.sourceOf(fork);
+    return source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
+  };
+  const request = { prefix, after, limit, hasFolders: delimiter === '/' };
+  await sendLines(edge, ctx, linesOf(snapshot, request, withTimers, sourceOf)).finally(snapshot.release);
 }
 
-const folderLineOf = ({ name, streams, count, bytes }: Folder): string =>
-  `${JSON.stringify({ folder: name, streams, messages: count, bytes })}\n`;
+function* linesOf(
+  { streams, timers }: TableSnapshot,
+  request: PageRequest,
+  withTimers: boolean,
+  sourceOf: (fork: StreamRow) => StreamRow | undefined,
+): Iterable<string> {
+  for (const entry of pageOf(streams, request)) {
+    if (!('id' in entry)) {
+      yield folderLineOf(entry);
+      continue;
+    }
+    yield lineOf(entry, sourceOf(entry), timerCountOf(timers, entry.id));
+    for (const timer of withTimers ? timersOf(timers, entry.id) : []) yield timerLineOf(entry.name, timer);
+  }
+}
+
+async function sendLines(edge: Needs, ctx: Context, lines: Iterable<string>): Promise<void> {
+  let response: ResponseStream | undefined;
+  let piece: string[] = [];
+  let turnEndsAt = performance.now() + turnMs;
+  for (const line of lines) {
+    if (piece.length === pageRows) {
+      if (!response) begin(ctx, 200, ndjson, []);
+      response ??= new ResponseStream(edge, ctx);
+      await response.write(piece.join(''));
+      if (response.closed) return;
+      piece = [];
+    }
+    piece.push(line);
+    if (performance.now() < turnEndsAt) continue;
+    await nextTurn();
+    turnEndsAt = performance.now() + turnMs;
+  }
+  if (response) response.end(piece.join(''));
+  else send(ctx, 200, ndjson, piece.join(''));
+}
+
+const folderLineOf = ({ name, streams, count, truncated, bytes }: Folder): string =>
+  `${JSON.stringify({ folder: name, streams, messages: count - truncated, bytes })}\n`;
 
 const lineOf = (
-  { name, id, settings, tail, count, bytes, isClosed }: StreamRow,
+  { name, id, settings, tail, count, cut, bytes, isClosed, time }: StreamRow,
   source: StreamRow | undefined,
   timers: number,
 ): string =>
@@ -69,7 +96,7 @@ const lineOf = (
     id,
     content_type: settings.contentType,
     tail: offsetText(tail),
-    messages: count,
+    messages: count - cut.count,
     bytes,
     closed: isClosed,
     keep: settings.keep,
@@ -77,4 +104,6 @@ const lineOf = (
     expires_at: settings.expiresAt ?? undefined,
     forked_from: source?.name,
     timers: timers || undefined,
+    truncated_to: cut.count > 0 ? offsetText(cut.offset) : undefined,
+    written_at: time > 0 ? timeText(time) : undefined,
   })}\n`;

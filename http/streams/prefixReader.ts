@@ -1,14 +1,17 @@
 /**
  * One client's position in all streams below a prefix. It uses no index, but scans the log. So it returns only the streams' own
  * messages, in log order, and only as far back as the log's start. A trim is an error only if it removed a message that the reader
- * would have returned.
+ * would have returned. Truncated messages are left out, like those of deleted streams.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { streamWritesOf } from '../../actors/protocol/streams/logged.ts';
 import { hasGapBefore, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 
@@ -45,7 +48,9 @@ export class PrefixReader implements Reader {
   }
   get mayNeedArchive(): boolean {
     const { start, localStart } = this.#view;
-    return start < localStart && this.offset + 1 < localStart && this.#changedBefore(localStart).length > 0;
+    if (start === localStart || this.offset + 1 >= localStart) return false;
+    const { rows, rest } = this.#step(localStart, rangeBelow(this.#prefix));
+    return rows.length > 0 || rest !== null;
   }
   watch(changed: () => void): () => void {
     return this.#streams.watch(this.#prefix, changed);
@@ -61,7 +66,7 @@ export class PrefixReader implements Reader {
     for (let scanned = 0; scanned < maxScanBytes && !this.isUpToDate; ) {
       const refusal = this.offset + 1 < this.#view.start && (await this.#skipToStart());
       if (refusal) return refusal;
-      if (this.#index === null && this.offset + 1 < this.#view.localStart) this.#skipToOldestStream();
+      if (this.#index === null && this.offset + 1 < this.#view.localStart) await this.#skipToOldestStream();
       if (this.isUpToDate) break;
       const index = this.#index ?? (await this.#search());
       if (index instanceof HttpError) return index;
@@ -81,33 +86,42 @@ export class PrefixReader implements Reader {
   }
 
   /** The streams that may have messages between the offset and `end`. A stream's id is the time of its creation. */
-  #changedBefore(end: Lamport): StreamRow[] {
-    return [...this.#view.table.rows].filter(
-      ({ name, isDeleted, id, count, tail }) =>
-        !isDeleted && count > 0 && id < end && tail > this.offset && name.startsWith(this.#prefix),
-    );
+  async *#changedBefore(end: Lamport): AsyncIterable<readonly StreamRow[]> {
+    for (let range: NameRange | null = rangeBelow(this.#prefix); range; ) {
+      const { rows, rest } = this.#step(end, range);
+      yield rows;
+      range = rest;
+      if (rest) await nextTurn();
+    }
+  }
+  #step(end: Lamport, range: NameRange): { readonly rows: StreamRow[]; readonly rest: NameRange | null } {
+    const { streams, rest } = this.#view.table.streams.step(range, streamSizes.sweepRows);
+    const mayHave = ({ isDeleted, id, count, cut, tail }: StreamRow): boolean =>
+      !isDeleted && count > cut.count && id < end && tail > this.offset;
+    return { rows: streams.map(({ row }) => row).filter(mayHave), rest };
   }
 
   /** Skips the part of the archive that is older than all of the streams. For new streams, that is all of it. */
-  #skipToOldestStream(): void {
-    const { localStart } = this.#view;
-    const oldest = this.#changedBefore(localStart).reduce((least, { id }) => Math.min(least, id), localStart);
+  async #skipToOldestStream(): Promise<void> {
+    let oldest = this.#view.localStart;
+    for await (const rows of this.#changedBefore(oldest)) oldest = Math.min(oldest, ...rows.map(({ id }) => id));
     this.offset = Math.max(this.offset, oldest - 1);
   }
 
   /** Moves to the log's start, unless one of the streams had a message between the offset and there (R50). */
   async #skipToStart(): Promise<HttpError | undefined> {
     const { start } = this.#view;
-    const changed = this.#changedBefore(start);
     const gone = offsetGone(`${this.#prefix}*`, this.offset);
-    if (changed.some(({ tail }) => tail < start)) return gone;
-    for (const { id, tail } of changed) {
-      const chunks = await this.#streams.read({ id, after: start - 1, tail, maxBytes: 1 });
-      if ('kind' in chunks) return refusalOf(chunks);
-      const [first] = chunks;
-      if (!hasGapBefore(first, this.offset)) continue;
-      // Another trim may have overtaken this read.
-      return this.refresh() ?? (this.#view.start > start ? this.#skipToStart() : first ? gone : unreadable);
+    for await (const changed of this.#changedBefore(start)) {
+      if (changed.some(({ tail }) => tail < start)) return gone;
+      for (const { id, tail, cut } of changed) {
+        const chunks = await this.#streams.read({ id, after: start - 1, tail, maxBytes: 1 });
+        if ('kind' in chunks) return refusalOf(chunks);
+        const [first] = chunks;
+        if (!hasGapBefore(first, Math.max(this.offset, cut.offset))) continue;
+        // Another trim may have overtaken this read.
+        return this.refresh() ?? (this.#view.start > start ? this.#skipToStart() : first ? gone : unreadable);
+      }
     }
     this.offset = start - 1;
     this.#index = null;
@@ -137,10 +151,17 @@ export class PrefixReader implements Reader {
       let offset = firstAt - 1;
       for (const { head, messages } of steps) {
         const isWanted = head.kind === 'append' && head.name.startsWith(this.#prefix);
-        const row = isWanted ? table.get(head.id) : undefined;
+        const row = isWanted ? table.named(head.name) : undefined;
         offset++;
         for (const [i, value] of messages.entries())
-          if (++offset > this.offset && offset <= this.#upTo && isWanted && row && !row.isDeleted)
+          if (
+            ++offset > this.offset &&
+            offset <= this.#upTo &&
+            isWanted &&
+            row?.id === head.id &&
+            !row.isDeleted &&
+            offset > row.cut.offset
+          )
             found.push({ row, offset, value, time: head.time, count: head.earlier + 1 + i });
       }
     }

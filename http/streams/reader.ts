@@ -1,4 +1,4 @@
-/** One client's position in a stream. It returns every message once and in order, or says that some have been trimmed (R50). */
+/** One client's position in a stream. It returns every message once and in order, or says that some are gone (R50). */
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
@@ -120,6 +120,7 @@ export class StreamReader implements Reader {
   *reading(): Reading<readonly StreamMessage[]> {
     for (const { row, upTo } of this.#parts) {
       if (upTo <= this.offset) continue;
+      if (row.cut.offset > this.offset) return offsetGone(this.row.name, this.offset, 'truncated');
       const chunks = this.#freshOf(row) ?? (yield* this.#read(row));
       if (chunks instanceof HttpError) return chunks;
       const messages = firstPiece(messagesIn(this.row, chunks, this.offset, upTo));
@@ -161,14 +162,15 @@ export class StreamReader implements Reader {
     // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must hear of the deletion.
     const current = this.#rowIn(view);
     if (current instanceof HttpError) return current;
+    if (current.cut.offset > this.offset) return offsetGone(this.row.name, this.offset, 'truncated');
     if (view.start > before.start) return yield* this.#read(row); // A kept stream has moved to a new copy during the read.
     return this.offset + 1 >= view.start ? unreadable : offsetGone(this.row.name, this.offset);
   }
 }
 
 export const unreadable = new HttpError('LOG_NOT_CAUGHT_UP', 'this node cannot read that part of its log');
-export const offsetGone = (stream: string, after: Lamport): HttpError =>
-  new HttpError('OFFSET_GONE', `messages after ${offsetText(after)} have been trimmed`, { stream });
+export const offsetGone = (stream: string, after: Lamport, how = 'trimmed'): HttpError =>
+  new HttpError('OFFSET_GONE', `messages after ${offsetText(after)} have been ${how}`, { stream });
 
 /** Each message counts this much more, so that a piece of tiny messages stays small in envelopes too. */
 const envelopeBytes = 64;

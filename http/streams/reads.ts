@@ -2,6 +2,7 @@
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { cutOf } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
@@ -89,8 +90,8 @@ async function startOf(
   row: StreamRow,
   offset: ReadQuery['offset'],
 ): Promise<Lamport | HttpError> {
-  if (offset !== 'last')
-    return offset === 'first' ? (row.settings.keep ? 0 : firstIn(view)) : offset === 'now' ? row.tail : offset;
+  if (offset === 'first') return Math.max(row.settings.keep ? 0 : firstIn(view), cutOf(view.table, row));
+  if (offset !== 'last') return offset === 'now' ? row.tail : offset;
   const newest = await messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 1);
   return newest instanceof HttpError ? newest : newest[0] ? newest[0].offset - 1 : row.tail;
 }

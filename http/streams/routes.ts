@@ -8,6 +8,7 @@ import { type AddRoute, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { optionCheck } from '../request/options.ts';
 import { nameOf, streamsPath } from './headers.ts';
+import { patchStream, postDelete, postTruncate } from './lifetime.ts';
 import { listStreams } from './listing.ts';
 import { getStream } from './reads.ts';
 import { listTimers } from './timers.ts';
@@ -63,5 +64,8 @@ export function addStreamRoutes(add: AddRoute, edge: Edge): void {
   add('GET', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, getStream));
   add('PUT', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));
   add('POST', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, postStream));
+  add('PATCH', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, patchStream));
+  add('POST', '/v1/truncate', (ctx) => postTruncate(edge, ctx));
+  add('POST', '/v1/delete', (ctx) => postDelete(edge, ctx));
   add('DELETE', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, deleteStream));
 }

@@ -9,7 +9,7 @@ import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
 
 /**
  * Returns up to `count` messages before an offset, oldest first. There are fewer if they are large, or if older ones have been
- * trimmed. An empty list always means the beginning of the stream.
+ * trimmed or truncated. An empty list always means the beginning of the stream.
  */
 export async function messagesBefore(
   streams: StreamsFacade,
@@ -22,9 +22,9 @@ export async function messagesBefore(
   const isFull = (): boolean => found.length >= count || firstPiece(found).length < found.length;
   for (const { row, upTo } of partsOf(view.table, stream).toReversed()) {
     const parts = [...(row.copy?.parts ?? [])];
-    const after = Math.max(parts.at(-1)?.last ?? 0, view.start - 1);
+    const after = Math.max(parts.at(-1)?.last ?? 0, view.start - 1, row.cut.offset);
     const last = Math.min(upTo, before - 1);
-    if (last <= row.id) continue;
+    if (last <= Math.max(row.id, row.cut.offset)) continue;
     const backFrom = { last, count: count - found.length };
     let chunks =
       last > after ? await streams.read({ id: row.id, after, tail: row.tail, maxBytes: pieceBytes, backFrom }) : [];
@@ -40,7 +40,7 @@ export async function messagesBefore(
       chunks = await streams.read(rangeOfPart(part));
       if ('kind' in chunks) return refusalOf(chunks);
       if (chunks.length === 0) return unreadable;
-      found = [...messagesIn(stream, chunks, 0, last), ...found];
+      found = [...messagesIn(stream, chunks, row.cut.offset, last), ...found];
     }
     if (isFull() || chunks[0]?.earlier !== 0) break;
   }
@@ -51,6 +51,7 @@ export async function messagesBefore(
     const row = now.table.get(stream.id);
     return row ? messagesBefore(streams, now, row, before, count) : failureOf('notFound', stream.name);
   }
-  if (found.length === 0 && stream.first > 0 && stream.first < before) return offsetGone(stream.name, 0);
+  if (found.length === 0 && stream.first > 0 && stream.first < before)
+    return offsetGone(stream.name, 0, stream.cut.count > 0 ? 'truncated' : 'trimmed');
   return firstPiece(found.slice(-count).reverse()).reverse();
 }

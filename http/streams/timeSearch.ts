@@ -5,6 +5,7 @@
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { cutOf } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { StreamReader, unreadable } from './reader.ts';
@@ -81,7 +82,8 @@ async function searchCopy(
   row: StreamRow,
   time: number,
 ): Promise<Lamport | HttpError> {
-  let low = 0;
+  const cut = cutOf(view.table, row);
+  let low = cut;
   for (let high = Math.min(row.tail, view.start); low < high; ) {
     const middle = Math.floor((low + high) / 2);
     const messages = await new StreamReader(streams, view, row, middle, 1).next();
@@ -90,5 +92,5 @@ async function searchCopy(
     if (older) low = older.offset;
     else high = middle;
   }
-  return low;
+  return low === cut ? 0 : low;
 }

@@ -1,12 +1,12 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
-import type { Timer } from '../../actors/protocol/streams/timers.ts';
+import { nextAfter } from '../../actors/protocol/streams/streamMap.ts';
+import { type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { integerOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
-import { firstOf } from './listingPage.ts';
 import { rowIn, viewFor } from './views.ts';
 
 export const maxListedTimers = 1_000;
@@ -23,8 +23,8 @@ export async function listTimers({ node }: Pick<Edge, 'node'>, ctx: Exchange, na
   if (view instanceof HttpError) return refuse(ctx, view);
   const row = rowIn(view, name);
   if (row instanceof HttpError) return refuse(ctx, row);
-  const after = query.get('after') ?? '';
-  const later = [...view.table.timers.of(row.id)].filter((timer) => timer.name > after);
-  const page = firstOf(later, limit, (a, b) => (a.name < b.name ? -1 : 1));
-  send(ctx, 200, 'application/x-ndjson', page.map((timer) => timerLineOf(name, timer)).join(''));
+  const lines: string[] = [];
+  for (const timer of timersOf(view.table.timers.all, row.id, nextAfter(query.get('after') ?? '')))
+    if (lines.push(timerLineOf(name, timer)) === limit) break;
+  send(ctx, 200, 'application/x-ndjson', lines.join(''));
 }

@@ -1,9 +1,10 @@
 /** Reports reads of streams that have a time to live to the leader, at most once within each stream's slack (R47). */
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { slackMsOf } from '../../actors/protocol/streams/expiry.ts';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
+
+const maxRemembered = 100_000;
 
 export class Touches {
   readonly #streams: StreamsFacade;
@@ -24,7 +25,7 @@ export class Touches {
   read({ id, settings: { ttlSeconds } }: StreamRow): void {
     const now = performance.now();
     if (ttlSeconds === null || now - (this.#sentAt.get(id) ?? Number.NEGATIVE_INFINITY) < slackMsOf(ttlSeconds)) return;
-    if (this.#sentAt.size >= streamLimits.streams) this.#sentAt.clear();
+    if (this.#sentAt.size >= maxRemembered) this.#sentAt.clear();
     this.#sentAt.set(id, now);
     const touch = { head: { kind: 'touch', id }, messages: [] } as const;
     void this.#streams.write([touch], { timeoutMs: defaultTimeoutMs }).then(({ kind }) => {

@@ -1,4 +1,5 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
+import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -31,10 +32,12 @@ export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps:
 const warned = new WeakSet<object>();
 
 /**
- * The streams for which `keep` had no effect, because they already existed without it. This is a notice rather than a refusal,
- * because replicas send `keep` with every append, and could never write to such a stream again.
+ * The streams for which `keep` had no effect, because they already existed without it.
+ * That happens only before log format 6, which has no way to change a stream's settings.
  */
 async function notKept({ node, log }: WriteNeeds, steps: Appends, result: Result): Promise<string[] | undefined> {
+  const view = node.streams.view();
+  if (view.kind === 'view' && view.format >= formatOfTimers) return undefined;
   const asked = steps.filter(({ head }) => head.ifMissing?.keep);
   const table = asked.length > 0 ? await tableAfter(node, result) : undefined;
   const rows = asked.flatMap(({ head }) => table?.named(head.name) ?? []).filter(({ settings }) => !settings.keep);

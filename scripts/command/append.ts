@@ -16,16 +16,17 @@ const sessionPattern = /^[\x21-\x7e]{1,100}$/;
 export const append = clientCommand({
   word: 'append',
   summary: 'append lines from files or standard input as messages',
-  usage: '[FILE …] [--session NAME | --stream NAME]',
+  usage: '[FILE …] [--session NAME | --stream NAME [--ttl SECONDS]]',
   help: `Appends each line as one message. Empty lines at the end of a file are ignored.
 
   --ndjson              parse each line as JSON: "text" or {"message": "text"}
   --stream NAME         append to a named stream, which is created if it is missing; with --ndjson, a line is any JSON value
+  --ttl SECONDS         if this creates the stream, delete it after this long without a read or a write
   --session NAME        name this import, so that running it again after an interruption creates no duplicates
   --from N              start at message N of the input
   --json                print a line of JSON for each write: {"count":12,"first_id":45}`,
   flags: ['ndjson'],
-  values: ['session', 'stream', 'from'],
+  values: ['session', 'stream', 'ttl', 'from'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const session = given.text('session');
@@ -35,8 +36,11 @@ export const append = clientCommand({
     const fault = stream === undefined ? null : nameError(stream);
     if (fault !== null) given.faults.push(`--stream: ${fault}`);
     given.exclude('session', 'stream');
+    const ttlSeconds = given.integer('ttl');
+    if (given.has('ttl') && stream === undefined) given.faults.push('--ttl: needs --stream');
+    const feature = ttlSeconds === undefined ? undefined : '--ttl';
     const files = given.files.length === 0 ? ['-'] : given.files;
-    const kept = ['urls', 'session', 'stream'].flatMap((name) =>
+    const kept = ['urls', 'session', 'stream', 'ttl'].flatMap((name) =>
       given.has(name) ? [`--${name}`, given.text(name) ?? ''] : [],
     );
     const isNdjson = given.has('ndjson');
@@ -54,7 +58,8 @@ export const append = clientCommand({
       const total = await validateInput({ files, readerOf }, context);
       await awaitLeader(context);
       const job: Job = { texts: textsOf({ files, readerOf, from }, context), from, total, again };
-      if (stream !== undefined) await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson), context));
+      if (stream !== undefined)
+        await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson, ttlSeconds), context), feature);
       else
         await (session === undefined
           ? inWrites(job, toMessages(context.log), context)

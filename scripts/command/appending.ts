@@ -43,12 +43,14 @@ export function toMessages(log: Log<string>): Destination {
   };
 }
 
-export function toStream(log: Log<string>, name: string, areJson: boolean): Destination {
+export function toStream(log: Log<string>, name: string, areJson: boolean, ttlSeconds?: number): Destination {
   let offset = '';
   return {
     read: `read --stream ${quoted(name)}`,
     write: async (texts, signal) => {
-      offset = await log.stream(name).append(areJson ? texts.map((text) => JSON.parse(text)) : texts, { signal });
+      offset = await log
+        .stream(name, { ttlSeconds })
+        .append(areJson ? texts.map((text) => JSON.parse(text)) : texts, { signal });
       return { offset };
     },
     summary: (count) => (count === 0 ? messages(0) : `${messages(count)}, up to offset ${offset}`),

@@ -12,6 +12,7 @@ export interface Health {
   readonly leader_id: number | null;
   readonly is_leader: boolean;
   readonly uptime: number;
+  readonly erasure_age_seconds?: number;
   /** Present while the node is unhealthy. */
   readonly role?: string;
   /** The problems that the node reports. */

@@ -38,7 +38,7 @@ for example without the right token.
     await out.say(
       isJson
         ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive })}\n`
-        : tableOf(nodes) + members,
+        : tableOf(nodes) + members + wordsOfErasure(nodes),
     );
     await out.flush();
     const words = (isJson ? fault : advice).join('\n');
@@ -56,6 +56,13 @@ function tableOf(nodes: readonly NodeAnswer[]): string {
     stateOf(node),
   ]);
   return aligned([['node', 'address', 'up for', 'state'], ...rows]);
+}
+
+function wordsOfErasure(nodes: readonly NodeAnswer[]): string {
+  const ages = nodes.flatMap(({ health }) => health?.erasure_age_seconds ?? []);
+  return ages.length === 0
+    ? ''
+    : `the oldest deleted data still on disk was deleted ${spanOf(Math.max(...ages))} ago\n`;
 }
 
 /** Undefined if the call fails. */

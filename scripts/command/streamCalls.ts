@@ -4,7 +4,6 @@
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
 import { randomUUID } from 'node:crypto';
-import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import { InvalidAnswer } from '../../client/errors.ts';
 import { objectIn } from '../../client/failure.ts';
 import { groupPathOf } from '../../client/groupCalls.ts';
@@ -19,9 +18,10 @@ import {
 import type { Call } from '../../client/nodes.ts';
 import { rawSource } from '../../client/raw.ts';
 import type { Reply } from '../../client/request.ts';
-import { ask, deleteStream, pathOf, type StreamSource } from '../../client/streamCalls.ts';
+import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../client/streamCalls.ts';
 import { readPages } from '../../client/streamReader.ts';
 import { Attempts } from '../../client/tries.ts';
+import { onAbort } from '../../client/waiting.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
@@ -36,19 +36,14 @@ export interface StreamSettings {
   readonly closed: boolean;
   readonly ttl_seconds?: number | undefined;
   readonly expires_at?: string | undefined;
+  /** Its oldest messages were truncated, so a read from its beginning must fail. */
+  readonly truncated?: true | undefined;
 }
 /** A pending timer. Its value is the JSON text that was stored. */
 export interface SavedTimer {
   readonly timer: string;
   readonly at: string;
   readonly value: string;
-}
-export interface Listing {
-  readonly rows: readonly ListedStream[];
-  /** If they were asked for, the timers of each stream at the same commit, the next to fire first. */
-  readonly timers: ReadonlyMap<string, readonly SavedTimer[]>;
-  /** The commit at which the rows were listed. */
-  readonly offset: string;
 }
 export interface RawMessage {
   readonly offset: string;
@@ -60,17 +55,21 @@ export interface Page {
   readonly isLast: boolean;
 }
 
+type PageChoice = { readonly prefix?: string; readonly after?: string | undefined; readonly limit?: number };
 type Caller = Pick<CommandContext, 'target' | 'signal' | 'progress'>;
 
 /** How many streams a backup or a restore works on at once. */
 export const parallelStreams = 32;
+/** Scanning this many offsets of the log is still cheaper than one request for a stream. */
+export const offsetsPerRequest = 30;
+export const listedAtOnce = 5_000;
 
 export const hasCode = (error: unknown, ...codes: readonly string[]): error is LogError =>
   error instanceof LogError && codes.includes(error.code);
 export const isMissing = (error: unknown): boolean =>
   hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE', 'STREAM_REPLACED');
 
-const byDueTime = (a: SavedTimer, b: SavedTimer): number => Date.parse(a.at) - Date.parse(b.at);
+export const byDueTime = (a: SavedTimer, b: SavedTimer): number => Date.parse(a.at) - Date.parse(b.at);
 
 export class StreamCalls {
   readonly source: StreamSource;
@@ -88,32 +87,44 @@ export class StreamCalls {
     return this.source.memory.headers['Log-Id'] ?? null;
   }
 
-  /** Asks for all streams at once, so that they are from one commit. The next page only shows that none was cut off. */
-  async list({ withTimers = false } = {}): Promise<Listing> {
-    const listing = await this.#list(false);
-    // Older nodes have no timers, and refuse a question about them.
-    return withTimers && listing.rows.some(({ timers }) => timers) ? this.#list(true) : listing;
+  /** Yields the streams by name, a page at a time. Each page is from a commit of its own. */
+  async *list({ prefix = '', after = '' } = {}): AsyncGenerator<readonly ListedStream[], undefined> {
+    for (let rows = await this.listPage({ prefix, after }); rows.length > 0; ) {
+      yield rows;
+      rows = await this.listPage({ prefix, after: rows.at(-1)?.stream });
+    }
   }
-  async #list(withTimers: boolean): Promise<Listing> {
-    const [rows, timers] = [[] as ListedStream[], new Map<string, SavedTimer[]>()];
-    for (let offset: string | undefined; ; ) {
-      const after = rows.at(-1)?.stream ?? '';
-      const query = new URLSearchParams({
-        after,
-        limit: `${streamLimits.streams}`,
-        ...(withTimers && { timers: 'true' }),
+  listPage({ prefix = '', after = '', limit = listedAtOnce }: PageChoice): Promise<ListedStream[]> {
+    return this.#lines(`/v1/streams?${new URLSearchParams({ prefix, after, limit: `${limit}` })}`);
+  }
+  /** Passes on one listing of all streams and timers as it arrives. Resolves with its commit, or with undefined if it breaks off. */
+  async downloadAll(take: (bytes: Uint8Array) => void, onBegun?: () => Promise<void>): Promise<string | undefined> {
+    const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
+    const open = (query: string) =>
+      nodes.ask({
+        ...{ memory, signal, until: Date.now() + timeoutMs, tries: new Attempts('read') },
+        call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
+        read: async (answer) => answer,
       });
-      const page = await this.#lines<ListedStream | (SavedTimer & { readonly stream: string })>(`/v1/streams?${query}`);
-      offset ??= offsetText(this.source.memory.lamport); // The answer has moved the session to its commit.
-      for (const line of page) {
-        if ('timer' in line) timers.get(line.stream)?.push(line);
-        else if (rows.push(line) && withTimers && line.timers) timers.set(line.stream, []);
+    // Nodes of 0.8.0 refuse this query. They have no timers, and at most 100,000 streams.
+    const { response, stop } = await this.#explained(
+      open('limit=1000000000&timers=true').catch((error) =>
+        hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open('limit=100000') : Promise.reject(error),
+      ),
+    );
+    const offset = offsetText(memory.lamport); // The answer has moved the session to its commit.
+    const [stalled, unsubscribe] = [setTimeout(() => stop.abort(), timeoutMs), onAbort(signal, () => stop.abort())];
+    try {
+      await onBegun?.();
+      for (const body = response.body?.getReader(); ; stalled.refresh()) {
+        const piece = await body?.read().catch(() => signal.throwIfAborted());
+        if (!piece?.value) return piece ? offset : undefined;
+        take(piece.value);
       }
-      if (page.length > 0) continue;
-      for (const { stream, timers: count = 0 } of withTimers ? rows : [])
-        if ((timers.get(stream)?.sort(byDueTime).length ?? 0) !== count)
-          throw new LogError('UNREACHABLE', 'the list of timers was cut off');
-      return { rows, timers, offset };
+    } finally {
+      clearTimeout(stalled);
+      unsubscribe();
+      stop.abort();
     }
   }
   async listTimers(stream: string): Promise<SavedTimer[]> {
@@ -125,11 +136,17 @@ export class StreamCalls {
       timers.push(...page);
     }
   }
+  /** Each of `appends` is the JSON text of one. Resolves with the new tails. */
+  appendAll(appends: readonly string[]): Promise<string[]> {
+    const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
+    return this.write(
+      { path: '/v1/append', headers, body: `{"appends":[${appends}]}` },
+      (_, text) => objectIn(text).offsets,
+    );
+  }
   /** `timers` is the JSON text of an append's `timers`. */
   async changeTimers(stream: string, timers: string): Promise<void> {
-    const body = `{"appends":[{"stream":${JSON.stringify(stream)},"timers":${timers}}]}`;
-    const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
-    await this.write({ path: '/v1/append', headers, body }, (_, text) => objectIn(text).offsets);
+    await this.appendAll([`{"stream":${JSON.stringify(stream)},"timers":${timers}}`]);
   }
   /** `line` is the letter's JSON as it was stored. */
   async *deadLetters(group: string): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
@@ -171,16 +188,47 @@ export class StreamCalls {
     return this.#explained(firstPage());
   }
 
-  /** Yields a stream's messages from its beginning, or from a page that has been read already. */
+  /** Yields the messages of all streams in log order. It skips what is gone and ends at a failure, so callers must count what they get. */
+  async *scan(after: string): AsyncGenerator<{ messages: (RawMessage & { stream: string })[]; next: string }> {
+    const { signal } = this.#caller;
+    try {
+      for await (const { messages, next } of readPages<Stored>(this.source, '*', { after, signal }, false))
+        yield {
+          next,
+          messages: messages.map(({ stream, offset, value }) => ({ stream, offset, value: Buffer.from(value) })),
+        };
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof LogError)) throw error;
+      if (error.code === 'OFFSET_GONE' && after !== 'first') yield* this.scan('first');
+    }
+  }
+
+  /** Yields a stream's messages from its beginning or its truncation, or from a page that has been read already. */
   async *pages(row: ListedStream, first?: Page): AsyncGenerator<readonly RawMessage[], undefined> {
-    for (let page = first ?? (await this.read(row, '-1')); ; page = await this.read(row, page.next)) {
+    for (
+      let page = first ?? (await this.read(row, row.truncated_to ?? '-1'));
+      ;
+      page = await this.read(row, page.next)
+    ) {
       yield page.messages;
       if (page.isLast) return;
     }
   }
 
-  delete(name: string): Promise<void> {
-    return this.#explained(deleteStream(this.source, name, { signal: this.#caller.signal }));
+  /** Resolves with false if there is no such stream. */
+  async delete(name: string): Promise<boolean> {
+    try {
+      await this.#explained(deleteStream(this.source, name, { signal: this.#caller.signal }));
+      return true;
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw error;
+    }
+  }
+
+  truncate(name: string, before: string): Promise<void> {
+    return this.#explained(truncateStream(this.source, name, { before, signal: this.#caller.signal }));
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */

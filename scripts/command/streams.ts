@@ -1,81 +1,71 @@
-/** `distributed-log streams`: lists named streams, or deletes one. */
+/** `distributed-log streams`: lists named streams, or changes, truncates or deletes them. */
 import { covers } from '../../actors/protocol/groups/rows.ts';
-import { formatOfStreams, nameError, streamLimits } from '../../actors/protocol/streams/limits.ts';
+import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
-import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import type { Seen } from './clusterCalls.ts';
-import { ExitError } from './exitError.ts';
 import type { NodeAnswer } from './nodes.ts';
-import { isMissing, StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { actions, planAction } from './streamActions.ts';
+import { StreamCalls, withUpgradeHint } from './streamCalls.ts';
 import { counted } from './streamsFile.ts';
 import { aligned } from './table.ts';
 
 export const streams = clientCommand({
   word: 'streams',
-  summary: 'list named streams, or delete one',
-  usage: '[PREFIX | --delete NAME]',
+  summary: 'list named streams, or change, truncate or delete them',
+  usage: '[PREFIX | --change NAME | --truncate NAME | --delete NAME | --erase NAME | --delete-prefix PREFIX]',
   help: `Lists the streams whose names begin with PREFIX, by default all. The counts include messages that have been trimmed, but
-not those that a fork inherits.
+not those that were truncated or that a fork inherits. Only --delete-prefix asks for confirmation.
 
+  --change NAME         change the settings of this stream:
+    --keep yes|no       whether it keeps its messages when the log is trimmed
+    --ttl SECONDS|none  delete it after this long without a read or a write
+  --truncate NAME       permanently delete the oldest messages of this stream:
+    --before OFFSET|now those before this offset, or all
   --delete NAME         permanently delete this stream and its messages
+  --erase NAME          also delete its snapshot and its dead letters, and say when the data will have left the disks
+  --delete-prefix TEXT  permanently delete all streams whose names begin with this text:
+    --idle-days N       only those without a write for N days, timers or unacknowledged messages
+    --yes               do not ask for confirmation
   --json                print a line of JSON for each stream, as GET /v1/streams does`,
-  flags: [],
-  values: ['delete'],
+  flags: ['yes'],
+  values: [...actions, 'keep', 'ttl', 'before', 'idle-days'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const [prefix = '', ...more] = given.files;
-    const name = given.text('delete');
-    const fault = name === undefined ? null : nameError(name);
-    if (fault !== null) given.faults.push(`--delete: ${fault}`);
-    for (const word of name === undefined ? more : given.files) given.faults.push(`${word}: unexpected argument`);
+    const action = planAction(given);
+    for (const word of action ? given.files : more) given.faults.push(`${word}: unexpected argument`);
     // No name contains a star, so `chat/*` can only mean what it means to `read`.
-    return (context) =>
-      withUpgradeHint(name === undefined ? list(prefix.replace(/\*$/, ''), context) : remove(name, context));
+    return action ?? ((context) => withUpgradeHint(list(prefix.replace(/\*$/, ''), context)));
   },
 });
 
+/** Each page is printed when it arrives, so the columns of a long table may shift. */
 async function list(prefix: string, context: CommandContext): Promise<void> {
-  let rows: ListedStream[] = [];
-  // The first page has all streams. The next one shows that no proxy cut it off.
-  for (let count = -1; rows.length > count; ) {
-    count = rows.length;
-    const after = rows.at(-1)?.stream ?? '';
-    rows = rows.concat(
-      await context.log.listStreams({ prefix, after, limit: streamLimits.streams, signal: context.signal }),
-    );
+  let isFirst = true;
+  for await (const rows of new StreamCalls(context).list({ prefix })) {
+    if (context.isJson) await context.out.say(rows.map((row) => `${JSON.stringify(row)}\n`).join(''));
+    else {
+      const table = aligned([['stream', 'messages', 'bytes', 'type', 'notes'], ...rows.map(cellsOf)]);
+      await context.out.say(isFirst ? table : table.slice(table.indexOf('\n') + 1));
+    }
+    isFirst = false;
   }
-  if (context.isJson) for (const row of rows) await context.out.say(`${JSON.stringify(row)}\n`);
-  else if (rows.length === 0) context.warn(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');
-  else await context.out.say(aligned([['stream', 'messages', 'bytes', 'type', 'notes'], ...rows.map(cellsOf)]));
+  if (isFirst && !context.isJson)
+    context.warn(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');
 }
 
 function cellsOf(row: ListedStream): readonly string[] {
   const notes = [
     row.keep && 'kept',
     row.closed && 'closed',
+    row.truncated_to && 'truncated',
     row.timers && counted(row.timers, 'timer'),
     row.ttl_seconds !== undefined && `expires after ${row.ttl_seconds} s without use`,
     row.expires_at && `expires at ${row.expires_at}`,
     row.forked_from && `fork of ${row.forked_from}`,
   ];
   return [row.stream, `${row.messages}`, `${row.bytes}`, row.content_type, notes.filter(Boolean).join(', ')];
-}
-
-async function remove(name: string, context: CommandContext): Promise<void> {
-  const unsure = `The stream may or may not be deleted. To check: ${called} streams`;
-  let deleted = true;
-  try {
-    await new StreamCalls(context).delete(name);
-  } catch (error) {
-    if (context.signal.aborted) throw new ExitError('interrupted', unsure);
-    if (isMissing(error)) deleted = false;
-    else if (error instanceof LogError && error.outcome === 'unknown')
-      throw new ExitError('partly', `${error.message}\n${unsure}`);
-    else throw error;
-  }
-  const words = deleted ? `The stream ${name} is deleted.` : `There is no stream ${name}.`;
-  await context.out.say(`${context.isJson ? JSON.stringify({ stream: name, deleted }) : words}\n`);
 }
 
 const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
@@ -87,12 +77,19 @@ export async function warnOfUnkeptStreams({ url, view }: Seen, context: CommandC
   if (view.format.agreed < formatOfStreams) return;
   try {
     const calls = staleCallsTo(url, context);
-    const [{ rows }, groups] = await Promise.all([calls.list(), calls.listGroups()]);
-    const unkept = rows.filter(({ keep }) => !keep);
-    const count = unkept.length;
+    const groups = await calls.listGroups();
+    const affected = new Set<string>();
+    let [count, total] = [0, 0];
+    for await (const rows of calls.list()) {
+      const unkept = rows.filter(({ keep }) => !keep);
+      for (const { streams } of groups)
+        if (!affected.has(streams) && unkept.some(({ stream }) => covers(streams, stream))) affected.add(streams);
+      [count, total] = [count + unkept.length, total + rows.length];
+      context.progress.tell(() => `counting: ${total} streams`);
+    }
     const fate = count === 1 ? 'is not kept, and loses its' : 'are not kept, and lose their';
-    if (count > 0) warn(`${count} of ${rows.length} named streams ${fate} old messages too.\n`);
-    const readers = groups.filter(({ streams }) => unkept.some(({ stream }) => covers(streams, stream)));
+    if (count > 0) warn(`${count} of ${total} named streams ${fate} old messages too.\n`);
+    const readers = groups.filter(({ streams }) => affected.has(streams));
     const names = readers.map(({ group, lag }) => `${group} (lag ${lag})`).join(', ');
     if (names !== '') warn(`Messages are deleted even if these consumer groups have not handled them: ${names}\n`);
   } catch (error) {
@@ -107,13 +104,11 @@ export async function nameBlockingStream(nodes: readonly NodeAnswer[], context: 
     const id = health?.troubles?.find(({ code }) => code === 'TRIM_BLOCKED')?.stream_id;
     if (id === undefined) continue;
     try {
-      const { rows } = await staleCallsTo(url, context).list();
-      const row = rows.find((each) => each.id === id);
-      return [
-        row
-          ? `Stream ${id} is ${row.stream}, with ${row.bytes} bytes.`
-          : `Stream ${id} has been deleted, but its forks still need its messages.`,
-      ];
+      for await (const rows of staleCallsTo(url, context).list()) {
+        const row = rows.find((each) => each.id === id);
+        if (row) return [`Stream ${id} is ${row.stream}, with ${row.bytes} bytes.`];
+      }
+      return [`Stream ${id} has been deleted, but its forks still need its messages.`];
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       return [`Cannot look up the name of stream ${id}: ${error.message}`];

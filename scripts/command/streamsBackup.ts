@@ -2,14 +2,15 @@
  * The part of `backup` that writes `FILE.streams`.
  *
  * All streams are saved up to one offset, the commit when they were listed, so a write to several streams is whole or absent.
- * A stream that is deleted before it has been read cannot be left out: the file would show a state that the log never had. The
- * backup then moves on to a later offset. That draft copies what the previous one has, and reads only the messages since.
+ * A stream that is deleted or truncated before it has been read cannot be left out: the file would show a state that the log never
+ * had. The backup then moves on to a later offset. That draft copies what the previous one has, and reads only the messages since.
+ * It fetches them just before and just after it lists the streams, so that later deletions no longer matter.
  *
- * The file is written under another name and then renamed: after any failure, the previous one is still there.
+ * The file is written under another name and then renamed: after any failure, the previous one is still there. Whatever grows with
+ * the number of streams is in temporary files too.
  */
-import { randomUUID } from 'node:crypto';
-import { createReadStream, existsSync, statSync } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { existsSync, statSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
@@ -17,15 +18,17 @@ import { offsetText } from '../../http/request/offsets.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
-import { fileError } from './inputs.ts';
+import { fileError, linesOf } from './inputs.ts';
 import type { BackupJob } from './jobs.ts';
 import { firstIn } from './missing.ts';
 import { askNodes } from './nodes.ts';
+import { RecentMessages } from './recentMessages.ts';
+import { ScratchFile } from './scratchFile.ts';
 import {
   hasCode,
   isMissing,
-  type Listing,
   lacksStreams,
+  offsetsPerRequest,
   type Page,
   parallelStreams,
   StreamCalls,
@@ -42,8 +45,10 @@ import {
   timerLines,
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
+import { downloadListing, type Entry, entriesIn, type Listing } from './streamsListing.ts';
 
-interface Source extends Listing {
+interface Source {
+  readonly offset: string;
   readonly calls: StreamCalls;
   readonly rescue: Header['rescue'];
   readonly groups: readonly string[];
@@ -76,48 +81,59 @@ export async function saveStreams(job: BackupJob): Promise<(Totals & { readonly 
     throw irreplaceable(path, 'it is newer than what these nodes have');
   if (previous && previous.rescue !== source?.rescue)
     throw irreplaceable(path, 'it is from before a rescue, and may have messages that the log has lost');
-  if (source === undefined || (source.rows.length + source.groups.length === 0 && !previous)) return undefined;
+  if (source === undefined) return undefined;
+  if (!previous && source.groups.length === 0 && (await source.calls.listPage({ limit: 1 })).length === 0)
+    return undefined;
   try {
-    const draft = await replaceFile(path, source, job);
-    const trimmed = [...draft.saved.values()].filter(({ isTrimmed }) => isTrimmed).length;
+    const { trimmed, offset, totals } = await replaceFile(path, source, job);
     if (trimmed > 0)
       job.warn(`Older messages of ${counted(trimmed, 'stream')} have been trimmed. The backup has the rest.\n`);
-    if (job.isStale) job.warn(`Writes to streams after the offset ${draft.offset} may be missing.\n`);
+    if (job.isStale) job.warn(`Writes to streams after the offset ${offset} may be missing.\n`);
     if (source.groups.length > 0) job.warn(wordsOfUnsavedGroups(source.groups));
-    return { ...totalsOf(draft), bytes: statSync(path).size };
+    return { ...totals, bytes: statSync(path).size };
   } catch (error) {
-    throw hasCode(error, 'OFFSET_GONE')
-      ? overtaken(path, 'A stream was trimmed while it was being saved')
-      : fileError(path, error);
+    throw fileError(path, error);
   }
 }
-
-const overtaken = (path: string, what: string): ExitError =>
-  new ExitError('failed', `${what}. ${path} was left unchanged; run backup again.`);
 
 /** Writes drafts until one is complete, and renames that one to `path`. */
-async function replaceFile(path: string, first: Source, job: BackupJob): Promise<Draft> {
-  let [source, earlier]: [Source, Draft?] = [first];
-  let draft: Draft | undefined;
-  const remove = (one: Draft | undefined) => one && rm(one.path, { force: true });
+async function replaceFile(path: string, source: Source, job: BackupJob): Promise<Draft> {
+  const drafts: Draft[] = [];
+  const recentFile = new ScratchFile(job.path);
+  const recent = new RecentMessages(recentFile, source.calls);
   try {
-    for (let drafts = 1; ; drafts++) {
-      draft = { path: `${path}.${randomUUID().slice(0, 8)}.tmp`, offset: source.offset, saved: new Map() };
-      if (await writeDraft(draft, source, earlier, job)) break;
-      if (drafts === maxDrafts)
-        throw overtaken(path, `Streams were deleted before they could be saved, ${drafts} times in a row`);
-      await remove(earlier);
-      [source, earlier] = [{ ...source, ...(await source.calls.list({ withTimers: true })) }, draft];
+    for (let count = 0; count < maxDrafts; count++) {
+      const [previous] = drafts;
+      const catchUp = previous && (() => recent.catchUp(previous.offset));
+      await catchUp?.();
+      const listing = await downloadListing(source.calls, job, catchUp);
+      try {
+        if (!previous && listing.count > parallelStreams)
+          await recent.catchUp(
+            offsetText(Math.max(0, Number.parseInt(listing.offset, 10) - listing.count * offsetsPerRequest)),
+          );
+        const draft = new Draft(source, listing, job);
+        drafts.unshift(draft);
+        if (!(await draft.write(previous, recent))) continue;
+        await rename(draft.file.path, path);
+        syncNames(dirname(path));
+        return draft;
+      } finally {
+        listing.file.remove();
+        for (const earlier of drafts.splice(1)) earlier.remove();
+      }
     }
-    await rename(draft.path, path);
-    syncNames(dirname(path));
-    return draft;
   } finally {
-    await Promise.all([earlier, draft].map(remove));
+    drafts[0]?.remove();
+    recentFile.remove();
   }
+  throw new ExitError(
+    'failed',
+    `Streams were deleted or truncated before they could be saved, ${maxDrafts} times in a row. ${path} was left unchanged; run backup again.`,
+  );
 }
 
-/** Lists the streams. Returns undefined if the cluster is too old to have any. */
+/** Chooses the nodes to read from. Returns undefined if the cluster is too old to have streams. */
 async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const { target, isStale } = job;
   const nodes = await askNodes(target.urls);
@@ -130,9 +146,9 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
       { ...job, target: { ...target, urls } },
       { isStale, touches: false, logId: logIdOf(job) },
     );
-    const listing = await calls.list({ withTimers: true });
     const groups = (await calls.listGroups()).map(({ group }) => group);
-    return { calls, rescue: view?.rescue?.next_id, groups, ...listing };
+    // The answer has moved the session to its commit.
+    return { calls, rescue: view?.rescue?.next_id, groups, offset: offsetText(calls.source.memory.lamport) };
   };
   const running = nodes.flatMap(({ url, health }) => (health ? [url] : []));
   const urls = running.length > 0 ? running : target.urls;
@@ -145,105 +161,136 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
   throw errors[0];
 }
 
-/** One attempt to write the file. */
-interface Draft {
-  readonly path: string;
-  readonly offset: string;
-  readonly saved: Map<ListedStream['id'], Saved>;
-}
 /** A stream's messages in a draft, which lie between the bytes `start` and `end`. */
-interface Saved {
+interface Saved extends Pick<ListedStream, 'stream' | 'id' | 'truncated_to' | 'messages'> {
   readonly start: number;
   readonly end: number;
   readonly count: number;
-  readonly timers: number;
   readonly isTrimmed: boolean;
 }
-
-/** Returns false if a stream was deleted before it could be read. The draft then has all the others, but no trailer. */
-async function writeDraft(draft: Draft, source: Source, earlier: Draft | undefined, job: BackupJob): Promise<boolean> {
-  const { calls, offset, rescue, groups } = source;
-  const rows = source.rows.filter(({ id }) => offsetText(id) <= offset);
-  const file = await open(draft.path, 'ax', statSync(job.path).mode);
-  try {
-    const header = { log_id: calls.logId, up_to: offset, rescue, ...(groups.length > 0 && { groups }) };
-    await file.appendFile(jsonLine({ ...header, ...(job.isStale && { stale: true }) }));
-    for (let at = 0; at < rows.length; at += parallelStreams) {
-      const some = rows.slice(at, at + parallelStreams);
-      for (const beginning of await Promise.all(some.map((row) => beginningOf(row, calls, earlier)))) {
-        const saved = beginning && (await writeStream(file, beginning, source, earlier));
-        if (saved) draft.saved.set(beginning.row.id, saved);
-        job.progress.tell(() => `${draft.saved.size} of ${rows.length} streams`);
-      }
-    }
-    if (draft.saved.size < rows.length) return false;
-    await file.appendFile(jsonLine(totalsOf(draft)));
-    await file.sync();
-    return true;
-  } finally {
-    await file.close();
-  }
+/** A stream, with what the earlier draft has of it. */
+interface Task extends Entry {
+  readonly known: Saved | undefined;
 }
-
-const totalsOf = ({ saved }: Draft): Totals => ({
-  streams: saved.size,
-  messages: [...saved.values()].reduce((sum, { count }) => sum + count, 0),
-  timers: [...saved.values()].reduce((sum, { timers }) => sum + timers, 0) || undefined,
-});
-
-interface Beginning {
-  readonly row: ListedStream;
+interface Beginning extends Task {
   readonly page: Page;
   readonly isTrimmed: boolean;
 }
 
-/** Reads the oldest messages that a stream still has and the earlier draft lacks. Returns undefined if it has been deleted. */
-async function beginningOf(row: ListedStream, calls: StreamCalls, earlier?: Draft): Promise<Beginning | undefined> {
-  const known = earlier?.saved.get(row.id);
-  const from = async (offset: string, isTrimmed: boolean) => ({ row, page: await calls.read(row, offset), isTrimmed });
-  try {
-    if (earlier && known) {
-      const { isTrimmed } = known;
-      if (row.tail > earlier.offset) return await from(earlier.offset, isTrimmed);
-      return { row, page: { messages: [], next: row.tail, isLast: true }, isTrimmed };
-    }
-    return await from('-1', false).catch((error) => {
-      if (!hasCode(error, 'OFFSET_GONE')) throw error;
-      return from('first', true);
-    });
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
-  }
+function unlessOvertaken(error: unknown): undefined {
+  if (!isMissing(error) && !hasCode(error, 'OFFSET_GONE')) throw error;
 }
 
-/** Returns undefined if the stream is deleted meanwhile. */
-async function writeStream(
-  file: FileHandle,
-  { row, page, isTrimmed }: Beginning,
-  { calls, offset, timers }: Source,
-  earlier: Draft | undefined,
-): Promise<Saved | undefined> {
-  // A stream with later messages was still open at the offset.
-  await file.appendFile(jsonLine(settingsOf({ ...row, closed: row.closed && row.tail <= offset })));
-  const { size: start } = await file.stat();
-  const known = earlier?.saved.get(row.id);
-  if (earlier && known?.count)
-    for await (const bytes of createReadStream(earlier.path, { start: known.start, end: known.end - 1 }))
-      await file.appendFile(bytes);
-  let count = known?.count ?? 0;
-  try {
-    for await (const messages of calls.pages(row, page)) {
-      const wanted = messages.filter((message) => message.offset <= offset);
-      await file.appendFile(messageLines(row, wanted));
+/** One attempt to write the file. */
+class Draft {
+  readonly file: ScratchFile;
+  readonly offset: string;
+  totals: Totals = { streams: 0, messages: 0 };
+  trimmed = 0;
+  /** A line for each `Saved`, by name. */
+  readonly #index: ScratchFile;
+  readonly #source: Source;
+  readonly #listing: Listing;
+  readonly #job: BackupJob;
+
+  constructor(source: Source, listing: Listing, job: BackupJob) {
+    this.file = new ScratchFile(job.path);
+    this.offset = listing.offset;
+    this.#index = new ScratchFile(job.path);
+    this.#source = source;
+    this.#listing = listing;
+    this.#job = job;
+  }
+
+  /** Returns false if messages were gone before they could be read. The draft then has all other streams, but no trailer. */
+  async write(earlier: Draft | undefined, recent: RecentMessages): Promise<boolean> {
+    const [{ calls, rescue, groups }, { isStale, progress }] = [this.#source, this.#job];
+    const header = { log_id: calls.logId, up_to: this.offset, rescue, ...(groups.length > 0 && { groups }) };
+    this.file.append(jsonLine({ ...header, ...(isStale && { stale: true }) }));
+    for await (const tasks of this.#tasks(earlier)) {
+      const begin = (task: Task) => beginningOf(task, calls, recent, earlier?.offset ?? '').catch(unlessOvertaken);
+      for (const beginning of await Promise.all(tasks.map(begin)))
+        if (beginning) await this.#writeStream(beginning, earlier).catch(unlessOvertaken);
+      progress.tell(() => `${this.totals.streams} of ${this.#listing.count} streams`);
+    }
+    if (this.totals.streams < this.#listing.count) return false;
+    this.file.append(jsonLine(this.totals));
+    this.file.sync();
+    return true;
+  }
+
+  remove(): void {
+    this.file.remove();
+    this.#index.remove();
+  }
+
+  /** Yields the streams to read at once. The listing and the earlier draft are both sorted by name, so this merges them. */
+  async *#tasks(earlier: Draft | undefined): AsyncGenerator<readonly Task[]> {
+    const index = earlier ? earlier.#saved() : undefined;
+    let tasks: Task[] = [];
+    try {
+      let saved = (await index?.next())?.value;
+      for await (const { row, timers } of entriesIn(this.#listing.file, this.#job)) {
+        while (saved && saved.stream < row.stream) saved = (await index?.next())?.value;
+        const known = saved?.id === row.id && saved.truncated_to === row.truncated_to ? saved : undefined;
+        if (tasks.push({ row, timers, known }) < parallelStreams) continue;
+        yield tasks;
+        tasks = [];
+      }
+      yield tasks;
+    } finally {
+      await index?.return(undefined);
+    }
+  }
+  async *#saved(): AsyncGenerator<Saved, undefined> {
+    for await (const lines of linesOf(this.#index.path, this.#job))
+      for (const { text } of lines) yield JSON.parse(text);
+  }
+
+  async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
+    const { file, totals } = this;
+    file.append(jsonLine(settingsOf(row)));
+    const start = file.size;
+    if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
+    let count = known?.count ?? 0;
+    for await (const messages of this.#source.calls.pages(row, page)) {
+      const wanted = messages.filter((message) => message.offset <= this.offset);
+      file.append(messageLines(row, wanted));
       count += wanted.length;
       if (wanted.length < messages.length) break;
     }
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
+    const { stream, id, truncated_to, messages } = row;
+    const saved = { stream, id, truncated_to, messages, start, end: file.size, count, isTrimmed };
+    this.#index.append(`${JSON.stringify(saved)}\n`);
+    if (timers.length > 0) file.append(timerLines(timers));
+    const allTimers = (totals.timers ?? 0) + timers.length;
+    this.totals = { streams: totals.streams + 1, messages: totals.messages + count, timers: allTimers || undefined };
+    this.trimmed += Number(isTrimmed);
   }
-  const [{ size: end }, pending] = [await file.stat(), timers.get(row.stream) ?? []];
-  if (pending.length > 0) await file.appendFile(timerLines(pending));
-  return { start, end, count, timers: pending.length, isTrimmed };
+}
+
+/** Reads the oldest messages that a stream still has and the earlier draft lacks. That draft ends at `knownUpTo`. */
+async function beginningOf(
+  task: Task,
+  calls: StreamCalls,
+  recent: RecentMessages,
+  knownUpTo: string,
+): Promise<Beginning> {
+  const { row, known } = task;
+  const after = known ? knownUpTo : (row.truncated_to ?? offsetText(row.id));
+  // A fork also has messages that were written under another name.
+  const messages = (known || !row.forked_from) && recent.find(row, after, row.messages - (known?.messages ?? 0));
+  const isTrimmed = known?.isTrimmed ?? false;
+  if (messages) return { ...task, page: { messages, next: row.tail, isLast: true }, isTrimmed };
+  if (known) return { ...task, page: await calls.read(row, knownUpTo), isTrimmed };
+  try {
+    return { ...task, page: await calls.read(row, row.truncated_to ?? '-1'), isTrimmed };
+  } catch (error) {
+    if (!hasCode(error, 'OFFSET_GONE')) throw error;
+    // What retention has removed is lost anyway. But `first` also skips a truncation that came after the listing.
+    const page = await calls.read(row, 'first');
+    const [now] = await calls.listPage({ prefix: row.stream, limit: 1 });
+    if (now?.id !== row.id || now.truncated_to !== row.truncated_to) throw error;
+    return { ...task, page, isTrimmed: true };
+  }
 }

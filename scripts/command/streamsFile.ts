@@ -7,14 +7,17 @@
  *   {"timer":"idle","at":"2030-01-31T09:00:00.000Z","value":"bye"}              its timers, the next to fire first
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
- * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break.
+ * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
+ * whose oldest messages were truncated has `"truncated":true`.
  */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../client/failure.ts';
+import type { ListedStream } from '../../client/node.ts';
 import { timersIn } from '../../http/request/timers.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { linesOf, type Reading } from './inputs.ts';
 import { InputFault, type Line } from './lines.ts';
+import type { NameSet } from './nameSet.ts';
 import { storedIn } from './storedLines.ts';
 import type { RawMessage, SavedTimer, StreamSettings } from './streamCalls.ts';
 
@@ -47,15 +50,10 @@ export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
 export const jsonLine = (fields: Header | StreamSettings | Totals): string => `${JSON.stringify(fields)}\n`;
 
 /** Leaves out the fields of a listing that a restore does not keep. */
-export function settingsOf({
-  stream,
-  content_type,
-  keep,
-  closed,
-  ttl_seconds,
-  expires_at,
-}: StreamSettings): StreamSettings {
-  return { stream, content_type, keep, closed, ttl_seconds, expires_at };
+export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {
+  const { stream, content_type, keep, closed, ttl_seconds, expires_at } = row;
+  const truncated = row.truncated || row.truncated_to ? true : undefined;
+  return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated };
 }
 
 export function messageLines({ content_type }: StreamSettings, messages: readonly RawMessage[]): string {
@@ -94,12 +92,12 @@ export interface StreamPiece {
 }
 
 /** These keep a write below a node's limits for messages, bytes and JSON values. A larger message is a piece of its own. */
-const pieceMessages = 5_000;
-const pieceBytes = 512 * 1024;
+export const pieceMessages = 5_000;
+export const pieceBytes = 512 * 1024;
 
-/** Reads and checks the file. Throws an `InputFault` if it is damaged, which may only show at its end. */
-export async function* piecesIn(path: string, reading: Reading): AsyncGenerator<StreamPiece> {
-  const parser = new StreamsParser(path);
+/** Reads and checks the file. Throws an `InputFault` if it is damaged, which may only show at its end. It fills `names`. */
+export async function* piecesIn(path: string, reading: Reading, names?: NameSet): AsyncGenerator<StreamPiece> {
+  const parser = new StreamsParser(path, names);
   let settings: StreamSettings | undefined;
   let values: Buffer[] = [];
   let timers: SavedTimer[] = [];
@@ -132,15 +130,17 @@ export async function* piecesIn(path: string, reading: Reading): AsyncGenerator<
 
 class StreamsParser {
   readonly #path: string;
-  readonly #names = new Set<string>();
+  readonly #names: NameSet | undefined;
+  #streams = 0;
   #lineNumber = 0;
   #messages = 0;
   #timers = 0;
   #lastOffset = '';
   #isComplete = false;
 
-  constructor(path: string) {
+  constructor(path: string, names: NameSet | undefined) {
     this.#path = path;
+    this.#names = names;
   }
 
   /** Returns undefined for the header, the trailer and a blank line. */
@@ -150,13 +150,13 @@ class StreamsParser {
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
     const fields: Partial<StreamSettings & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
     if (isSettings(fields)) {
-      if (this.#names.has(fields.stream)) throw this.#fault('this stream is in the file twice');
-      this.#names.add(fields.stream);
+      if (this.#names?.add(fields.stream) === false) throw this.#fault('this stream is in the file twice');
+      this.#streams++;
       this.#lastOffset = '';
       return settingsOf(fields);
     }
     if (fields.streams !== undefined) {
-      const found = { streams: this.#names.size, messages: this.#messages, timers: this.#timers };
+      const found = { streams: this.#streams, messages: this.#messages, timers: this.#timers };
       if (
         fields.streams !== found.streams ||
         fields.messages !== found.messages ||
@@ -167,14 +167,14 @@ class StreamsParser {
       return undefined;
     }
     const { offset, timer, at } = fields;
-    if (typeof timer === 'string' && typeof at === 'string' && this.#names.size > 0) {
+    if (typeof timer === 'string' && typeof at === 'string' && this.#streams > 0) {
       const saved = { timer, at, value: `${storedIn(text.trim()) ?? ''}` };
       const checked = saved.value ? timersIn(timersJson([saved])) : 'a timer needs a value';
       if (typeof checked === 'string') throw this.#fault(checked);
       this.#timers++;
       return saved;
     }
-    const value = this.#names.size > 0 && typeof offset === 'string' ? storedIn(text.trim()) : undefined;
+    const value = this.#streams > 0 && typeof offset === 'string' ? storedIn(text.trim()) : undefined;
     if (typeof offset !== 'string' || !value?.length)
       throw this.#fault('this is neither a stream nor a message of one');
     if (offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');

@@ -10,6 +10,7 @@
  * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
+import { type StreamLimits, streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { TokenFor } from '../../http/auth/rights.ts';
 import { defaultLimits } from '../../http/limits.ts';
 import {
@@ -79,6 +80,7 @@ export interface Config {
   readonly archive: ArchiveConfig | null;
   readonly timing: TimingConfig;
   readonly segmentBytes: number;
+  readonly streamLimits: StreamLimits;
   readonly maxConnections: number;
   readonly keepAliveMs: number;
   readonly longPollMs: number;
@@ -158,6 +160,11 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     archive: reader.archive(),
     timing: Object.freeze(timing),
     segmentBytes: reader.integer('SEGMENT_MB', 32) * mib,
+    streamLimits: Object.freeze({
+      ...streamLimits,
+      streams: reader.integer('MAX_STREAMS', streamLimits.streams),
+      timers: reader.integer('MAX_TIMERS', streamLimits.timers),
+    }),
     maxConnections: reader.integer('MAX_CONNECTIONS', defaultLimits.maxConnections),
     keepAliveMs: reader.integer('KEEP_ALIVE_MS', defaultLimits.keepAliveMs),
     longPollMs: reader.integer('LONG_POLL_MS', defaultLimits.longPollMs),

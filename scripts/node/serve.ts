@@ -155,6 +155,7 @@ export async function serve(
     priority: config.priority,
     timing: config.timing,
     segmentBytes: config.segmentBytes,
+    streamLimits: config.streamLimits,
     memory: config.memory,
     autoVote: config.autoVote,
     failed: on.failed,

@@ -3,6 +3,7 @@
 import { type Connect, connectBy } from '../../client/connect.ts';
 import { consumeAs } from '../../client/consumer.ts';
 import { groupOf } from '../../client/group.ts';
+import { lifetime } from '../../client/lifetime.ts';
 import { listings } from '../../client/listings.ts';
 import { serverTransport } from '../../client/request.ts';
 import type { OpenSocket, Socket } from '../../client/webSocket.ts';
@@ -11,7 +12,7 @@ export const connectWith = (openSocket: OpenSocket): Connect =>
   connectBy({
     openSocket,
     transport: serverTransport,
-    full: { ...listings, group: groupOf, consume: consumeAs(() => 'test') },
+    full: { ...listings, ...lifetime, group: groupOf, consume: consumeAs(() => 'test') },
   });
 
 /** A socket that is already open. `on` is called for each frame, with its number on this connection. */

@@ -7,7 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { TestCluster } from '../../testing/cluster.ts';
+import { trimAll } from '../support/nodeCalls.ts';
 import { withTestCluster } from '../support/testCluster.ts';
+import { all } from './outcomes.ts';
+import { withClients } from './world.ts';
 
 const Examples = suite('client: examples');
 
@@ -28,8 +32,21 @@ const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]]
     /^[\da-f-]+@\d+\n$/,
   ],
   ['docs/streams.md', /^\S+ hello\n\S+ tea\?\nbank\/a -10\nbank\/b 10\n$/],
-  ['docs/state.md', /^90 10\nEVENT_REFUSED\n$/, /^shipped\nEVENT_REFUSED\n$/],
+  ['docs/state.md', /^90 10\nEVENT_REFUSED\n$/, /^shipped\nEVENT_REFUSED\n$/, /^accounts\/ann 70\naccounts\/bob 5\n$/],
 ];
+
+/** Prepares for the example that rebuilds a read model: a prefix read no longer sees the older messages of these kept streams. */
+const trimAccounts = (cluster: TestCluster): Promise<void> =>
+  withClients(cluster, async ({ log }) => {
+    await log.stream('accounts/ann', { keep: true }).append([100]);
+    await log.stream('accounts/bob', { keep: true }).append([5]);
+    await trimAll(cluster.leader);
+    await log.stream('accounts/ann').append([-30]);
+    assert.equal(
+      (await all(log.stream('accounts/*').read({ after: 'first' }))).map(({ value }) => value),
+      [-30],
+    );
+  });
 
 Examples('compile strictly, and print what they should', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-examples-'));
@@ -54,7 +71,8 @@ Examples('compile strictly, and print what they should', async () => {
       const options = ['--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
       const compiled = run(process.execPath, [compiler, ...options, ...programs.map(({ name }) => `${name}.ts`)], { cwd: folder }); // biome-ignore format: one line
       await compiled.catch(({ stdout }) => assert.unreachable(stdout));
-      for (const { name, printed } of programs) {
+      for (const { code, name, printed } of programs) {
+        if (code.includes('accounts/*')) await trimAccounts(cluster);
         const { stdout } = await run(process.execPath, [`${name}.js`], { cwd: folder, timeout: 30_000 });
         assert.match(stdout, printed, name);
       }

@@ -1,11 +1,15 @@
 /** The client at real nodes of earlier releases. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
-import { untilTrue } from '../support/waiting.ts';
+import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
+import { account, ones } from './replicas.ts';
 
 const Releases = suite('client: at earlier releases');
 
@@ -55,10 +59,11 @@ for (const release of ['0.1.0', '0.7.1'])
     }),
   );
 
-Releases('says that a node of release 0.8.0 has no timers, times or job control', () =>
+Releases('says that a node of release 0.8.0 lacks the newer calls, and still uses it for snapshots and backups', () =>
   withRunningCluster({ nodes: 1, release: '0.8.0' }, async (cluster) => {
     const url = urlOf(cluster.node(1));
-    const log = connect(url);
+    const [notices, folder] = [[] as string[], mkdtempSync(join(tmpdir(), 'dlog-release-'))];
+    const log = connect(url, { notice: (text) => notices.push(text) });
     const stream = log.stream('old');
     try {
       const offset = await stream.append([1]);
@@ -69,6 +74,11 @@ Releases('says that a node of release 0.8.0 has no timers, times or job control'
         () => all(stream.follow({ since: new Date() })),
         () => stream.schedule(2, { afterMs: 0 }),
         () => stream.timers(),
+        () => log.stream('brief', { ttlSeconds: 60 }).append([1]),
+        () => log.consume('ttl', { streams: 'old' }, () => [{ stream: 'brief', values: [1], ttlSeconds: 60 }]).done,
+        () => stream.configure({ keep: true }),
+        () => stream.truncate({ before: 'now' }),
+        () => log.deleteStreams({ prefix: 'old' }),
         () => log.consume('old', { streams: 'old', maxBackoffMs: 1 }, () => {}).done,
         () => log.consume('old', { streams: 'old' }, () => Promise.reject(new PermanentFailure('no'))).done,
         () => log.group('old').pause(),
@@ -78,7 +88,19 @@ Releases('says that a node of release 0.8.0 has no timers, times or job control'
       for (const call of calls) assert.is((await failureOf(call())).code, 'FORMAT_TOO_OLD', String(call));
       const { code, err } = await run([url], ['read', '--stream', 'old', '--since', '2030-01-31T14:00:00Z']);
       assert.match(`${code} ${err}`, /^1 This cluster does not support reads by time yet/);
+      assert.match((await run([url], ['streams', '--erase', 'old'])).err, /does not support erasure yet/);
+
+      await log.state('old', { ...account, version: '1' });
+      for (const messages of [1, 2]) {
+        await stream.append(ones(1_000));
+        await until('a snapshot', async () =>
+          (await log.listStreams({ prefix: 'snapshots/' })).find((row) => row.messages === messages),
+        );
+      }
+      assert.not.match(notices.join(), 'snapshots/');
+      assert.match((await run([url], ['backup', join(folder, 'backup')])).out, '2 streams with 2003 messages');
     } finally {
+      rmSync(folder, { recursive: true });
       await log.close();
     }
   }),

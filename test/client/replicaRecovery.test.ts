@@ -12,7 +12,7 @@ import type { TestNode } from '../../testing/cluster.ts';
 import { callAt, trimAll } from '../support/nodeCalls.ts';
 import { slow } from '../support/seeds.ts';
 import { until, untilTrue } from '../support/waiting.ts';
-import { failureOf } from './outcomes.ts';
+import { all, failureOf } from './outcomes.ts';
 import { account, failure, ones, replicaTests, stale, valuesIn } from './replicas.ts';
 
 const Replicas = suite('client: replicas with snapshots and faults');
@@ -35,13 +35,14 @@ function counting<S, E>(logic: Logic<S, E>): Logic<S, E> & { folded: number } {
     },
   };
 }
-const snapshotsOf = (log: Log<string>, stream: string, count: number): Promise<Record<string, unknown>[]> =>
-  until(`${count} snapshots`, async () => {
-    const found = await valuesIn<Record<string, unknown>>(log, `snapshots/${stream}`).catch(() => []);
-    return found.length >= count ? found : undefined;
+const snapshotsOf = (log: Log<string>, stream: string, isWanted = (_: Record<string, unknown>[]) => true) =>
+  until('a snapshot', async () => {
+    const reading = log.stream<Record<string, unknown>>(`snapshots/${stream}`).read({ after: 'first' });
+    const found = (await all(reading).catch(() => [])).map(({ value }) => value);
+    return found.length > 0 && isWanted(found) ? found : undefined;
   });
 
-test('has one of many replicas write a snapshot after each 1,000 events', async (log, client) => {
+test('has one of many replicas write a snapshot after each 1,000 events, and truncate the older ones', async (log, client) => {
   const stream = log.stream('counted');
   await stream.append(ones(999));
   const [many, plain] = [client(), client()];
@@ -53,14 +54,11 @@ test('has one of many replicas write a snapshot after each 1,000 events', async 
     await untilTrue('all replicas to try', () => many.appends.length >= replicas.length * (round + 1));
     assert.is(many.appends.filter((status) => status === 200).length, round + 1);
   }
-  const snapshots = await snapshotsOf(log, 'counted', 2);
+  const snapshots = await snapshotsOf(log, 'counted', ([oldest]) => oldest?.offset !== offsets[0]);
   assert.equal(Object.keys(snapshots[0] ?? {}), ['version', 'logId', 'streamId', 'offset', 'state', 'checked']);
   assert.equal(
     snapshots.map(({ offset, state }) => [offset, state]),
-    [
-      [offsets[0], 1_000],
-      [offsets[1], 2_000],
-    ],
+    [[offsets[1], 2_000]],
   );
   await untilTrue('the replica without a version', () => unversioned.state === 2_000);
   assert.equal([plain.appends, many.notices.filter((text) => text.startsWith('snapshots/'))], [[], []]);
@@ -109,6 +107,18 @@ test('writes snapshots again after their stream was deleted', async (log, client
     if (round === 1) await log.stream('snapshots/uncached').delete();
   }
   assert.equal(await started(log, 'uncached', { version: '1' }), [3_000, 0]);
+});
+
+test('starts from a snapshot after its events are truncated, and from the events after its snapshots are', async (log) => {
+  const [stream, logic] = [log.stream('cut'), { version: '1' }];
+  await stream.append(ones(1_000));
+  await started(log, 'cut', logic);
+  await snapshotsOf(log, 'cut');
+  await log.stream('snapshots/cut').truncate({ before: 'now' });
+  assert.equal(await started(log, 'cut', logic), [1_000, 1_000]);
+  await snapshotsOf(log, 'cut');
+  await stream.truncate({ before: await stream.append([5]) });
+  assert.equal(await started(log, 'cut', logic), [1_005, 1]);
 });
 
 test('only reports a snapshot that cannot be written', async (log, client) => {
@@ -162,7 +172,7 @@ test('runs an XState machine, through a snapshot to its final state', async (log
   const logic = fromMachine(machine, '1');
   await log.stream('machine').append(Array(1_000).fill({ type: 'add' }));
   const first = await log.state('machine', logic);
-  await snapshotsOf(log, 'machine', 1);
+  await snapshotsOf(log, 'machine');
   const counted = counting(logic);
   const second = await log.state('machine', counted);
   assert.equal([counted.folded, second.state.context, second.state.matches('open')], [0, { count: 1_000 }, true]);
@@ -177,7 +187,7 @@ test('fails when unread events were trimmed, and replaces a trimmed snapshot', a
   await log.stream('trimmed').append([2]);
   await log.stream('kept', { keep: true }).append(ones(1_000));
   await started(log, 'kept', { version: '1' });
-  await snapshotsOf(log, 'kept', 1);
+  await snapshotsOf(log, 'kept');
   await trimAll(cluster.leader);
   await log.stream('trimmed').append([4]);
   lagging.resume();
@@ -254,7 +264,7 @@ slow(test)(
         assert.ok(balance >= 0, `${name} was overdrawn`);
       }
       await untilTrue('all replicas to agree', () => replicas.every((accounts) => accounts[i]?.state === balance));
-      await snapshotsOf(log, name, 1);
+      await snapshotsOf(log, name);
       const [state, folded = 0] = await started(log, name, { version: '1' });
       assert.equal([state, folded < 1_000], [balance, true]);
       assert.equal(await started(log, name, {}), [balance, history.length]);

@@ -122,15 +122,53 @@ Streams(
 
     await user.call('PUT', 'from');
     const replace = async (path: string): Promise<void> => {
-      if (path.startsWith('/v1/stream/from')) for (const method of ['DELETE', 'PUT']) await user.call(method, 'from');
+      if (!/^\/v1\/stream(?!\/quiet|\/to)/.test(path)) return;
+      await user.call('DELETE', 'from');
+      await user.call('PUT', 'from', json, '1');
     };
     const { code, err } = await runWith(user, replace, ['backup', file]);
-    assert.match(`${code} ${err}`, /^1 Streams were deleted before they could be saved, 10 times/);
+    assert.match(`${code} ${err}`, /^1 Streams were deleted or truncated before they could be saved, 10 times/);
     assert.is(readFileSync(`${file}.streams`, 'utf8'), saved);
     assert.equal(readdirSync(user.folder), ['backup', 'backup.streams']);
     for (const name of ['from', 'to', 'quiet']) await user.call('DELETE', name);
   },
 );
+
+Streams('backup shows one moment of an application that deletes streams all the time', async (user) => {
+  await user.call('PUT', 'all', json, '0');
+  await user.call('PUT', 'fork', { 'Stream-Forked-From': '/v1/stream/all' });
+  let [n, turn] = [100, Promise.resolve()];
+  const replaceOldestJob = async (): Promise<void> => {
+    n++;
+    await user.node.call('POST', '/v1/append', {
+      appends: ['all', `job/${n}`].map((stream) => ({ stream, values: [n] })),
+    });
+    if (n > 102) await user.call('DELETE', `job/${n - 2}`);
+  };
+  const file = join(user.folder, 'backup');
+  const { code, err } = await runWith(user, () => (turn = turn.then(replaceOldestJob)), ['backup', file]);
+  assert.equal([code, err], [0, '']);
+  const lines = readFileSync(`${file}.streams`, 'utf8')
+    .trim()
+    .split('\n')
+    .slice(1, -1)
+    .map((line) => JSON.parse(line));
+  const last = lines.at(-1).value;
+  const all = Array.from({ length: last - 100 }, (_, i) => 101 + i);
+  assert.equal(
+    lines.map(({ stream, value }) => stream ?? value),
+    ['all', 0, ...all, 'fork', 0, `job/${last - 1}`, last - 1, `job/${last}`, last],
+  );
+});
+
+Streams('restore brings back all of a backup that the command of 0.8.0 wrote', async (user) => {
+  const saved = readFileSync(new URL('../../../test/command/backup-0.8.0.streams', import.meta.url), 'utf8');
+  user.file('old.streams', saved);
+  await user.succeeds(['restore', user.file('old', '')]);
+  await user.succeeds(['backup', join(user.folder, 'new')]);
+  const contentsOf = (text: string): string => text.replace(/^.*\n|"offset":"\w+"/g, '');
+  assert.is(contentsOf(readFileSync(join(user.folder, 'new.streams'), 'utf8')), contentsOf(saved));
+});
 
 Streams('restore leaves out a stream that has expired, which is not a failure', async (user) => {
   const settings = { content_type: 'application/json', keep: false, closed: true };

@@ -117,6 +117,15 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.is(got(await ask((done: DiskCallback<Buffer>) => b.read(0, 8, done))).toString(), 'renamed!');
   });
 
+  onDisk('a shortened file keeps its start', async (disk, ask) => {
+    const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('segment-a', 100, done)));
+    got(await ask((done: DiskCallback) => file.write(0, [Buffer.from('kept')], done)));
+    got(await ask((done: DiskCallback) => disk.shorten('segment-a', 5, done)));
+    const again = got(await ask((done: DiskCallback<DiskFile>) => disk.open('segment-a', done)));
+    assert.is(`${got(await ask((done: DiskCallback<Buffer>) => again.read(0, 100, done)))}`, 'kept\0');
+    assert.is(kindOf(await ask((done: DiskCallback) => disk.shorten('segment-b', 5, done))), 'missing');
+  });
+
   onDisk('a removed file is gone', async (disk, ask) => {
     got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 8, done)));
     got(await ask((done: DiskCallback) => disk.remove('a', done)));

@@ -36,7 +36,8 @@ export function historyOf(plan: readonly (readonly (readonly [number, number])[]
     stream.chunks.push({ at, ...before, messages, time: at });
     streams.set(name, Object.assign(stream, { tail: at + length, count: stream.count + length }));
     at += 1 + length;
-    const plain = { settings: null, close: false, producer: null, seq: null, time: at - 1 - length, timers: [] };
+    const unset = { settings: null, close: false, producer: null, seq: null, timers: [], usedAt: 0, keeps: false };
+    const plain = { ...unset, time: at - 1 - length };
     return { head: { kind: 'append' as const, name: `${name}`, id: stream.id, ...before, ...plain }, messages };
   };
   const parts = plan.map((batches) =>

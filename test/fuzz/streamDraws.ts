@@ -1,11 +1,14 @@
 /** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
 import fc from 'fast-check';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
+import { streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { uncut, writeList, writeProducerRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { offsetText, parseOffset } from '../../http/request/offsets.ts';
 import { anyBytes, record, wholeText } from './property.ts';
@@ -35,11 +38,17 @@ const producer = maybe(record(producerFields));
 const copy = record({ upTo: number, parts: list(record({ at: number, last: number })) });
 const extent = { first: number, tail: number, count: number, bytes: number };
 const state = { isClosed: flag, isDeleted: flag, seq: maybe(text), copy: maybe(copy) };
-const row = record({ id: number, name: text, settings, ...extent, ...state });
+const point = { offset: number, count: number };
+const cut = fc.oneof(fc.constant(uncut), record({ offset: number, count: number.filter((count) => count > 0) }));
+const row = record({ id: number, name: text, settings, ...extent, ...state, cut, time: number, usedAt: number });
 const waits = { leaseMs: number, backoffMs: number, maxBackoffMs: fc.oneof(number, fc.constant(600_000)) };
 const group = record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag });
-const point = { offset: number, count: number };
-const takenLetters = { group: number, stream: number, taken: list(record({ lane: number, ...point })) };
+const takenLetters = {
+  group: number,
+  stream: number,
+  passed: record(point),
+  taken: list(record({ lane: number, ...point })),
+};
 const position = record({
   group: number,
   stream: number,
@@ -54,6 +63,30 @@ const position = record({
   isPaused: flag,
   isDead: flag,
   letter: maybe(record(point)),
+});
+export const stream = record({ row, positions: list(position) });
+const producers = list(record({ ...producerFields, writtenAt: number }));
+/** Format 5 lists rows without the newer fields. Format 6 packs them. */
+const listed = record({
+  row: row.map((all) => ({ ...all, cut: uncut, time: 0, usedAt: 0 })),
+  producers,
+  positions: list(position),
+});
+const packed = list(fc.tuple(stream, producers)).map((all) => {
+  const out = new ByteWriter();
+  for (const [each, its] of all) {
+    const encoded = new ByteWriter();
+    streamPacking.write(encoded, each);
+    writeList(out.bytes(encoded.finish()), its, writeProducerRow);
+  }
+  return out.finish();
+});
+const summary = record({
+  clock: number,
+  firstTime: number,
+  fromNow: list(number),
+  letters: list(record(takenLetters)),
+  erasures: list(record({ time: number, from: number, to: number })),
 });
 export const receipt = record({ stream: number, lease: number, offset: number, count: number });
 
@@ -70,10 +103,14 @@ const operations: Draws<Operation> = {
     earlier: number,
     settings: maybe(settings),
     time: number,
+    usedAt: number,
+    keeps: flag,
     timers: list(record({ name: text, dueAt: number, value: maybe(text) })),
   }),
-  delete: record({ kind: kind('delete'), id: number, removed: list(number) }),
-  touch: record({ kind: kind('touch'), id: number }),
+  delete: record({ kind: kind('delete'), id: number, removed: list(number), time: number }),
+  truncate: record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
+  change: record({ kind: kind('change'), id: number, settings, usedAt: number }),
+  touch: record({ kind: kind('touch'), id: number, usedAt: number }),
   forget: record({ kind: kind('forget'), id: number, producer: text }),
   refused: record({
     kind: kind('refused'),
@@ -87,16 +124,15 @@ const operations: Draws<Operation> = {
   checkpoint: record({
     kind: kind('checkpoint'),
     groups: list(group),
-    streams: list(
-      record({ row, producers: list(record({ ...producerFields, writtenAt: number })), positions: list(position) }),
-    ),
-    letters: list(record({ passed: record(point), ...takenLetters })),
+    streams: list(listed),
+    summary: maybe(summary),
+    packed,
     timers: list(record({ stream: number, name: text, dueAt: number, value: text, setAt: number })),
   }),
   group: record({ kind: kind('group'), row: group, isFromNow: flag }),
   ungroup: record({ kind: kind('ungroup'), id: number }),
   position: record({ kind: kind('position'), position, finished: fc.option(record(point), { nil: undefined }) }),
-  letters: record({ kind: kind('letters'), ...takenLetters }),
+  letters: record({ kind: kind('letters'), time: number, ...takenLetters }),
 };
 
 /** Whatever offset a client can name must survive the way to the leader. */
@@ -116,10 +152,18 @@ const requests: Draws<StreamRequest> = {
     ...appended,
     contentType: maybe(text),
     ifMissing: maybe(record({ keep: flag })),
+    ttlSeconds: maybe(number),
     expected: maybe(fc.oneof(offset, fc.constant(noMessage))),
     timers: list(record({ name: text, ms: number, isDelay: flag, value: maybe(text) })),
   }),
-  delete: record({ kind: kind('delete'), name: text }),
+  delete: record({ kind: kind('delete'), name: text, idleSince: number }),
+  change: record({
+    kind: kind('change'),
+    name: text,
+    keep: maybe(flag),
+    ttl: maybe(record({ seconds: maybe(number) })),
+  }),
+  truncate: record({ kind: kind('truncate'), name: text, id: number, cut }),
   touch: record({ kind: kind('touch'), id: number }),
   putGroup: record({
     kind: kind('putGroup'),

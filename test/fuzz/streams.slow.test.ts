@@ -5,16 +5,17 @@ import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { operationCodec } from '../../actors/protocol/streams/operations.ts';
+import { idAt, streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { requestCodec } from '../../actors/protocol/streams/requests.ts';
 import { SegmentIndex } from '../../actors/protocol/streams/segmentIndex.ts';
 import { anyBytes, damaged, holds, someDamages } from './property.ts';
-import { appendStep, chunks, operationSteps, requestSteps, streamsBatch } from './streamDraws.ts';
+import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch } from './streamDraws.ts';
 
 const Streams = suite('fuzz: stream operations');
 
@@ -41,6 +42,19 @@ Streams('every operation, request and copy decodes to what was encoded', () =>
   ),
 );
 
+Streams('a packed stream decodes to what was encoded, and its name and id can be read in place', () =>
+  holds(
+    fc.property(stream, (original) => {
+      const out = new ByteWriter();
+      streamPacking.write(out, original);
+      const bytes = out.finish();
+      deepStrictEqual(streamPacking.read(new ByteReader(bytes)), original);
+      deepStrictEqual([streamPacking.keyAt(bytes, 0), idAt(bytes, 0)], [original.row.name, original.row.id]);
+    }),
+    3,
+  ),
+);
+
 Streams('a damaged write is malformed, or the encoding of what it yields', () =>
   holds(
     fc.property(writes, fc.nat(), someDamages, (write, n, damages) =>
@@ -51,7 +65,7 @@ Streams('a damaged write is malformed, or the encoding of what it yields', () =>
 );
 
 Streams('so are random bytes after the code of any kind', () => {
-  const code = fc.oneof(fc.nat(13), fc.integer({ min: 100, max: 114 }));
+  const code = fc.oneof(fc.nat(15), fc.integer({ min: 100, max: 122 }));
   holds(
     fc.property(code, fc.nat(2), anyBytes, fc.array(anyBytes, { maxLength: 1 }), (kind, count, fields, rest) =>
       isMalformedOrExact([Buffer.from([kind, count, ...fields]), ...rest]),

@@ -21,7 +21,6 @@ const judged = ({ poison, answers = [refused(55), done(60), done(60)], ...consum
       {
         group: 'billing',
         stream: 'orders/1',
-        isKept: false,
         offsets: [10, 20, 30, 40, 50],
         position: 50,
         traces: [lost(2), result(30), dead(40), result(50)],
@@ -54,7 +53,6 @@ const violations: readonly (readonly [what: string, change: Change, found: RegEx
   ['a done acknowledgement that is then refused', { answers: [done(60), refused(70)] }, /H24 .* its key/],
   ['a key that took effect twice', { answers: [done(60), done(70)] }, /H24 .* its key/],
   ['a loss after the start', { traces: [lost(2, 20), result(30), dead(40), result(50)] }, /H25 .* starts at 20/],
-  ['a loss in a kept stream', { isKept: true }, /H25 .* kept stream/],
   ['an expiry with a lag', { ...behind, ending: 'expired' }, /H25 .* expired/],
   ['a group that does not catch up', behind, /H26 .* lag of 2/],
   ['a healthy dead letter', { poison: { offsets: [] } }, /H26 .* healthy 40/],

@@ -8,11 +8,11 @@ import type { Violation } from './history.ts';
 
 export const groupInvariants = {
   H24: 'results, dead letters and loss notes cover every message up to the position once and in order',
-  H25: 'a group loses only trimmed messages of streams that are not kept, and no stream expires while a group lags on it',
+  H25: 'a group loses only messages that were truncated, or trimmed while not kept, and no stream expires while a group lags on it',
   H26: 'after healing every group catches up; a bad message crashes few workers, and takes no healthy one with it',
 } as const;
 
-/** What the log says about messages that a group is done with. `start` is where the log began when the loss was noted. */
+/** What the log says about messages that a group is done with. When a loss was noted, the messages before `start` could be gone. */
 export type Trace =
   | { readonly kind: 'result' | 'dead'; readonly offset: number }
   | { readonly kind: 'lost'; readonly count: number; readonly start: number };
@@ -21,7 +21,6 @@ export type Trace =
 export interface Consumption {
   readonly group: string;
   readonly stream: string;
-  readonly isKept: boolean;
   /** The messages that the group has to handle: not those that a fork inherits, or that precede a group created `from: "now"`. */
   readonly offsets: readonly number[];
   /** The offset up to which the group has acknowledged in the end. */
@@ -96,15 +95,14 @@ function refusedRepeats({ key, answers }: KeyedCall): string[] {
 }
 
 function wrongLosses(consumption: Consumption): string[] {
-  const { offsets, traces, isKept, ending } = consumption;
+  const { offsets, traces, ending } = consumption;
   const wrong: string[] = [];
   let covered = 0;
   for (const trace of traces) {
     covered += sizeOf(trace);
     if (trace.kind !== 'lost') continue;
     const last = offsets[covered - 1] ?? 0;
-    if (isKept) wrong.push(`${trace.count} messages of a kept stream are reported lost`);
-    else if (last >= trace.start) wrong.push(`${last} is reported lost, but the log starts at ${trace.start}`);
+    if (last >= trace.start) wrong.push(`${last} is reported lost, but the stream starts at ${trace.start}`);
   }
   if (ending === 'expired' && acknowledgedIn(consumption) < offsets.length) wrong.push('the stream expired with a lag');
   return wrong;

@@ -11,7 +11,7 @@ import { follows, type ModelStream, StreamModel } from './streamModel.ts';
 
 export const streamInvariants = {
   H22: 'answers to stream calls, refusals included, are linearizable, and a write to several streams is whole or absent',
-  H23: "a reader gets every message once and in order, or 410, and a producer's messages stand once and in order",
+  H23: "a reader gets every message once and in order, or 410, but none that was truncated before it began, and a producer's messages stand once and in order",
 } as const;
 
 /** Returns the first few violations of H22 and H23, and a count of the rest. */
@@ -27,6 +27,7 @@ export function judgeStreams(history: StreamHistory): readonly Violation[] {
     ]),
     ...violationsOf('H23', [
       ...history.reads.flatMap((read) => wrongMessages(read, replay.model, replay.found.get(read), history)),
+      ...replay.wrongReads,
       ...replay.model.all.flatMap(producerDisorder),
     ]),
   ];
@@ -131,25 +132,30 @@ class Replay {
   readonly wrongAnswers: string[] = [];
   /** The stream that had the name when each read began. */
   readonly found = new Map<StreamRead, ModelStream | undefined>();
+  /** The reads that returned a message that had been truncated before they began. */
+  readonly wrongReads: string[] = [];
   /** When the newest write to each stream began, in milliseconds. */
   readonly #writtenAt = new Map<ModelStream | undefined, number>();
   /** The last Lamport time that a write has taken. */
   #taken = 0;
 
-  constructor({ reads, expiries = [] }: StreamHistory, decisions: readonly Decision[]) {
+  constructor({ reads, expiries = [], keepsFrom = 0 }: StreamHistory, decisions: readonly Decision[]) {
     const turns = [
       ...decisions.map((decision) => ({ at: decision.at, play: () => this.#decide(decision) })),
       ...expiries.map((expiry) => ({ at: expiry.at, play: () => this.#expire(expiry) })),
       ...reads.map((read) => ({ at: read.asOf + 0.5, play: () => this.#read(read) })),
     ];
-    for (const { play } of turns.sort((a, b) => a.at - b.at)) play();
+    for (const { at, play } of turns.sort((a, b) => a.at - b.at)) {
+      this.model.appendsKeep = at >= keepsFrom;
+      play();
+    }
   }
 
   #decide({ write, at, beganAt, refusal }: Decision): void {
     const { model } = this;
     const wrong = (words: string): void => void this.wrongAnswers.push(`${nameOfWrite(write)} at ${at} ${words}`);
     if (at <= this.#taken) wrong('has the time of another write');
-    const due = model.refusalOf(write.steps);
+    const due = model.refusalOf(write.steps, refusal);
     if (refusal?.reason !== due?.reason)
       wrong(`was ${refusal?.reason ?? 'done'}, but should have been ${due?.reason ?? 'done'}`);
     else if (refusal?.tail !== undefined && refusal.tail !== due?.tail)
@@ -157,7 +163,8 @@ class Replay {
     this.#taken = refusal ? at : write.steps.reduce((last, { texts }) => last + 1 + texts.length, at - 1);
     if (refusal) return;
     model.apply(write.steps, at);
-    for (const { stream } of write.steps) this.#writtenAt.set(model.named(stream), beganAt);
+    for (const { kind, stream } of write.steps)
+      if (kind !== 'truncate') this.#writtenAt.set(model.named(stream), beganAt);
   }
 
   #expire({ id, at, noticedAt }: Expiry): void {
@@ -173,6 +180,8 @@ class Replay {
     const { outcome } = read;
     const stream = this.model.named(read.stream);
     this.found.set(read, stream);
+    const truncated = shownBy(read).find(({ offset }) => offset <= (stream?.cut ?? 0));
+    if (truncated) this.wrongReads.push(`${nameOfRead(read)} returned ${truncated.offset}, which had been truncated`);
     const due = !stream ? 'notFound' : stream.isDeleted ? 'deleted' : 'messages';
     const wrong = (words: string): void => void this.wrongAnswers.push(`${nameOfRead(read)} ${words}`);
     if ((outcome.kind === 'gone' ? 'messages' : outcome.kind) !== due) wrong(`returned ${outcome.kind}, not ${due}`);
@@ -196,7 +205,9 @@ function wrongMessages(
   const { outcome, after } = read;
   const wrong = (words: string): string[] => [`${nameOfRead(read)} ${words}`];
   if (outcome.kind === 'gone') {
-    if (stream?.keep) return wrong('was told that messages of a kept stream are gone');
+    if (after < (stream?.cut ?? 0)) return [];
+    if (stream?.keep && stream.keepChangedAt <= read.asOf)
+      return wrong('was told that messages of a kept stream are gone');
     // Only a stream's own writes name their predecessors. Elsewhere, a node cannot tell whether a trimmed range was empty.
     const isInOwnPart = stream && after >= (stream.fork?.offset ?? 0);
     const wanted = isInOwnPart ? stream.messages.find(({ offset }) => offset > after)?.offset : after + 1;

@@ -32,16 +32,26 @@ export interface AppendStep {
   readonly texts: readonly string[];
   /** Creates the stream if it is missing, as `POST /v1/append` does. */
   readonly ifMissing?: { readonly keep: boolean };
+  /** This applies only if the step creates the stream. */
+  readonly ttlSeconds?: number;
   /** The tail that the stream must have, or -1 if it must have no message. */
   readonly expected?: number;
   readonly producer?: ProducerPosition;
   readonly close?: boolean;
 }
 
-export type StreamStep =
-  | CreateStep
-  | AppendStep
-  | { readonly kind: 'delete'; readonly stream: string; readonly texts: readonly [] };
+export type LifetimeStep = { readonly stream: string; readonly texts: readonly [] } & (
+  | { readonly kind: 'delete'; readonly idleSince?: number }
+  | { readonly kind: 'change'; readonly keep: boolean; readonly ttlSeconds: number | undefined }
+  /** `cut` is the last message to drop from the stream with this id. */
+  | {
+      readonly kind: 'truncate';
+      readonly id: number;
+      readonly cut: { readonly offset: number; readonly count: number };
+    }
+);
+
+export type StreamStep = CreateStep | AppendStep | LifetimeStep;
 
 /** The first three reasons mean that there was nothing to do, which HTTP reports as a success. */
 export type Reason =
@@ -58,7 +68,10 @@ export type Reason =
   | 'offsetConflict'
   | 'sourceNotFound'
   | 'sourceDeleted'
-  | 'forkBeyondTail';
+  | 'forkBeyondTail'
+  | 'hasForks'
+  | 'partlyGone'
+  | 'notIdle';
 
 export type WriteOutcome =
   /** Each step takes one Lamport time, and so does each of its texts. `at` is the first, and `Lamport-Time` is the last. */
@@ -135,4 +148,6 @@ export interface StreamHistory {
   readonly expiries?: readonly Expiry[];
   /** Only messages before this time may have been trimmed. Default: 0, which means that nothing was trimmed. */
   readonly trimmedBefore?: number;
+  /** From this time on, the log has format 6, so `keep` in an append also applies to an existing stream. Default: 0. */
+  readonly keepsFrom?: number;
 }

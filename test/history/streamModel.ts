@@ -4,8 +4,11 @@ import type { AppendStep, CreateStep, ProducerPosition, Reason, StreamMessage, S
 export interface ModelStream {
   readonly id: number;
   readonly name: string;
-  readonly keep: boolean;
-  readonly ttlSeconds: number | undefined;
+  keep: boolean;
+  ttlSeconds: number | undefined;
+  /** When `keep` last changed, and the offset of the last truncated message. */
+  keepChangedAt: number;
+  cut: number;
   readonly fork: { readonly source: ModelStream; readonly offset: number } | undefined;
   /** This includes what a fork inherits. */
   readonly messages: StreamMessage[];
@@ -16,9 +19,16 @@ export interface ModelStream {
   isDeleted: boolean;
 }
 
+interface Refusal {
+  readonly reason: Reason;
+  readonly tail: number | undefined;
+}
+
 export class StreamModel {
   /** Every stream that has ever existed. */
   readonly all: ModelStream[] = [];
+  /** Whether an append can make an existing stream a kept one. */
+  appendsKeep = true;
 
   /** A deleted stream keeps its name until its last fork is gone. */
   named(name: string): ModelStream | undefined {
@@ -26,23 +36,47 @@ export class StreamModel {
     return stream && this.#isPresent(stream) ? stream : undefined;
   }
   #isPresent(stream: ModelStream): boolean {
-    return !stream.isDeleted || this.all.some((each) => each.fork?.source === stream && this.#isPresent(each));
+    return !stream.isDeleted || this.#hasForks(stream);
+  }
+  #hasForks(stream: ModelStream): boolean {
+    return this.all.some((each) => each.fork?.source === stream && this.#isPresent(each));
   }
 
-  /** Returns why the write must be refused now, or undefined if it must succeed. */
-  refusalOf(steps: readonly StreamStep[]): { readonly reason: Reason; readonly tail: number | undefined } | undefined {
+  /**
+   * Returns why the write must be refused now, or undefined if it must succeed. The model knows nothing of trims in progress, wall
+   * times or groups, so it accepts the `given` refusal wherever those could explain it.
+   */
+  refusalOf(steps: readonly StreamStep[], given?: Partial<Refusal>): Refusal | undefined {
     for (const step of steps) {
       const stream = this.named(step.stream);
-      const reason = this.#obstacle(step, stream);
+      const excuse = stream && (given?.tail ?? stream.tail) === stream.tail && this.#excuse(step, stream);
+      const reason = this.#obstacle(step, stream) ?? (excuse === given?.reason && excuse);
       if (reason) return { reason, tail: stream?.tail };
     }
     return undefined;
   }
 
+  #excuse(step: StreamStep, stream: ModelStream): Reason | undefined {
+    if (step.kind === 'delete') return step.idleSince ? 'notIdle' : undefined;
+    const hasMessages = stream.messages.some(({ offset }) => offset > stream.cut);
+    return hasMessages && !stream.keep && this.#keepAfter(step, stream) ? 'partlyGone' : undefined;
+  }
+  #keepAfter(step: StreamStep, { keep }: ModelStream): boolean {
+    if (step.kind === 'change') return step.keep;
+    return keep || (step.kind === 'append' && this.appendsKeep && !!step.ifMissing?.keep);
+  }
+
   #obstacle(step: StreamStep, stream: ModelStream | undefined): Reason | undefined {
     if (stream?.isDeleted) return 'deleted';
-    if (step.kind === 'delete') return stream ? undefined : 'notFound';
-    if (step.kind === 'append') return stream ? obstacleToAppend(step, stream) : obstacleToFirstAppend(step);
+    if (step.kind === 'create') return this.#obstacleToCreate(step, stream);
+    if (!stream) return step.kind === 'append' ? obstacleToFirstAppend(step) : 'notFound';
+    if (step.kind === 'truncate' && step.id !== stream.id) return 'notFound';
+    const affectsForks = step.kind === 'truncate' || this.#keepAfter(step, stream) !== stream.keep;
+    const reason = step.kind === 'append' ? obstacleToAppend(step, stream) : undefined;
+    return reason ?? (affectsForks && (stream.fork || this.#hasForks(stream)) ? 'hasForks' : undefined);
+  }
+
+  #obstacleToCreate(step: CreateStep, stream: ModelStream | undefined): Reason | undefined {
     if (stream) return isCreatedBy(stream, step) ? 'alreadyCreated' : 'settingsDiffer';
     if (!step.fork) return undefined;
     const source = this.named(step.fork.source);
@@ -58,6 +92,9 @@ export class StreamModel {
       for (const [i, text] of step.texts.entries()) stream.messages.push({ offset: at + 1 + i, text });
       if (step.texts.length > 0) stream.tail = at + step.texts.length;
       if (step.kind === 'delete') stream.isDeleted = true;
+      if (step.kind === 'truncate') stream.cut = Math.max(stream.cut, step.cut.offset);
+      if (step.kind === 'change') stream.ttlSeconds = step.ttlSeconds;
+      if (this.#keepAfter(step, stream) !== stream.keep) [stream.keep, stream.keepChangedAt] = [!stream.keep, at];
       if (step.kind === 'append' && step.close) stream.isClosed = true;
       if (step.kind === 'append' && step.producer) stream.produced.push(step.producer);
       at += 1 + step.texts.length;
@@ -65,13 +102,15 @@ export class StreamModel {
   }
 
   #create(step: StreamStep, id: number): ModelStream {
-    const wanted: Partial<CreateStep> = step.kind === 'append' ? { ...step.ifMissing } : { ...step, kind: 'create' };
+    const wanted = { ...step, ...(step.kind === 'append' && step.ifMissing) } as Partial<CreateStep>;
     const source = wanted.fork && this.named(wanted.fork.source);
     const fork = source && { source, offset: wanted.fork?.offset ?? source.tail };
     const stream: ModelStream = {
       id,
       name: step.stream,
       ...settingsOf(wanted, source),
+      keepChangedAt: id,
+      cut: fork ? Math.min(fork.source.cut, fork.offset) : 0,
       fork,
       messages: fork ? fork.source.messages.filter(({ offset }) => offset <= fork.offset) : [],
       produced: [],

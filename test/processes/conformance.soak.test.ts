@@ -1,6 +1,6 @@
 /** The protocol's own conformance suite, through a load balancer and while leadership moves. */
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, request } from 'node:http';
+import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,12 +12,11 @@ const Protocol = suite('the Durable Streams protocol');
 
 const restartEveryMs = 5_000;
 
-/** A load balancer that waits for `admit`, and then sends the request to the next of the nodes that `targets` returns. */
-async function balancer(targets: () => readonly RealNode[], admit: (req: IncomingMessage) => Promise<void>) {
+/** A load balancer that sends each request to the next of the nodes that `targets` returns. */
+async function balancer(targets: () => readonly RealNode[]) {
   let turn = 0;
   const open = new Map<RealNode, number>();
-  const server = createServer(async (req, res) => {
-    await admit(req);
+  const server = createServer((req, res) => {
     const node = targets()[turn++ % targets().length]!;
     const { method, url: path, headers } = req;
     const count = (change: number): void => void open.set(node, (open.get(node) ?? 0) + change);
@@ -45,15 +44,7 @@ Protocol('all nodes in turn pass the conformance suite while leadership moves', 
     const preferred = cluster.nodes.at(-1)!;
     let targets = cluster.nodes;
     let [isOver, handovers, restartAt] = [false, 0, performance.now() + restartEveryMs];
-    let restarting = Promise.resolve();
-    // The suite expects streams to expire on time and in order, but a new leader starts every time to live again (R47). So the
-    // leader stays while a stream is about to expire.
-    const admit = async ({ headers }: IncomingMessage): Promise<void> => {
-      if (!['1', '2'].includes(`${headers['stream-ttl']}`)) return;
-      await restarting;
-      restartAt = performance.now() + restartEveryMs;
-    };
-    const front = await balancer(() => targets, admit);
+    const front = await balancer(() => targets);
     // A node that stops hands leadership over, and gets it back once it has returned.
     const restart = async (): Promise<void> => {
       targets = cluster.nodes.slice(0, -1);
@@ -67,8 +58,8 @@ Protocol('all nodes in turn pass the conformance suite while leadership moves', 
     };
     const restarts = (async () => {
       while (!isOver) {
-        if (performance.now() >= restartAt) restarting = restart();
-        await Promise.all([restarting, pause(50)]);
+        if (performance.now() >= restartAt) await restart();
+        await pause(50);
       }
     })();
     try {

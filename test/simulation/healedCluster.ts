@@ -112,6 +112,9 @@ export class HealedCluster {
     this.#staysQuiet(best);
     // H26 reports a group that does not catch up.
     waitFor(cluster, () => invariants.broken.length > 0 || (this.#users.workers?.hasCaughtUp ?? true), catchUpMsMax);
+    const expiring = (): readonly string[] => this.#users.streams?.expiring ?? [];
+    const haveExpired = waitFor(cluster, () => invariants.broken.length > 0 || expiring().length === 0, convergeMsMax);
+    invariants.check(haveExpired, 'I38', () => `these streams outlive their time to live: ${expiring()}`);
     this.#users.workers?.stop();
     invariants.check(
       waitFor(cluster, () => this.#users.clients.questions.unanswered.length === 0, answerMsMax),

@@ -234,6 +234,7 @@ const ofTheRun: readonly InvariantNumber[] = [
   'I35',
   'I36',
   'I37',
+  'I38',
 ];
 
 Forged('report nothing for a healthy run', () => {

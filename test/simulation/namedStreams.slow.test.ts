@@ -363,18 +363,33 @@ Streams('retention rests after a trim that copied kept streams for longer than t
   );
 });
 
-Streams('a new leader starts the time to live again, and then deletes the stream (R47)', async () => {
-  const world = new World(1);
-  await world.written(1, create('brief', { ttlSeconds: 8 }));
-  await world.written(1, create('lasting'));
-  const names = (): string => Array.from(world.view(1).table.rows, ({ name }) => name).join();
-  world.cluster.run(7000);
-  world.cluster.crash(3);
-  world.cluster.run(9000);
-  assert.is(names(), 'brief,lasting');
-  world.cluster.run(3000);
-  assert.is(names(), 'lasting');
-});
+const upheavals = {
+  'the leader keeps changing': (world: World): void => {
+    world.cluster.crash(3);
+    world.cluster.run(3000);
+    world.settle();
+  },
+  'all nodes keep restarting': (world: World): void => {
+    world.cluster.run(5000);
+    world.restartAll();
+  },
+};
+for (const [what, upheaval] of Object.entries(upheavals))
+  Streams(`a time to live ends, but not early, although ${what} (R47)`, async () => {
+    const world = new World(1);
+    const { clock } = world.cluster;
+    const createdAt = clock.now();
+    await world.written(1, append('brief', { ifMissing, ttlSeconds: 40 }), append('lasting', { ifMissing }));
+    while (world.view(1).table.named('brief') && clock.now() < createdAt + 100_000) upheaval(world);
+    assert.ok(clock.now() - createdAt >= 50_000, 'it ended before its time and the slack for reads');
+    assert.is(
+      world
+        .view(1)
+        .table.rows.map(({ name }) => name)
+        .join(),
+      'lasting',
+    );
+  });
 
 /** Node 1 is rescued and leads alone. `meanwhile` runs between the rescue and its start. */
 function rescue({ cluster }: World, meanwhile = (): void => {}): void {

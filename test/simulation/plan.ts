@@ -48,6 +48,8 @@ export interface NamedStreamsPlan {
   readonly expiring: number;
   /** The probability that a write creates, forks, closes or deletes a stream. */
   readonly churn: number;
+  /** The probability that a write truncates a stream, changes its settings, or deletes it if it is idle. */
+  readonly lifetime: number;
   readonly sizes: Partial<StreamSizes>;
 }
 
@@ -159,8 +161,14 @@ const drawNamedStreams = (random: SeededRandom, prefix: string): NamedStreamsPla
   kept: random.pick([0, 0.5, 0.5, 1]),
   expiring: random.pick([0, 0.5]),
   churn: random.pick([0.05, 0.2, 0.5]),
+  lifetime: random.fork('lifetime').pick([0, 0.03, 0.1, 0.3]),
   // With the smallest parts, each row of a checkpoint and each write of a copy takes an entry of its own.
-  sizes: { partBytes: random.pick([1, 300, 2000]), checkpointGapBytes: random.pick([8, 64, 1024]) * 1024 },
+  sizes: {
+    partBytes: random.pick([1, 300, 2000]),
+    checkpointGapBytes: random.pick([8, 64, 1024]) * 1024,
+    sweepRows: random.fork('sweeps').pick([1, 2, 3, 1000]),
+    readyStreams: random.fork('ready').pick([1, 2, 3, 1000]),
+  },
 });
 
 const groupPrefix = 'jobs/';

@@ -157,6 +157,19 @@ Real('when many segments are deleted, a few are kept as spares and the rest are 
   }
 });
 
+Real('spares that are not needed in time are freed, also those of an earlier process', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'log-'));
+  try {
+    for (const name of ['.new-spare-1', 'segment-1']) writeFileSync(join(folder, name), Buffer.alloc(2 ** 21, 'x'));
+    const disk = fileDisk(folder, undefined, { spareMs: 10 });
+    await ask<readonly string[]>((done) => disk.list(done));
+    await ask<void>((done) => disk.remove('segment-1', done));
+    await until(() => readdirSync(folder).length === 0, 'an empty folder');
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
 Traced('list syncs the folder before it returns names, because a killed process may not have done so', () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {

@@ -313,6 +313,20 @@ export class CrashDisk {
         this.faults.freeBytes += platter.bytes.length;
         change(metaMs(), { names: [name], undo: () => this.#restore(before, name) }, done, () => undefined);
       },
+      shorten: (name, bytes, done) => {
+        if (isDead()) return;
+        const platter = this.#files.get(name);
+        if (!platter) return refuse(done, 'missing', `${name} is missing`);
+        const whole = platter.bytes;
+        const resize = (content: Buffer): void => {
+          this.faults.freeBytes += platter.bytes.length - content.length;
+          platter.bytes = content;
+        };
+        resize(whole.subarray(0, bytes));
+        // Nothing syncs the new length, so a power cut may undo it until the next directory change.
+        this.#unsettled.push({ names: [], undo: () => resize(whole) });
+        later(metaMs(), () => done({ ok: true, value: undefined }));
+      },
       space: (done) => {
         const totalBytes = this.#options.totalBytes ?? Number.MAX_SAFE_INTEGER;
         later(metaMs(), () => done({ ok: true, value: { freeBytes: this.faults.freeBytes, totalBytes } }));

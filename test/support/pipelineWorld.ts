@@ -9,7 +9,7 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
 import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
 import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
-import { streamSizes } from '../../actors/protocol/streams/limits.ts';
+import { streamLimits, streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
@@ -105,6 +105,7 @@ export class PipelineWorld {
         failpoints: noFailpoints,
         tailBytes: options.tailBytes ?? 1024 * 1024,
         streamSizes,
+        streamLimits,
         recovered: {
           identity,
           log: { runs: runsOf(batches), floor: logStart, messageLamport: 0, tail: batches, commit, configurations: [] },

@@ -149,6 +149,7 @@ export function diskSeenBy(process: SimulatedProcess, disk: Disk): Disk {
     open: (name, done) => disk.open(name, opening(done)),
     rename: (from, to, done) => disk.rename(from, to, soon(done)),
     remove: (name, done) => disk.remove(name, soon(done)),
+    shorten: (name, bytes, done) => disk.shorten(name, bytes, soon(done)),
     space: (done) => disk.space(soon(done)),
   };
 }

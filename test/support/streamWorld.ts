@@ -1,7 +1,12 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
 import { decide } from '../../actors/protocol/streams/decide.ts';
-import { type StreamLimits, streamLimits } from '../../actors/protocol/streams/limits.ts';
+import {
+  type StreamLimits,
+  type StreamSizes,
+  streamLimits,
+  streamSizes,
+} from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec } from '../../actors/protocol/streams/operations.ts';
 import {
   type AppendRequest,
@@ -10,6 +15,7 @@ import {
   type StreamRequest,
 } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
+import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { StreamTable } from '../../actors/protocol/streams/table.ts';
 
 export const json = 'application/json';
@@ -27,6 +33,13 @@ export function append(name: string, fields: Partial<AppendRequest> = {}, ...tex
   return step({ kind: 'append', name, ...defaults, ...fields }, texts);
 }
 export const remove = (name: string): Step<StreamRequest> => step({ kind: 'delete', name }, []);
+export const change = (name: string, keep: boolean | null, seconds?: number | null): Step<StreamRequest> =>
+  step({ kind: 'change', name, keep, ttl: seconds === undefined ? null : { seconds } }, []);
+/** Truncates all the messages that the stream has now. */
+export function truncation({ table }: StreamWorld, name: string): Step<StreamRequest> {
+  const { id = 0, tail = 0, count = 0 } = table.named(name) ?? {};
+  return step({ kind: 'truncate', name, id, cut: { offset: tail, count } }, []);
+}
 export const forkOf = (source: string, offset: number | null = null): Pick<CreateRequest, 'fork'> => ({
   fork: { source, offset, subOffset: 0, resolved: null },
 });
@@ -43,14 +56,18 @@ function valid<T>(decoded: T | 'malformed'): T {
 }
 
 export class StreamWorld {
-  readonly table = new StreamTable();
+  readonly table: StreamTable;
   readonly log: { readonly at: number; readonly steps: readonly Step<Operation>[] }[] = [];
   readonly limits: StreamLimits;
   /** The leader's wall time. With 0, the log has format 5. */
   now = 1_000_000;
+  /** The stream clock, and the log's start. */
+  clock = 0;
+  start = 0;
   #at = 1;
 
-  constructor(limits: Partial<StreamLimits> = {}) {
+  constructor(limits: Partial<StreamLimits> = {}, sizes: Partial<StreamSizes> = {}) {
+    this.table = new StreamTable({ ...streamSizes, ...sizes });
     this.limits = { ...streamLimits, ...limits };
   }
 
@@ -65,7 +82,7 @@ export class StreamWorld {
     if (operations.length > 0) this.#log(operations.map((head) => ({ head, messages: [] })));
   }
   get moment() {
-    return { at: this.#at, now: this.now };
+    return { at: this.#at, now: this.now, clock: this.clock, start: this.start };
   }
   get last(): Operation {
     return this.log.at(-1)!.steps[0]!.head;
@@ -85,24 +102,25 @@ export class StreamWorld {
 
 /** Everything that a table knows, in a form that can be compared. */
 export const contentsOf = (table: StreamTable) => ({
-  producers: table.producerCount,
-  timers: [...table.timers].sort((a, b) => a.stream - b.stream || (a.name < b.name ? -1 : 1)),
+  counts: [table.size, table.producerCount, table.expiring, table.keptBytes, table.timers.size],
+  times: [table.clock, table.firstTime, table.erasures],
+  timers: [...table.timers.inTurn()],
   groups: table.groups.all
     .sort((a, b) => a.row.id - b.row.id)
-    .map(({ row, positions, lags, ready, lag, leased, backingOff, pausedStreams, letters }) => ({
+    .map(({ row, held, readyCount, lag, leased, backingOff, pausedStreams, letters }) => ({
       row,
-      counts: { lag, leased, backingOff, pausedStreams, replaying: letters.replaying },
+      counts: { lag, readyCount, leased, backingOff, pausedStreams, replaying: letters.replaying },
       letters: [letters.stream, letters.passed, ...letters.taken.values()],
-      positions: [...positions.values()].sort((a, b) => a.stream - b.stream),
-      lags: [...lags].sort(([a], [b]) => a - b),
-      ready: [...ready].sort((a, b) => a - b),
+      held: [...held.values()].sort((a, b) => a.stream - b.stream),
     })),
-  rows: [...table.rows]
-    .sort((a, b) => a.id - b.id)
-    .map((row) => ({
+  rows: Array.from(table.streams.within(rangeBelow('')), (stream) => {
+    const { row, positions, producers } = table.whole(stream);
+    return {
       row,
-      isNamed: table.named(row.name) === row,
+      positions: positions.toSorted((a, b) => a.group - b.group),
+      nameOfId: table.get(row.id)?.name,
       forks: table.forkCountOf(row.id),
-      producers: [...table.producersOf(row.id).values()].sort((a, b) => a.writtenAt - b.writtenAt),
-    })),
+      producers: producers.toSorted((a, b) => a.writtenAt - b.writtenAt),
+    };
+  }),
 });

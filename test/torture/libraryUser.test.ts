@@ -53,6 +53,9 @@ class FalseLog implements Log<string> {
   stream(): never {
     throw new Error('this log has no named streams');
   }
+  deleteStreams(): never {
+    return this.stream();
+  }
   listStreams(): never {
     return this.stream();
   }

@@ -29,8 +29,7 @@ export class Deadlines {
   }
 
   startAll(groups: GroupTable, now: number): void {
-    for (const { row, positions } of groups.all)
-      for (const position of positions.values()) this.replace(row, position, now);
+    for (const { row, held } of groups.all) for (const position of held.values()) this.replace(row, position, now);
   }
 
   /** Call this for every `position` operation. */
@@ -57,7 +56,7 @@ export class Deadlines {
     while (this.nextAt <= now && due.length < max) {
       const deadline = this.#heap.takeFirst() as Deadline;
       this.#current.delete(keyOf(deadline));
-      const position = groups.get(deadline.group)?.positions.get(deadline.stream); // Either may have been deleted.
+      const position = groups.get(deadline.group)?.held.get(deadline.stream); // Either may have been deleted.
       if (position) due.push(position);
     }
     return due;

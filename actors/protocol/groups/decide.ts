@@ -1,12 +1,13 @@
 /** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74). */
 import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
+import type { Group } from './group.ts';
 import { grant, type Moment, settle } from './leases.ts';
 import { noLane } from './letters.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
 import { covers, defaultSettings, groupLimits } from './rows.ts';
-import type { Group, GroupTable } from './table.ts';
+import type { GroupTable } from './table.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
 
@@ -20,7 +21,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
     case 'control':
       return control(table, group, request, moment.now);
     case 'takeLetters':
-      return takeLetters(table, group, request);
+      return takeLetters(table, group, request, moment.now);
     case 'claim':
       return grant(group, request, moment.at);
     default:
@@ -70,18 +71,19 @@ function control(table: StreamTable, group: Group, { action, stream }: ControlRe
 }
 
 /** Only open letters are taken, so each is replayed or discarded once, however many operators ask (R74). */
-function takeLetters(table: StreamTable, { row, letters }: Group, request: LettersRequest): Decision {
+function takeLetters(table: StreamTable, { row, letters }: Group, request: LettersRequest, time: number): Decision {
   const dead = table.get(request.stream);
   if (!dead || dead.isDeleted) return 'streamNotInGroup';
   const laneOf = (name: string): number => {
     const origin = covers(row.streams, name) ? table.named(name) : undefined;
     return origin && !origin.isDeleted ? origin.id : dead.id;
   };
+  const passed = dead.cut.count > letters.passed.count ? dead.cut : letters.passed;
   const taken = request.letters
-    .filter(({ count }) => letters.isOpen(count))
+    .filter(({ count }) => count > passed.count && letters.isOpen(count))
     .map(({ offset, count, origin }) => ({ lane: origin === null ? noLane : laneOf(origin), offset, count }));
   // The oldest letter can always be taken, because only that makes room.
   const held = table.groups.all.reduce((sum, group) => sum + group.letters.taken.size, taken.length);
-  if (held > groupLimits.takenLetters && taken[0] && taken[0].count > letters.passed.count + 1) return 'tooManyLetters';
-  return { kind: 'letters', group: row.id, stream: dead.id, taken };
+  if (held > groupLimits.takenLetters && taken[0] && taken[0].count > passed.count + 1) return 'tooManyLetters';
+  return { kind: 'letters', time, group: row.id, stream: dead.id, passed, taken };
 }

@@ -18,7 +18,7 @@ export interface LeasedMessage extends Point {
 export type Outcome =
   | { readonly kind: 'deliver'; readonly messages: readonly LeasedMessage[] }
   | { readonly kind: 'dead'; readonly message: LeasedMessage }
-  /** The messages after the position, up to this point, have been trimmed. */
+  /** The messages after the position, up to this point, have been trimmed or truncated. */
   | { readonly kind: 'lost'; readonly upTo: Point }
   /** The messages should exist, but this node cannot read them. */
   | { readonly kind: 'unreadable' };
@@ -34,7 +34,7 @@ const maxLeaseBytes = 1024 * 1024;
 const overheadBytes = 160;
 
 export const expectedBytesOf = (row: StreamRow, messages: number): number =>
-  Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / (row.count || 1)) + overheadBytes));
+  Math.min(maxLeaseBytes, messages * (Math.ceil(row.bytes / (row.count - row.cut.count || 1)) + overheadBytes));
 
 export class Delivery {
   readonly #settings: GroupSettings;
@@ -63,6 +63,7 @@ export class Delivery {
   /** Takes the chunks of the range for `asked`. Returns null if there is more to read. */
   take(chunks: readonly StreamChunk[], asked: StreamNow): Outcome | null {
     const before = this.#messages.length;
+    if (before === 0 && asked.row.cut.count > this.#position.count) return { kind: 'lost', upTo: asked.row.cut };
     const isComplete = this.#add(chunks, asked.row);
     if (this.#messages.length === 0) return this.#missing(chunks, asked);
     if (!isComplete && this.#messages.length > before) return null;

@@ -2,10 +2,10 @@
 import type { Lamport } from '../epoch.ts';
 import { shortened } from '../streams/limits.ts';
 import type { StreamRow } from '../streams/rows.ts';
+import type { Group } from './group.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
 import type { ClaimRequest, Failure, ReceiptRequest } from './requests.ts';
 import type { GroupSettings, Point, Position } from './rows.ts';
-import type { Group } from './table.ts';
 
 /** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
 export interface Moment {

@@ -17,14 +17,18 @@ export interface TakenLetter extends Point {
 }
 export const noLane = 0;
 
-/** Some letters of the stream with this id. */
-export interface TakenLetters {
+/** Some letters of the stream with this id. All letters up to `passed` are finished. */
+export interface LettersRow {
   readonly group: GroupId;
   readonly stream: StreamId;
+  readonly passed: Point;
   readonly taken: readonly TakenLetter[];
 }
-export interface LettersRow extends TakenLetters {
-  readonly passed: Point;
+
+/** What a checkpoint of format 6 says about groups, besides their rows. */
+export interface GroupsSummary {
+  readonly fromNow: readonly GroupId[];
+  readonly letters: readonly LettersRow[];
 }
 
 export class Letters {
@@ -38,6 +42,16 @@ export class Letters {
   readonly taken = new Map<number, TakenLetter>();
   readonly lanes = new Map<StreamId, Set<TakenLetter>>();
 
+  constructor(row?: Omit<LettersRow, 'group'>) {
+    if (row) this.take(row);
+  }
+
+  get row(): Omit<LettersRow, 'group'> {
+    return { stream: this.stream, passed: this.passed, taken: [...this.taken.values()] };
+  }
+  isFinished(count: number): boolean {
+    return count <= this.passed.count || this.taken.get(count)?.lane === noLane;
+  }
   isOpen(count: number): boolean {
     return count > this.passed.count && !this.taken.has(count);
   }
@@ -46,8 +60,13 @@ export class Letters {
     return letter?.offset === offset && letter.lane !== noLane;
   }
 
-  take({ stream, taken }: TakenLetters): void {
+  /** Returns the lanes that have changed. */
+  take({ stream, passed, taken }: Omit<LettersRow, 'group'>): StreamId[] {
     this.stream = stream;
+    // Somebody may have truncated the stream beyond the finished letters.
+    const gone = passed.count > this.passed.count ? this.row.taken.filter(({ count }) => count <= passed.count) : [];
+    for (const letter of gone) this.#reopen(letter);
+    if (passed.count > this.passed.count) this.passed = passed;
     for (const letter of taken) {
       this.taken.set(letter.count, letter);
       if (letter.lane === noLane) continue;
@@ -55,6 +74,7 @@ export class Letters {
       this.replaying++;
     }
     this.#pass();
+    return [...gone, ...taken].map(({ lane }) => lane);
   }
 
   finish(point: Point): void {
@@ -74,7 +94,7 @@ export class Letters {
     lane?.delete(letter);
     if (lane?.size === 0) this.lanes.delete(letter.lane);
     this.taken.delete(letter.count);
-    this.replaying--;
+    if (lane) this.replaying--;
   }
   #pass(): void {
     for (
@@ -90,20 +110,13 @@ export class Letters {
 
 // ------------------------------------------------------------------------------------------------------- encoding
 
-export function writeTakenLetters(out: ByteWriter, { group, stream, taken }: TakenLetters): void {
-  writeList(out.varint(group).varint(stream), taken, (_, letter) => writePoint(out.varint(letter.lane), letter));
-}
-export const readTakenLetters = (from: ByteReader): TakenLetters => ({
-  group: from.varint(),
-  stream: from.varint(),
-  taken: readList(from, () => ({ lane: from.varint(), offset: from.varint(), count: from.varint() })),
-});
-
-export function writeLettersRow(out: ByteWriter, row: LettersRow): void {
-  writePoint(out, row.passed);
-  writeTakenLetters(out, row);
+export function writeLettersRow(out: ByteWriter, { group, stream, passed, taken }: LettersRow): void {
+  writePoint(out.varint(group).varint(stream), passed);
+  writeList(out, taken, (_, letter) => writePoint(out.varint(letter.lane), letter));
 }
 export const readLettersRow = (from: ByteReader): LettersRow => ({
+  group: from.varint(),
+  stream: from.varint(),
   passed: readPoint(from),
-  ...readTakenLetters(from),
+  taken: readList(from, () => ({ lane: from.varint(), offset: from.varint(), count: from.varint() })),
 });

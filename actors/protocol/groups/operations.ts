@@ -1,6 +1,6 @@
 /** The operations that the leader logs for consumer groups. Each holds a whole row, so applying it never needs the old one. */
 import type { HeadCodecs } from '../streams/steps.ts';
-import { readTakenLetters, type TakenLetters, writeTakenLetters } from './letters.ts';
+import { type LettersRow, readLettersRow, writeLettersRow } from './letters.ts';
 import {
   type GroupId,
   type GroupRow,
@@ -25,7 +25,7 @@ export type GroupOperation =
   /** `isFromNow` is only ever set when the operation creates the group. */
   | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean }
   | { readonly kind: 'ungroup'; readonly id: GroupId }
-  | ({ readonly kind: 'letters' } & TakenLetters)
+  | ({ readonly kind: 'letters'; readonly time: number } & LettersRow)
   | PositionOperation;
 
 /** Why the leader refused a request to a group. The order is part of the log format. */
@@ -66,5 +66,9 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
       finished: from.left > 0 ? readPoint(from) : undefined,
     }),
   },
-  letters: { code: 12, write: writeTakenLetters, read: (from) => ({ kind: 'letters', ...readTakenLetters(from) }) },
+  letters: {
+    code: 12,
+    write: (out, letters) => writeLettersRow(out.varint(letters.time), letters),
+    read: (from) => ({ kind: 'letters', time: from.varint(), ...readLettersRow(from) }),
+  },
 };

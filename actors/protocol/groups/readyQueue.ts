@@ -27,6 +27,13 @@ export class ReadyQueue {
   readonly #others = new Line();
   #retriesInRow = 0;
 
+  constructor(source?: ReadyQueue) {
+    for (const id of source ?? []) this.add(id, (source as ReadyQueue).#retries.streams.has(id));
+  }
+
+  has(id: StreamId): boolean {
+    return this.#others.streams.has(id) || this.#retries.streams.has(id);
+  }
   get size(): number {
     return this.#retries.streams.size + this.#others.streams.size;
   }

@@ -86,11 +86,11 @@ export interface Position extends Point {
 }
 
 /** The position of a group that has no row for this stream. */
-export const startOf = (group: GroupId, stream: StreamId): Position => ({
+export const startOf = (group: GroupId, stream: StreamId, offset = 0, count = 0): Position => ({
   group,
   stream,
-  offset: 0,
-  count: 0,
+  offset,
+  count,
   failures: 0,
   singleTo: 0,
   isBackingOff: false,

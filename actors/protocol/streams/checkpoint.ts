@@ -1,62 +1,105 @@
 /**
  * A checkpoint of the stream table, written into the log in parts while clients go on writing (R49).
  *
+ *   the groups --> the streams, by name --> the timers
+ *
  * Each part must be taken from the table at the end of the log, at the moment when it is appended. A row from the committed
  * table would undo the writes between the commit and that part. Streams that are created meanwhile need no part, because their
- * creation follows the first one.
+ * creation follows the first one. Timers come last: until a starting node has all streams, it may skip the write that sets one.
  */
-import { streamSizes } from './limits.ts';
-import type { CheckpointedStream, Operation } from './operations.ts';
-import type { StreamId } from './rows.ts';
+import type { Lamport } from '../epoch.ts';
+import { ByteWriter } from '../formats/bytes.ts';
+import { formatOfTimers, streamSizes } from './limits.ts';
+import type { CheckpointedStream, CheckpointOperation } from './operations.ts';
+import { type Stream, streamPacking } from './packing.ts';
+import { writeList, writeProducerRow } from './rows.ts';
+import { type NameRange, rangeBelow } from './streamMap.ts';
 import type { StreamTable } from './table.ts';
-import type { Timer } from './timers.ts';
+import { type Timer, timerKeyOf } from './timers.ts';
 
-/** A little more than the numbers and flags of one encoded row usually take. */
-const rowBytes = 48;
+/** Each row counts this much more than its size, so that a part of small rows takes only a few milliseconds (R76). */
+const rowBytes = 200;
 
 export class Checkpoint {
   readonly #table: StreamTable;
   readonly #partBytes: number;
-  /** The streams that are still to be written, or null before the first part. */
-  #left: StreamId[] | null = null;
-  /** The same for timers. They are listed after the last stream: until then, a starting node may skip the write that sets one. */
-  #timersLeft: Timer[] | null = null;
+  readonly #isPacked: boolean;
+  /** The time of the last write before the first part, and the same for the first timer. Newer rows are left out. */
+  #streamsUpTo: Lamport | undefined;
+  #timersUpTo: Lamport | undefined;
+  /** What is still to be written. */
+  #streams: NameRange | null = rangeBelow('');
+  #timers: string | null = '';
+  /** The estimated size of the current part. */
+  #bytes = 0;
 
-  constructor(table: StreamTable, partBytes = streamSizes.partBytes) {
+  constructor(table: StreamTable, partBytes = streamSizes.partBytes, format = formatOfTimers) {
     this.#table = table;
     this.#partBytes = partBytes;
+    this.#isPacked = format >= formatOfTimers;
   }
 
   get isComplete(): boolean {
-    return this.#timersLeft?.length === 0;
+    return this.#timers === null;
   }
 
-  nextPart(): Operation {
-    const table = this.#table;
-    const groups = this.#left === null ? table.groups.all.map(({ row }) => row) : [];
-    const letters = this.#left === null ? table.groups.letters : [];
-    this.#left ??= Array.from(table.rows, ({ id }) => id);
+  nextPart(): CheckpointOperation {
+    const { groups, appliedTo, clock, firstTime, erasures } = this.#table;
+    const isFirst = this.#streamsUpTo === undefined;
+    this.#streamsUpTo ??= appliedTo;
+    this.#bytes = 0;
     const streams: CheckpointedStream[] = [];
-    let bytes = 0;
-    while (bytes < this.#partBytes && this.#left.length > 0) {
-      const row = table.get(this.#left.pop() as StreamId);
-      if (!row) continue;
-      const stream = table.whole(row);
-      const { producers, positions } = stream;
-      streams.push(stream);
-      const texts = [row.name, row.settings.contentType + (row.seq ?? ''), ...producers.map(({ id }) => id)];
-      texts.push(...positions.map(({ error, lease }) => (error ?? '') + (lease?.worker ?? '')));
-      bytes += (row.copy?.parts.length ?? 0) * 16;
-      for (const text of texts) bytes += rowBytes / 2 + Buffer.byteLength(text);
+    const packed = new ByteWriter();
+    this.#takeStreams((stream) => (this.#isPacked ? this.#pack(packed, stream) : this.#list(streams, stream)));
+    return {
+      kind: 'checkpoint',
+      groups: isFirst ? groups.all.map(({ row }) => row) : [],
+      summary: isFirst && this.#isPacked ? { ...groups.summary, clock, firstTime, erasures } : null,
+      streams,
+      packed: packed.finish(),
+      timers: this.#streams ? [] : this.#takeTimers(),
+    };
+  }
+
+  #takeStreams(take: (stream: Stream) => void): void {
+    const range = this.#streams;
+    this.#streams = null;
+    for (const stream of range ? this.#table.streams.within(range) : []) {
+      if (this.#bytes >= this.#partBytes) {
+        this.#streams = { ...(range as NameRange), low: stream.row.name };
+        return;
+      }
+      if (stream.row.id <= (this.#streamsUpTo as Lamport)) take(stream);
+      else this.#bytes += rowBytes / 2;
     }
-    if (this.#left.length === 0) this.#timersLeft ??= [...table.timers];
+  }
+  #pack(out: ByteWriter, stream: Stream): void {
+    const [encoded, before] = [new ByteWriter(128), out.length];
+    streamPacking.write(encoded, stream);
+    writeList(out.bytes(encoded.finish()), [...this.#table.producersOf(stream.row.id).values()], writeProducerRow);
+    this.#bytes += out.length - before + rowBytes;
+  }
+  /** Format 5 lists the streams in a longer encoding. */
+  #list(streams: CheckpointedStream[], stream: Stream): void {
+    const whole = this.#table.whole(stream);
+    streams.push(whole);
+    this.#pack(new ByteWriter(), whole);
+  }
+
+  #takeTimers(): Timer[] {
     const timers: Timer[] = [];
-    while (bytes < this.#partBytes && this.#timersLeft?.length) {
-      const timer = this.#timersLeft.pop() as Timer;
-      if (table.timers.get(timer.stream, timer.name) !== timer) continue;
-      timers.push(timer);
-      bytes += rowBytes / 2 + Buffer.byteLength(timer.name + timer.value);
+    const from = this.#timers ?? '';
+    this.#timers = null;
+    this.#timersUpTo ??= this.#table.appliedTo;
+    for (const timer of this.#table.timers.all.from(from)) {
+      if (this.#bytes >= this.#partBytes) {
+        this.#timers = timerKeyOf(timer);
+        break;
+      }
+      const isOld = timer.setAt <= this.#timersUpTo;
+      if (isOld) timers.push(timer);
+      this.#bytes += isOld ? rowBytes + Buffer.byteLength(timer.name + timer.value) : rowBytes / 2;
     }
-    return { kind: 'checkpoint', groups, streams, letters, timers };
+    return timers;
   }
 }

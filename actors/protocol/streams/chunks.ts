@@ -16,6 +16,18 @@ export interface StreamChunk {
 
 export const lastOffsetOf = ({ at, messages }: StreamChunk): Lamport => at + messages.length;
 
+/** The chunks without the messages up to an offset, which must be that of a message, or lie before all. */
+export const chunksAfter = (chunks: readonly StreamChunk[], offset: Lamport): StreamChunk[] =>
+  chunks
+    .filter((chunk) => lastOffsetOf(chunk) > offset)
+    .map((chunk) => {
+      const { at, earlier, messages, time } = chunk;
+      const cut = offset - at;
+      return cut > 0
+        ? { at: offset, previous: offset, earlier: earlier + cut, messages: messages.slice(cut), time }
+        : chunk;
+    });
+
 export function encodeChunks(chunks: readonly StreamChunk[]): Buffer {
   const out = new ByteWriter();
   writeList(out, chunks, (_, { at, previous, earlier, messages }) =>

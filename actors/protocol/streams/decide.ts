@@ -7,10 +7,11 @@
 import { decideForGroup } from '../groups/decide.ts';
 import type { Moment } from '../groups/leases.ts';
 import { isGroupRequest } from '../groups/requests.ts';
+import { changeOf, deleteIfIdle, obstacleToKeeping, type StreamMoment, truncate, usedAtOf } from './lifetime.ts';
 import { type StreamLimits, streamLimits } from './limits.ts';
-import type { AppendOperation, DeleteOperation, Operation, Refusal, RefusalReason } from './operations.ts';
+import type { AppendOperation, Operation, Refusal, RefusalReason } from './operations.ts';
 import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage, type StreamRequest } from './requests.ts';
-import { type Fork, mediaTypeOf, type Producer, type Settings, type StreamId, type StreamRow } from './rows.ts';
+import { type Fork, mediaTypeOf, type Producer, type Settings, type StreamRow } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
 import type { StreamTable } from './table.ts';
 import { noTimers, type Timer, type TimerChange } from './timers.ts';
@@ -21,15 +22,15 @@ const binary = 'application/octet-stream';
 export function decide(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],
-  { at: firstAt, now }: Moment,
+  moment: StreamMoment,
   limits: StreamLimits = streamLimits,
 ): Step<Operation>[] {
   const steps: Step<Operation>[] = [];
-  let at = firstAt;
+  let { at } = moment;
   let streams = table.size;
   let newTimers = 0;
   for (const { head: request, messages } of requests) {
-    let result = decideOne(table, request, messages, { at, now });
+    let result = decideOne(table, request, messages, at === moment.at ? moment : { ...moment, at }, limits);
     if (typeof result !== 'string' && result.kind === 'append') {
       if (result.settings) streams++;
       for (const { name, value } of result.timers)
@@ -48,22 +49,46 @@ function decideOne(
   table: StreamTable,
   request: StreamRequest,
   messages: readonly Buffer[],
-  moment: Moment,
+  moment: StreamMoment,
+  limits: StreamLimits,
 ): Operation | RefusalReason {
-  if (request.kind === 'touch') return request;
+  if (request.kind === 'touch') return { ...request, usedAt: moment.clock };
   if (isGroupRequest(request)) return decideForGroup(table, request, moment);
   const row = table.named(request.name);
   if (row?.isDeleted) return 'deleted';
   if (request.kind === 'create') return create(table, row, request, moment);
-  if (request.kind === 'delete') return row ? deletionOf(table, row) : 'notFound';
-  if (!row) return appendToMissing(request, messages.length > 0, moment);
+  if (!row) return request.kind === 'append' ? appendToMissing(request, messages.length > 0, moment) : 'notFound';
+  if (request.kind === 'delete') return deleteIfIdle(table, row, request.idleSince ?? 0, moment.now);
+  if (request.kind === 'change') return changeOf(table, row, request, moment, limits);
+  if (request.kind === 'truncate') return truncate(table, row, request, moment.now);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;
-  const { name, close, producer, seq } = request;
-  const { id, tail: previous, count: earlier } = row;
-  const reason = obstacle(row, known, request, messages.length > 0);
-  const [time, timers] = [moment.now, timersOf(request, moment)];
-  return reason ?? { kind: 'append', name, id, previous, earlier, settings: null, close, producer, seq, time, timers };
+  const { close, producer, seq } = request;
+  const keeps = moment.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
+  const reason =
+    obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, moment) : null);
+  return reason ?? appendOf(row, moment, { close, producer, seq, timers: timersOf(request, moment), keeps });
 }
+
+/** An append to a row. For a new stream, the row is what it begins with, and `fields` has its settings too. */
+const appendOf = (
+  { name, id, tail, count, settings }: Pick<StreamRow, 'name' | 'id' | 'tail' | 'count' | 'settings'>,
+  moment: StreamMoment,
+  fields: Partial<AppendOperation>,
+): AppendOperation => ({
+  kind: 'append',
+  name,
+  id,
+  previous: tail,
+  earlier: count,
+  settings: fields.settings ?? null,
+  close: fields.close ?? false,
+  producer: fields.producer ?? null,
+  seq: fields.seq ?? null,
+  time: moment.now,
+  usedAt: usedAtOf(settings, moment),
+  timers: fields.timers ?? noTimers,
+  keeps: fields.keeps ?? false,
+});
 
 const timersOf = ({ timers }: AppendRequest, { now }: Moment): readonly TimerChange[] =>
   timers?.length
@@ -76,23 +101,8 @@ const timersOf = ({ timers }: AppendRequest, { now }: Moment): readonly TimerCha
 const lastDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 
 /** One operation appends a timer's value and removes its row, so it fires once (R71). */
-export function firingOf(table: StreamTable, timer: Timer, time: number): AppendOperation {
-  const { name, id, tail: previous, count: earlier } = table.get(timer.stream) as StreamRow;
-  const timers = [{ name: timer.name, dueAt: 0, value: null }];
-  return {
-    kind: 'append',
-    name,
-    id,
-    previous,
-    earlier,
-    settings: null,
-    close: false,
-    producer: null,
-    seq: null,
-    time,
-    timers,
-  };
-}
+export const firingOf = (table: StreamTable, { stream, name }: Timer, moment: StreamMoment): AppendOperation =>
+  appendOf(table.get(stream) as StreamRow, moment, { timers: [{ name, dueAt: 0, value: null }] });
 
 // ------------------------------------------------------------------------------------------------------ appending
 
@@ -128,15 +138,20 @@ function isTypeOf({ settings }: StreamRow, { contentType, ifMissing }: AppendReq
   return contentType === null || mediaTypeOf(contentType) === own;
 }
 
-function appendToMissing(request: AppendRequest, hasMessages: boolean, moment: Moment): Operation | RefusalReason {
-  const { name, contentType, ifMissing, expected, close, producer, seq } = request;
+function appendToMissing(
+  request: AppendRequest,
+  hasMessages: boolean,
+  moment: StreamMoment,
+): Operation | RefusalReason {
+  const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq } = request;
   if (!ifMissing || (expected !== null && expected !== noMessage)) return 'notFound';
   if (producer && producer.sequence > 0) return 'sequenceGap';
-  const [{ keep }, { at, now: time }, timers] = [ifMissing, moment, timersOf(request, moment)];
+  const [{ keep }, { at }, timers] = [ifMissing, moment, timersOf(request, moment)];
   // To cancel timers is no reason to create a stream.
-  if (!hasMessages && timers.length > 0 && timers.every(({ value }) => value === null)) return { kind: 'touch', id: 0 };
-  const settings = { contentType: contentType ?? binary, keep, ttlSeconds: null, expiresAt: null, fork: null };
-  return { kind: 'append', name, id: at, previous: at, earlier: 0, settings, close, producer, seq, time, timers };
+  if (!hasMessages && timers.length > 0 && timers.every(({ value }) => value === null))
+    return { kind: 'touch', id: 0, usedAt: 0 };
+  const settings = { contentType: contentType ?? binary, keep, ttlSeconds, expiresAt: null, fork: null };
+  return appendOf({ name, id: at, tail: at, count: 0, settings }, moment, { settings, close, producer, seq, timers });
 }
 
 // ------------------------------------------------------------------------------------------------------- creating
@@ -145,7 +160,7 @@ function create(
   table: StreamTable,
   row: StreamRow | undefined,
   request: CreateRequest,
-  { at, now: time }: Moment,
+  moment: StreamMoment,
 ): AppendOperation | RefusalReason {
   if (row) return isRepeat(table, row, request) ? 'alreadyCreated' : 'settingsDiffer';
   const source = request.fork ? table.named(request.fork.source) : undefined;
@@ -153,21 +168,8 @@ function create(
   if (typeof fork === 'string') return fork;
   const settings = { ...settingsOf(request, source), fork };
   if (source && mediaTypeOf(settings.contentType) !== mediaTypeOf(source.settings.contentType)) return 'typeDiffers';
-  const { name, close } = request;
-  const previous = fork?.upTo ?? at;
-  return {
-    kind: 'append',
-    name,
-    id: at,
-    previous,
-    earlier: 0,
-    settings,
-    close,
-    producer: null,
-    seq: null,
-    time,
-    timers: noTimers,
-  };
+  const [{ name, close }, { at }] = [request, moment];
+  return appendOf({ name, id: at, tail: fork?.upTo ?? at, count: 0, settings }, moment, { settings, close });
 }
 
 /** A fork inherits its source's type and `keep`, and also its expiry unless it is given one (R48). */
@@ -208,23 +210,12 @@ function isRepeat(table: StreamTable, row: StreamRow, request: CreateRequest): b
   );
 }
 
-// ------------------------------------------------------------------------------------------- deleting and refusing
-
-/** Deleting the last fork of a deleted source removes that source too, and so on up the chain (R48). */
-export function deletionOf(table: StreamTable, row: StreamRow): DeleteOperation {
-  const removed: StreamId[] = [];
-  if (table.forkCountOf(row.id) === 0) {
-    removed.push(row.id);
-    for (let up = table.sourceOf(row); up?.isDeleted && table.forkCountOf(up.id) === 1; up = table.sourceOf(up))
-      removed.push(up.id);
-  }
-  return { kind: 'delete', id: row.id, removed };
-}
+// ------------------------------------------------------------------------------------------------------- refusing
 
 /** `streams` is the size that the table would have after this operation. */
 function exceeded(
   table: StreamTable,
-  { id, settings }: AppendOperation,
+  { name, settings, keeps }: AppendOperation,
   bytes: number,
   streams: number,
   limits: StreamLimits,
@@ -233,8 +224,8 @@ function exceeded(
   let depth = 0;
   for (let fork = settings?.fork; fork; fork = table.get(fork.source)?.settings.fork) depth++;
   if (depth > limits.forkDepth) return 'forkTooDeep';
-  const row = table.get(id);
-  const isKept = (settings ?? row?.settings)?.keep;
+  const row = settings ? undefined : table.named(name);
+  const isKept = keeps || (settings ?? row?.settings)?.keep;
   return isKept && (row?.bytes ?? 0) + bytes > limits.keptBytes ? 'streamFull' : null;
 }
 

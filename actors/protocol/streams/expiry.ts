@@ -1,8 +1,13 @@
 /**
- * The leader's deadlines for streams that expire (R47). They are only in its memory, so a new leader starts every time to live
- * again. `now` is monotonic time and `wallNow` is wall time, both in milliseconds.
+ * Finds the streams that have expired (R47). The leader sweeps the table slowly, and watches only those that may expire soon.
+ *
+ * A time to live counts on the *stream clock*, in milliseconds. Each use of such a stream logs its reading, and a new leader goes
+ * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
  */
+import { Heap } from '../heap.ts';
+import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
+import { type NameRange, rangeBelow } from './streamMap.ts';
 import type { StreamTable } from './table.ts';
 
 /** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
@@ -11,52 +16,100 @@ export const slackMsOf = (ttlSeconds: number): number => Math.min(60_000, ttlSec
 export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: StreamRow): boolean =>
   !isDeleted && (ttlSeconds !== null || expiresAt !== null);
 
-/** Each check looks at all deadlines, so checks are at least this far apart. The longest gap bounds the effect of a clock step. */
-const minCheckGapMs = 100;
-const maxCheckGapMs = 10_000;
+/** Whether the stream waits for a timer (R71), or a group has not handled all of it (R57). */
+export const isBusy = ({ timers, groups }: Pick<StreamTable, 'timers' | 'groups'>, stream: Stream): boolean =>
+  timers.hasAny(stream.row.id) || groups.covering(stream.row.name).some((group) => group.lagOf(stream) > 0);
 
-const isNeeded = ({ timers, groups }: StreamTable, { id, name, settings }: StreamRow): boolean =>
-  timers.countOf(id) > 0 || (settings.ttlSeconds !== null && groups.covering(name).some(({ lags }) => lags.has(id)));
+/** One sweep over five million streams takes about this long. */
+const horizonMs = 300_000;
+const stepEveryMs = 50;
+/** The rest between two sweeps. In a small table, it bounds the effect of a step of the wall clock. */
+const restMs = 10_000;
+const minRecheckMs = 1_000;
+
+/** The stream clock and the wall clock. */
+export interface Clocks {
+  readonly clock: number;
+  readonly wallNow: number;
+}
+interface Check {
+  readonly id: StreamId;
+  readonly at: number;
+}
 
 export class Expiry {
-  /** For a time to live, the deadline in monotonic time. For a fixed expiry, the deadline in wall time. */
-  readonly #deadlines = new Map<StreamId, number>();
-  #checkAt = Number.POSITIVE_INFINITY;
+  readonly #table: StreamTable;
+  readonly #sweepRows: number;
+  /** Before format 6, rows cannot say when they were used, so each leader remembers that for itself. */
+  readonly #usedAt: Map<StreamId, number> | undefined;
+  readonly #checks = new Map<StreamId, Check>();
+  readonly #heap = new Heap<Check>(
+    (a, b) => a.at < b.at,
+    (check) => this.#checks.get(check.id) === check,
+  );
+  #unswept: NameRange | null = null;
+  #stepAt = 0;
 
-  /** The stream was created, written to or read. */
-  used(row: StreamRow, now: number, wallNow: number): void {
-    if (!canExpire(row)) return;
-    const { ttlSeconds, expiresAt } = row.settings;
-    const deadline =
-      ttlSeconds === null ? Date.parse(expiresAt ?? '') : now + ttlSeconds * 1000 + slackMsOf(ttlSeconds);
-    this.#deadlines.set(row.id, deadline);
-    this.#checkIn(deadline - (ttlSeconds === null ? wallNow : now), now);
+  constructor(table: StreamTable, sweepRows: number, isUseLogged: boolean) {
+    this.#table = table;
+    this.#sweepRows = sweepRows;
+    this.#usedAt = isUseLogged ? undefined : new Map();
   }
 
-  isDue(now: number): boolean {
-    return now >= this.#checkAt;
+  /** The stream was created, changed, written to or read. */
+  used(row: StreamRow, clocks: Clocks): void {
+    if (canExpire(row)) this.#usedAt?.set(row.id, clocks.clock);
+    this.#watch(row, clocks);
+  }
+  deleted(id: StreamId): void {
+    this.#usedAt?.delete(id);
+    this.#checks.delete(id);
   }
 
-  /** Returns up to `max` streams that have expired. A stream with timers stays (R71), and so does one with a time to live on which a group lags (R57). */
-  takeExpired(table: StreamTable, now: number, wallNow: number, max: number): StreamRow[] {
+  isDue(clock: number): boolean {
+    return this.#table.expiring > 0 && clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
+  }
+
+  /** Looks at up to `max` streams, and returns those that have expired. Only a time to live waits for groups. */
+  takeExpired(clocks: Clocks, max: number): StreamRow[] {
+    const [table, { clock }] = [this.#table, clocks];
     const expired: StreamRow[] = [];
-    if (!this.isDue(now)) return expired;
-    this.#checkAt = Number.POSITIVE_INFINITY;
-    for (const [id, deadline] of this.#deadlines) {
-      const row = table.get(id);
-      const leftMs = deadline - (row?.settings.ttlSeconds === null ? wallNow : now);
-      if (!row || row.isDeleted) this.#deadlines.delete(id);
-      else if (leftMs > 0 || expired.length === max) this.#checkIn(leftMs, now);
-      else if (isNeeded(table, row)) this.used(row, now, wallNow);
-      else {
-        this.#deadlines.delete(id);
-        expired.push(row);
-      }
+    if (!this.isDue(clock)) return expired;
+    if (clock >= this.#stepAt) this.#sweep(clocks);
+    for (let seen = 0; seen < max && (this.#heap.first?.at ?? Number.POSITIVE_INFINITY) <= clock; seen++) {
+      const { id } = this.#heap.takeFirst() as Check;
+      this.#checks.delete(id);
+      const stream = table.streams.get(id);
+      if (!stream) continue;
+      const { ttlSeconds } = stream.row.settings;
+      if (this.#leftMsOf(stream.row, clocks) > 0) this.#watch(stream.row, clocks);
+      else if (ttlSeconds === null ? !table.timers.hasAny(id) : !isBusy(table, stream)) expired.push(stream.row);
+      else this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
     }
     return expired;
   }
 
-  #checkIn(ms: number, now: number): void {
-    this.#checkAt = Math.min(this.#checkAt, now + Math.max(minCheckGapMs, Math.min(maxCheckGapMs, ms)));
+  #sweep(clocks: Clocks): void {
+    const { streams, rest } = this.#table.streams.step(this.#unswept ?? rangeBelow(''), this.#sweepRows);
+    for (const { row } of streams) this.#watch(row, clocks);
+    this.#unswept = rest;
+    this.#stepAt = clocks.clock + (rest ? stepEveryMs : restMs);
+  }
+
+  #leftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
+    if (!canExpire(row)) return Number.POSITIVE_INFINITY;
+    const { ttlSeconds, expiresAt } = row.settings;
+    if (ttlSeconds === null) return Date.parse(expiresAt ?? '') - wallNow;
+    return (this.#usedAt?.get(row.id) ?? row.usedAt) + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
+  }
+  #watch(row: StreamRow, clocks: Clocks): void {
+    this.#checkIn(row.id, this.#leftMsOf(row, clocks), clocks.clock);
+  }
+  /** A check that comes too early does no harm, so an earlier one stays. */
+  #checkIn(id: StreamId, ms: number, clock: number): void {
+    const check = { id, at: clock + Math.max(0, ms) };
+    if (ms > horizonMs || (this.#checks.get(id)?.at ?? Number.POSITIVE_INFINITY) <= check.at) return;
+    this.#checks.set(id, check);
+    this.#heap.add(check);
   }
 }

@@ -2,7 +2,7 @@
 
 /** The first log format that can hold named streams. */
 export const formatOfStreams = 5;
-/** The first log format that can hold wall times, and so timers, and the control of retries, pauses and dead letters. */
+/** The first log format that can hold wall times, and so timers, job control, truncation and changes of settings. */
 export const formatOfTimers = 6;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
@@ -16,7 +16,7 @@ export const maxStreamsInWrite = 100;
 
 export const timerLimits = { valueBytes: 4096, inWrite: 1_000, delayMs: 10 * 365 * 86_400_000 } as const;
 
-/** The bounds that the leader enforces. Tests lower them, so that they can reach them. */
+/** The bounds that the leader enforces. An operator can change the first and the last, and tests lower any. */
 export interface StreamLimits {
   readonly streams: number;
   /** The longest chain of forks. Reading a fork reads every stream in its chain. */
@@ -28,13 +28,18 @@ export interface StreamLimits {
   readonly timers: number;
 }
 export const streamLimits: StreamLimits = {
-  streams: 100_000,
+  streams: 5_000_000,
   forkDepth: 16,
   keptBytes: 2 ** 30,
   producersInStream: 1_000,
   producers: 100_000,
   timers: 1_000_000,
 };
+
+/** Nodes of 0.8.0 cannot hold more, so this limit applies until the cluster has agreed on format 6. */
+const maxStreamsInFormat5 = 100_000;
+export const limitsIn = (format: number, limits: StreamLimits): StreamLimits =>
+  format >= formatOfTimers ? limits : { ...limits, streams: Math.min(limits.streams, maxStreamsInFormat5) };
 
 /** Sizes that only affect speed. The simulator lowers these, so that short runs reach them. */
 export interface StreamSizes {
@@ -44,11 +49,17 @@ export interface StreamSizes {
   readonly checkpointGapBytes: number;
   /** How much of the newest stream writes a node keeps in memory for its readers. */
   readonly recentBytes: number;
+  /** The number of streams in one step of any work that goes through the table (R76). */
+  readonly sweepRows: number;
+  /** How many of a group's ready streams wait in a queue. */
+  readonly readyStreams: number;
 }
 export const streamSizes: StreamSizes = {
   partBytes: 512 * 1024,
   checkpointGapBytes: 64 * 1024 * 1024,
   recentBytes: 32 * 1024 * 1024,
+  sweepRows: 1_000,
+  readyStreams: 20_000,
 };
 
 /** Returns why a stream cannot have this name, or null if it can. */

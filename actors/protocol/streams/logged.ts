@@ -3,6 +3,7 @@ import type { Index, Lamport } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import type { WriteTag } from '../formats/write.ts';
 import { invariant } from '../logicalLog.ts';
+import type { StreamSizes } from './limits.ts';
 import { type Operation, operationCodec } from './operations.ts';
 import type { Step } from './steps.ts';
 import { StreamTable } from './table.ts';
@@ -38,13 +39,14 @@ export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
 
 /** The stream table of the committed log. */
 export class CommittedStreams {
-  readonly table = new StreamTable();
+  readonly table: StreamTable;
   /** Batches before this index may have been skipped, so the table is complete only after a checkpoint that starts here or later. */
   readonly knownFrom: Index;
   /** How much log a starting node would have to read since the last checkpoint. */
   bytesSinceCheckpoint = 0;
 
-  constructor(knownFrom: Index = 0) {
+  constructor(sizes?: StreamSizes, knownFrom: Index = 0) {
+    this.table = new StreamTable(sizes);
     this.knownFrom = knownFrom;
   }
 

@@ -7,10 +7,20 @@
  * The fields of format 6 come last, and are left out while they are empty. So an operation without them is one of format 5.
  */
 import type { Lamport } from '../epoch.ts';
-import type { ByteReader } from '../formats/bytes.ts';
-import { type LettersRow, readLettersRow, writeLettersRow } from '../groups/letters.ts';
+import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type GroupsSummary, readLettersRow, writeLettersRow } from '../groups/letters.ts';
 import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from '../groups/operations.ts';
-import { type GroupRow, type Position, readGroup, readPosition, writeGroup, writePosition } from '../groups/rows.ts';
+import {
+  type GroupRow,
+  type Position,
+  readGroup,
+  readPoint,
+  readPosition,
+  writeGroup,
+  writePoint,
+  writePosition,
+} from '../groups/rows.ts';
+import { type Erasures, readErasures, writeErasures } from './erasures.ts';
 import {
   type Copy,
   given,
@@ -64,6 +74,10 @@ export interface AppendOperation {
   /** The leader's wall time in milliseconds, or 0 before format 6 (R75). */
   readonly time: number;
   readonly timers: readonly TimerChange[];
+  /** The stream clock, if the stream has a time to live (R47). */
+  readonly usedAt: number;
+  /** Set if this operation makes an existing stream a kept one. */
+  readonly keeps: boolean;
 }
 
 export interface DeleteOperation {
@@ -71,6 +85,12 @@ export interface DeleteOperation {
   readonly id: StreamId;
   /** The rows that leave the table: none if the stream has forks, otherwise its own and those of deleted sources it held. */
   readonly removed: readonly StreamId[];
+  readonly time: number;
+}
+
+export interface TruncateOperation extends Pick<StreamRow, 'id' | 'cut' | 'bytes'> {
+  readonly kind: 'truncate';
+  readonly time: number;
 }
 
 /** The order of these reasons is part of the log format. The first three mean that there was nothing to do. */
@@ -96,6 +116,9 @@ export const refusalReasons = [
   'streamFull',
   ...groupRefusalReasons,
   'tooManyTimers',
+  'partlyGone',
+  'hasForks',
+  'notIdle',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 
@@ -117,30 +140,59 @@ export interface CheckpointedStream {
   readonly positions: readonly Position[];
 }
 
+/** What the table holds besides its rows. */
+export interface Summary extends GroupsSummary {
+  readonly clock: number;
+  readonly firstTime: number;
+  readonly erasures: readonly Erasures[];
+}
+
+/** A part of a checkpoint (checkpoint.ts). The first has the groups and the summary. Format 5 has `streams`, and format 6 `packed`. */
+export interface CheckpointOperation {
+  readonly kind: 'checkpoint';
+  readonly groups: readonly GroupRow[];
+  readonly streams: readonly CheckpointedStream[];
+  readonly summary: Summary | null;
+  readonly packed: Buffer;
+  readonly timers: readonly Timer[];
+}
+
 export type Operation =
+  | CheckpointOperation
+  | TruncateOperation
+  | ({ readonly kind: 'change' } & Pick<StreamRow, 'id' | 'settings' | 'usedAt'>)
   | AppendOperation
   | DeleteOperation
   | Refusal
   | GroupOperation
-  | { readonly kind: 'touch'; readonly id: StreamId }
+  /** With the id 0, it only records the stream clock. */
+  | { readonly kind: 'touch'; readonly id: StreamId; readonly usedAt: number }
   | { readonly kind: 'forget'; readonly id: StreamId; readonly producer: string }
   /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
   | { readonly kind: 'copy' }
-  | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy }
-  /** A part of a checkpoint. The first part has all groups and their letters. Timers come after all streams. */
-  | {
-      readonly kind: 'checkpoint';
-      readonly groups: readonly GroupRow[];
-      readonly streams: readonly CheckpointedStream[];
-      readonly letters: readonly LettersRow[];
-      readonly timers: readonly Timer[];
-    };
+  | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
 
 function readReason(from: ByteReader): RefusalReason {
   const reason = refusalReasons[from.u8()];
   if (!reason) from.fail();
   return reason ?? 'notFound';
 }
+
+function writeSummary(out: ByteWriter, { fromNow, letters, clock, firstTime, erasures }: Summary): void {
+  writeList(out.varint(clock).varint(firstTime), fromNow, writeNumber);
+  writeList(out, letters, writeLettersRow);
+  writeList(out, erasures, writeErasures);
+}
+const readSummary = (from: ByteReader): Summary => ({
+  clock: from.varint(),
+  firstTime: from.varint(),
+  fromNow: readList(from, readNumber),
+  letters: readList(from, readLettersRow),
+  erasures: readList(from, readErasures),
+});
+
+const noBytes = Buffer.alloc(0);
+const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
 
 export const operationCodec = new StepCodec<Operation>({
   ...groupOperationCodecs,
@@ -152,8 +204,11 @@ export const operationCodec = new StepCodec<Operation>({
       writeOptional(out, append.settings, writeSettings);
       writeOptional(out, append.producer, writeProducer);
       writeOptional(out, append.seq, writeText);
-      if (append.time > 0 || append.timers.length > 0) out.varint(append.time);
-      if (append.timers.length > 0) writeList(out, append.timers, writeTimerChange);
+      const { time, usedAt, timers, keeps } = append;
+      if (time > 0 || usedAt > 0 || timers.length > 0 || keeps) out.varint(time);
+      if (usedAt > 0 || timers.length > 0 || keeps) out.varint(usedAt);
+      if (timers.length > 0 || keeps) writeList(out, timers, writeTimerChange);
+      if (keeps) out.bool(keeps);
     },
     read: (from) => ({
       kind: 'append',
@@ -165,19 +220,45 @@ export const operationCodec = new StepCodec<Operation>({
       settings: readOptional(from, readSettings),
       producer: readOptional(from, readProducer),
       seq: readOptional(from, readText),
-      time: from.left > 0 ? given(from, from.varint()) : 0,
+      time: readLastNumber(from),
+      usedAt: readLastNumber(from),
       timers: from.left > 0 ? given(from, readList(from, readTimerChange)) : noTimers,
+      keeps: from.left > 0 && given(from, from.bool()),
     }),
   },
   delete: {
     code: 2,
-    write: (out, { id, removed }) => writeList(out.varint(id), removed, writeNumber),
-    read: (from) => ({ kind: 'delete', id: from.varint(), removed: readList(from, readNumber) }),
+    write: (out, { id, removed, time }) => {
+      writeList(out.varint(id), removed, writeNumber);
+      if (time > 0) out.varint(time);
+    },
+    read: (from) => ({
+      kind: 'delete',
+      id: from.varint(),
+      removed: readList(from, readNumber),
+      time: readLastNumber(from),
+    }),
   },
   touch: {
     code: 3,
-    write: (out, { id }) => out.varint(id),
-    read: (from) => ({ kind: 'touch', id: from.varint() }),
+    write: (out, { id, usedAt }) => (usedAt > 0 ? out.varint(id).varint(usedAt) : out.varint(id)),
+    read: (from) => ({ kind: 'touch', id: from.varint(), usedAt: readLastNumber(from) }),
+  },
+  truncate: {
+    code: 13,
+    write: (out, { id, time, bytes, cut }) => writePoint(out.varint(id).varint(time).varint(bytes), cut),
+    read: (from) => ({
+      kind: 'truncate',
+      id: from.varint(),
+      time: from.varint(),
+      bytes: from.varint(),
+      cut: readPoint(from),
+    }),
+  },
+  change: {
+    code: 14,
+    write: (out, { id, usedAt, settings }) => writeSettings(out.varint(id).varint(usedAt), settings),
+    read: (from) => ({ kind: 'change', id: from.varint(), usedAt: from.varint(), settings: readSettings(from) }),
   },
   forget: {
     code: 4,
@@ -207,14 +288,15 @@ export const operationCodec = new StepCodec<Operation>({
   },
   checkpoint: {
     code: 6,
-    write: (out, { groups, streams, letters, timers }) => {
+    write: (out, { groups, streams, summary, packed, timers }) => {
       writeList(out, groups, writeGroup);
       writeList(out, streams, (_, { row, producers, positions }) => {
         writeRow(out, row);
         writeList(out, producers, writeProducerRow);
         writeList(out, positions, writePosition);
       });
-      if (letters.length + timers.length > 0) writeList(out, letters, writeLettersRow);
+      if (summary || packed.length + timers.length > 0) writeOptional(out, summary, writeSummary);
+      if (packed.length + timers.length > 0) out.bytes(packed);
       if (timers.length > 0) writeList(out, timers, writeTimer);
     },
     read: (from) => ({
@@ -225,7 +307,8 @@ export const operationCodec = new StepCodec<Operation>({
         producers: readList(from, readProducerRow),
         positions: readList(from, readPosition),
       })),
-      letters: from.left > 0 ? given(from, readList(from, readLettersRow)) : [],
+      summary: from.left > 0 ? given(from, readOptional(from, readSummary)) : null,
+      packed: from.left > 0 ? given(from, from.bytes()) : noBytes,
       timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
     }),
   },

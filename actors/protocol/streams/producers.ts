@@ -11,8 +11,7 @@ const freedShare = 1 / 100;
 export function producersToForget(table: StreamTable, id: StreamId, limits: StreamLimits): Operation[] {
   if (table.producersOf(id).size > limits.producersInStream) return oldest(table, [id], limits.producersInStream);
   if (table.producerCount <= limits.producers) return [];
-  const ids = Array.from(table.rows, (row) => row.id);
-  return oldest(table, ids, limits.producers);
+  return oldest(table, [...table.streamsWithProducers], limits.producers);
 }
 
 function oldest(table: StreamTable, ids: readonly StreamId[], limit: number): Operation[] {

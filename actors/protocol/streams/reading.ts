@@ -35,6 +35,10 @@ export function partsOf(table: Pick<StreamTable, 'sourceOf'>, stream: StreamRow)
   return parts;
 }
 
+/** The offset of the last truncated message. A fork inherits the truncation that its source had when it was made. */
+export const cutOf = (table: Pick<StreamTable, 'sourceOf'>, stream: StreamRow): Lamport =>
+  Math.max(0, ...partsOf(table, stream).map(({ row, upTo }) => Math.min(row.cut.offset, upTo)));
+
 /** A stream's own messages after `after`, up to `tail`. The tail must come from a view of this node. */
 export interface StreamRange {
   readonly id: StreamId;

@@ -2,6 +2,7 @@
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { controlsJobs, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
+import { readPoint, writePoint } from '../groups/rows.ts';
 import { formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
@@ -12,6 +13,7 @@ import {
   readProducer,
   readText,
   type StreamId,
+  type StreamRow,
   writeList,
   writeNumber,
   writeOptional,
@@ -47,8 +49,10 @@ export interface AppendRequest {
   readonly name: string;
   /** Null matches any stream. With `ifMissing`, so does `application/octet-stream`, except for JSON streams. */
   readonly contentType: string | null;
-  /** If set, a missing stream is created, unless an offset is expected. */
+  /** If set, a missing stream is created, unless an offset is expected. From format 6, `keep` also applies to an existing one. */
   readonly ifMissing: { readonly keep: boolean } | null;
+  /** The time to live of the stream, if this creates it. */
+  readonly ttlSeconds?: number | null;
   readonly close: boolean;
   readonly producer: Producer | null;
   readonly seq: string | null;
@@ -60,19 +64,39 @@ export interface AppendRequest {
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
 
+/** Null leaves a setting as it is. A new time to live, or the lack of one, also replaces a fixed expiry. */
+export interface ChangeRequest {
+  readonly kind: 'change';
+  readonly name: string;
+  readonly keep: boolean | null;
+  readonly ttl: { readonly seconds: number | null } | null;
+}
+
+/** The node that took the request has found the last message to drop, by reading the stream with this id (R77). */
+export interface TruncateRequest extends Pick<StreamRow, 'name' | 'id' | 'cut'> {
+  readonly kind: 'truncate';
+}
+
 export type StreamRequest =
+  | ChangeRequest
+  | TruncateRequest
   | CreateRequest
   | AppendRequest
   | GroupRequest
-  | { readonly kind: 'delete'; readonly name: string }
+  /** With `idleSince`, a wall time, the stream is deleted only if it has been idle since then. */
+  | { readonly kind: 'delete'; readonly name: string; readonly idleSince?: number }
   /** Reports a read, which restarts the stream's time to live (R47). */
   | { readonly kind: 'touch'; readonly id: StreamId };
 
 /** The log format that a write needs. A leader of an older release could not even decode it. */
 export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
-  steps.some(({ head }) => (head.kind === 'append' ? head.timers?.length : isGroupRequest(head) && controlsJobs(head)))
-    ? formatOfTimers
-    : formatOfStreams;
+  steps.some(({ head }) => needsFormat6(head)) ? formatOfTimers : formatOfStreams;
+
+function needsFormat6(head: StreamRequest): boolean {
+  if (head.kind === 'append') return !!head.timers?.length || typeof head.ttlSeconds === 'number';
+  if (head.kind === 'delete') return !!head.idleSince;
+  return head.kind === 'change' || head.kind === 'truncate' || (isGroupRequest(head) && controlsJobs(head));
+}
 
 function writeFork(out: ByteWriter, { source, offset, subOffset, resolved }: ForkRequest): void {
   out.text(source).varint(subOffset);
@@ -120,7 +144,9 @@ export const requestCodec = new StepCodec<StreamRequest>({
       writeOptional(out, request.producer, writeProducer);
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
-      if (request.timers?.length) writeList(out, request.timers, writeTimerRequest);
+      const { timers = noTimers, ttlSeconds = null } = request;
+      if (timers.length > 0 || ttlSeconds !== null) writeList(out, timers, writeTimerRequest);
+      if (ttlSeconds !== null) out.varint(ttlSeconds);
     },
     read: (from) => ({
       kind: 'append',
@@ -132,12 +158,35 @@ export const requestCodec = new StepCodec<StreamRequest>({
       seq: readOptional(from, readText),
       expected: readOptional(from, () => from.varint() + noMessage),
       timers: from.left > 0 ? given(from, readList(from, readTimerRequest)) : noTimers,
+      ttlSeconds: from.left > 0 ? from.varint() : null,
     }),
   },
   delete: {
     code: 103,
-    write: (out, { name }) => out.text(name),
-    read: (from) => ({ kind: 'delete', name: readText(from) }),
+    write: (out, { name, idleSince }) => (idleSince ? out.text(name).varint(idleSince) : out.text(name)),
+    read: (from) => ({
+      kind: 'delete',
+      name: readText(from),
+      idleSince: from.left > 0 ? given(from, from.varint()) : 0,
+    }),
+  },
+  change: {
+    code: 120,
+    write: (out, { name, keep, ttl }) => {
+      writeOptional(out.text(name), keep, (_, value) => out.bool(value));
+      writeOptional(out, ttl, (_, { seconds }) => writeOptional(out, seconds, writeNumber));
+    },
+    read: (from) => ({
+      kind: 'change',
+      name: readText(from),
+      keep: readOptional(from, () => from.bool()),
+      ttl: readOptional(from, () => ({ seconds: readOptional(from, readNumber) })),
+    }),
+  },
+  truncate: {
+    code: 121,
+    write: (out, { name, id, cut }) => writePoint(out.text(name).varint(id), cut),
+    read: (from) => ({ kind: 'truncate', name: readText(from), id: from.varint(), cut: readPoint(from) }),
   },
   touch: {
     code: 104,

@@ -1,5 +1,5 @@
 /**
- * The rows of the stream table, and their encoding. Rows are immutable, so copies of the table can share them.
+ * The rows of the stream table, and their encoding. Rows are immutable.
  *
  * An offset is a Lamport time. A stream's id is the time of its creation, so a stream that is deleted and created again under
  * the same name is a different stream.
@@ -22,7 +22,7 @@ export interface Fork {
   readonly subOffset: number;
 }
 
-/** What is fixed when a stream is created. */
+/** What a stream is created with. Only `keep` and the expiry can change later. */
 export interface Settings {
   readonly contentType: string;
   /** The stream expires after this long without a read or write (R47). */
@@ -53,9 +53,15 @@ export interface StreamRow {
   readonly first: Lamport;
   /** The offset of the last message. Without one of its own, it is the stream's id or, for a fork, the fork point. */
   readonly tail: Lamport;
-  /** The number and size of the stream's own messages. */
+  /** The number of the stream's own messages, including truncated ones, and the size of the others. */
   readonly count: number;
   readonly bytes: number;
+  /** The offset of the last truncated message, and how many there are (R77). */
+  readonly cut: { readonly offset: Lamport; readonly count: number };
+  /** The wall time of the last write, or 0 if that was before format 6. */
+  readonly time: number;
+  /** With a time to live, the stream clock at the last read or write (R47). */
+  readonly usedAt: number;
   readonly isClosed: boolean;
   /** A deleted stream stays in the table for as long as it has forks. */
   readonly isDeleted: boolean;
@@ -63,6 +69,8 @@ export interface StreamRow {
   readonly seq: string | null;
   readonly copy: Copy | null;
 }
+
+export const uncut: StreamRow['cut'] = { offset: 0, count: 0 };
 
 /** An idempotent producer's position in one stream. */
 export interface Producer {
@@ -98,8 +106,8 @@ export function readList<T>(from: ByteReader, read: (from: ByteReader) => T): T[
 }
 
 /** Each value has one encoding, so a field that may be left out at the end must not be empty there. */
-export function given<T extends number | boolean | null | readonly unknown[]>(from: ByteReader, value: T): T {
-  if (from.left === 0 && (Array.isArray(value) ? value.length === 0 : !value)) from.fail();
+export function given<T>(from: ByteReader, value: T): T {
+  if (from.left === 0 && (!value || (value as { length?: number }).length === 0)) from.fail();
   return value;
 }
 
@@ -131,12 +139,14 @@ export function readSettings(from: ByteReader): Settings {
   const ttlSeconds = readOptional(from, readNumber);
   const expiresAt = readOptional(from, readText);
   const fork = readOptional(from, readFork);
-  const isUsual = contentType === 'application/json' && ttlSeconds === null && expiresAt === null && fork === null;
-  return isUsual ? usualSettings[keep ? 'kept' : 'plain'] : { contentType, keep, ttlSeconds, expiresAt, fork };
+  const settings = { contentType, keep, ttlSeconds, expiresAt, fork };
+  return isUsual(settings) ? usualSettings[keep ? 'kept' : 'plain'] : settings;
 }
+export const isUsual = ({ contentType, ttlSeconds, expiresAt, fork }: Settings): boolean =>
+  contentType === 'application/json' && ttlSeconds === null && expiresAt === null && fork === null;
 /** Most streams have one of these, so their rows share them. */
 const plain = { contentType: 'application/json', keep: false, ttlSeconds: null, expiresAt: null, fork: null };
-const usualSettings = { plain, kept: { ...plain, keep: true } };
+export const usualSettings = { plain, kept: { ...plain, keep: true } };
 
 export function writeProducer(out: ByteWriter, { id, epoch, sequence }: Producer): void {
   out.text(id).varint(epoch).varint(sequence);
@@ -161,6 +171,7 @@ export const readCopy = (from: ByteReader): Copy => ({
   parts: readList(from, () => ({ at: from.varint(), last: from.varint() })),
 });
 
+/** The encoding in checkpoints of format 5. */
 export function writeRow(out: ByteWriter, row: StreamRow): void {
   out.varint(row.id).text(row.name);
   writeSettings(out, row.settings);
@@ -180,4 +191,7 @@ export const readRow = (from: ByteReader): StreamRow => ({
   isDeleted: from.bool(),
   seq: readOptional(from, readText),
   copy: readOptional(from, readCopy),
+  cut: uncut,
+  time: 0,
+  usedAt: 0,
 });

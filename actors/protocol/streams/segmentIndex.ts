@@ -13,6 +13,7 @@ import { crc32 } from 'node:zlib';
 import type { Lamport } from '../epoch.ts';
 import { type Batch, maxBatchBytes } from '../formats/batch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { NumberMap } from '../numberMap.ts';
 import { streamWritesOf } from './logged.ts';
 import type { StreamId } from './rows.ts';
 
@@ -31,6 +32,7 @@ export interface Entry {
   readonly crc: number;
 }
 const numbersInEntry = 4;
+const numbersInFirst = 2 + numbersInEntry;
 
 export interface StreamEntries {
   /** The offset of the stream's last message before this segment, or 0 if it has none. */
@@ -61,7 +63,11 @@ const blockBytes = 16 * 1024;
 const varintBytes = (value: number): number => (value < 0x80 ? 1 : 1 + varintBytes(Math.floor(value / 0x80)));
 
 export class SegmentIndex {
-  readonly #streams = new Map<StreamId, StreamEntries>();
+  /** Each stream's id, previous tail and first entry, as plain numbers. A segment may have some hundred thousand streams. */
+  readonly #firsts: number[] = [];
+  readonly #placeOfFirst = new NumberMap();
+  /** Only a stream with more entries gets an object. */
+  readonly #longer = new Map<StreamId, StreamEntries>();
   /** The Lamport time of the segment's first `streams` batch, or 0 if it has none. */
   from: Lamport = 0;
 
@@ -79,31 +85,39 @@ export class SegmentIndex {
         const begin = first.byteOffset - batch.bytes.byteOffset - varintBytes(first.length);
         const bytes = batch.bytes.subarray(begin, last.byteOffset - batch.bytes.byteOffset + last.length);
         const numbers = [firstAt + i - 1, fileOffset + begin, bytes.length, crc32(bytes)];
-        const entries = this.#streams.get(id);
+        const entries = this.find(id);
+        if (entries?.numbers.length === numbersInEntry) this.#longer.set(id, entries);
         if (entries) entries.numbers.push(...numbers);
-        else this.#streams.set(id, { previous, numbers });
+        else this.#placeOfFirst.set(id, this.#firsts.push(id, previous, ...numbers) - numbersInFirst);
       }
     }
   }
 
   find(id: StreamId): StreamEntries | undefined {
-    return this.#streams.get(id);
+    const longer = this.#longer.get(id);
+    const at = longer ? undefined : this.#placeOfFirst.get(id);
+    if (at === undefined) return longer;
+    return { previous: this.#firsts[at + 1] as Lamport, numbers: this.#firsts.slice(at + 2, at + numbersInFirst) };
   }
 
   encode(bounds: IndexBounds): Buffer {
     const directory = new ByteWriter().u32(bounds.header).u32(bounds.next);
     const blocks: Buffer[] = [];
-    const ids = [...this.#streams.keys()].sort((a, b) => a - b);
-    for (let i = 0; i < ids.length; ) {
-      directory.varint(ids[i] as StreamId);
-      const block = new ByteWriter(blockBytes);
-      for (; i < ids.length && block.length < blockBytes; i++) {
-        const { previous, numbers } = this.#streams.get(ids[i] as StreamId) as StreamEntries;
-        block
-          .varint(ids[i] as StreamId)
-          .varint(previous)
-          .varint(numbers.length);
-        for (const number of numbers) block.varint(number);
+    const firsts = this.#firsts;
+    const idAt = (at: number): StreamId => firsts[at] as StreamId;
+    const places: number[] = [];
+    for (let at = 0; at < firsts.length; at += numbersInFirst) places.push(at);
+    places.sort((a, b) => idAt(a) - idAt(b));
+    for (let i = 0; i < places.length; ) {
+      directory.varint(idAt(places[i] as number));
+      const block = new ByteWriter(blockBytes + 64);
+      for (; i < places.length && block.length < blockBytes; i++) {
+        const at = places[i] as number;
+        const numbers = this.#longer.get(idAt(at))?.numbers;
+        block.varint(idAt(at)).varint(firsts[at + 1] as Lamport);
+        block.varint(numbers?.length ?? numbersInEntry);
+        if (numbers) for (const number of numbers) block.varint(number);
+        else for (let n = at + 2; n < at + numbersInFirst; n++) block.varint(firsts[n] as number);
       }
       blocks.push(block.finish());
       directory.varint(block.length).u32(crc32(blocks.at(-1) as Buffer));

@@ -1,51 +1,95 @@
 /**
  * The stream table: a row for each stream, timer, producer, consumer group and position of a group. It is a function of the log, so all
- * nodes with the same commit index have the same table. The leader also keeps a copy that includes its uncommitted entries (R43).
+ * nodes with the same commit index have the same table. The leader also keeps a draft, which includes its uncommitted entries (R43).
  *
  * A node may start to apply the log anywhere. It skips operations on streams that it does not know, so every row that it has is
  * right. Once it has applied a whole checkpoint, it has every row (R49).
  */
 import type { Lamport } from '../epoch.ts';
-import type { TakenLetters } from '../groups/letters.ts';
 import type { PositionOperation } from '../groups/operations.ts';
-import { type Group, GroupTable } from '../groups/table.ts';
-import type { AppendOperation, CheckpointedStream, DeleteOperation, Operation } from './operations.ts';
-import type { ProducerRow, Settings, StreamId, StreamRow } from './rows.ts';
+import { GroupTable } from '../groups/table.ts';
+import type { PackedMap, SortedMap } from '../packedMap.ts';
+import { type Erasures, withErasure } from './erasures.ts';
+import { type StreamSizes, streamSizes } from './limits.ts';
+import type {
+  AppendOperation,
+  CheckpointedStream,
+  CheckpointOperation,
+  DeleteOperation,
+  Operation,
+  TruncateOperation,
+} from './operations.ts';
+import { packedIn, type Stream } from './packing.ts';
+import { type Copy, type ProducerRow, type Settings, type StreamId, type StreamRow, uncut } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
-import { TimerTable } from './timers.ts';
+import { DraftStreams, PackedStreams, rangeBelow, type StreamMap } from './streamMap.ts';
+import { type Timer, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
 
-export class StreamTable {
-  readonly groups = new GroupTable();
-  readonly timers = new TimerTable();
-  readonly #rows = new Map<StreamId, StreamRow>();
-  readonly #ids = new Map<string, StreamId>();
-  readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
-  #producerCount = 0;
-  /** The number of forks of each stream that has any. */
-  readonly #forks = new Map<StreamId, number>();
+export interface TableSnapshot {
+  readonly streams: Pick<StreamMap, 'within' | 'totalsOf'>;
+  readonly timers: SortedMap<string, Timer>;
+  release(): void;
+}
 
+export class StreamTable {
+  readonly streams: PackedStreams | DraftStreams;
+  readonly groups: GroupTable;
+  readonly timers: TimerTable;
+  /** Of a draft, the committed table. */
+  readonly #base: StreamTable | undefined;
+  readonly #sizes: StreamSizes;
+  readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
+  /** The number of forks of each stream that has any. */
+  readonly #forks: Map<StreamId, number>;
   /** The number of rows, including those of deleted streams that still have forks. */
-  get size(): number {
-    return this.#rows.size;
+  size = 0;
+  producerCount = 0;
+  /** The number of streams that can expire, and the size of the kept ones. */
+  expiring = 0;
+  keptBytes = 0;
+  /** The Lamport time at which the last write ends. */
+  appliedTo: Lamport = 0;
+  /** The newest reading of the clock that times to live count on (R47). */
+  clock = 0;
+  /** The first wall time in the log. Streams without a time were last written before it. */
+  firstTime = 0;
+  erasures: readonly Erasures[] = [];
+
+  constructor(sizes: StreamSizes = streamSizes, base?: StreamTable) {
+    this.#sizes = sizes;
+    this.#base = base;
+    this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams();
+    this.groups = new GroupTable(this.streams, sizes, base?.groups);
+    this.timers = new TimerTable(base?.timers);
+    this.#forks = new Map(base ? base.#forks : []);
+    if (!base) return;
+    for (const [id, producers] of base.#producers) this.#producers.set(id, new Map(producers));
+    const { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures } = base;
+    Object.assign(this, { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures });
   }
-  get producerCount(): number {
-    return this.#producerCount;
+
+  /** A table that can run ahead of this one, and shares its rows. This one must get the same writes, and no others. */
+  draft(): StreamTable {
+    return new StreamTable(this.#sizes, this);
   }
-  /** All rows, in an order that may differ between nodes. */
-  get rows(): Iterable<StreamRow> {
-    return this.#rows.values();
+
+  /** All rows by name. There may be millions, so a node reads them in steps instead (`streams.step`). */
+  get rows(): StreamRow[] {
+    return Array.from(this.streams.within(rangeBelow('')), ({ row }) => row);
   }
   get(id: StreamId): StreamRow | undefined {
-    return this.#rows.get(id);
+    return this.streams.get(id)?.row;
   }
   named(name: string): StreamRow | undefined {
-    const id = this.#ids.get(name);
-    return id === undefined ? undefined : this.#rows.get(id);
+    return this.streams.named(name)?.row;
   }
   sourceOf({ settings: { fork } }: StreamRow): StreamRow | undefined {
-    return fork ? this.#rows.get(fork.source) : undefined;
+    return fork ? this.get(fork.source) : undefined;
+  }
+  get streamsWithProducers(): Iterable<StreamId> {
+    return this.#producers.keys();
   }
   producersOf(id: StreamId): ReadonlyMap<string, ProducerRow> {
     return this.#producers.get(id) ?? noProducers;
@@ -54,59 +98,101 @@ export class StreamTable {
     return this.#forks.get(id) ?? 0;
   }
 
-  /** A stream with all the rows that belong to it. */
-  whole(row: StreamRow): CheckpointedStream {
-    return { row, producers: [...this.producersOf(row.id).values()], positions: this.groups.positionsIn(row) };
+  /** The streams and timers as they are now, for a read that takes several turns. Only a committed table has them. */
+  snapshot(): TableSnapshot {
+    const streams = new PackedStreams(this.streams as PackedStreams);
+    const timers = (this.timers.all as PackedMap<string, Timer>).snapshot();
+    const release = (): void => {
+      streams.byName.release();
+      timers.release();
+    };
+    return { streams, timers, release };
   }
 
-  copy(): StreamTable {
-    const copy = new StreamTable();
-    for (const { row } of this.groups.all) copy.groups.put(row, []);
-    for (const letters of this.groups.letters) copy.groups.restoreLetters(letters);
-    for (const timer of this.timers) copy.timers.set(timer);
-    for (const row of this.rows) copy.#restore(this.whole(row));
-    return copy;
+  /** A stream with all the rows that belong to it. */
+  whole(stream: Stream): CheckpointedStream {
+    const { row } = stream;
+    return { row, producers: [...this.producersOf(row.id).values()], positions: this.groups.positionsIn(stream) };
   }
 
   /** Applies the operations of one write, whose first content has the Lamport time `firstAt`. */
   apply(steps: readonly Step<Operation>[], firstAt: Lamport): void {
+    if (this.#base) {
+      (this.streams as DraftStreams).begin(firstAt, this.#base.appliedTo);
+      this.timers.begin(firstAt, this.#base.appliedTo);
+    }
     let at = firstAt;
     for (const { head, messages } of steps) {
-      if (head.kind === 'append') this.#append(head, messages, at);
-      else if (head.kind === 'position') this.#place(head);
-      else if (head.kind === 'letters') this.#take(head);
-      else if (head.kind === 'delete') this.#delete(head);
-      else if (head.kind === 'forget') this.#forget(head.id, head.producer);
-      else if (head.kind === 'copied') this.#update(head.id, { copy: head.copy });
-      else if (head.kind === 'group') this.groups.put(head.row, this.rows, head.isFromNow);
-      else if (head.kind === 'ungroup') this.groups.remove(head.id);
-      else if (head.kind === 'checkpoint') this.#restoreAll(head);
+      this.#applyOne(head, messages, at);
       at += 1 + messages.length;
+    }
+    this.appliedTo = at - 1;
+  }
+
+  #applyOne(head: Operation, messages: readonly Buffer[], at: Lamport): void {
+    switch (head.kind) {
+      case 'append':
+        return this.#append(head, messages, at);
+      case 'position':
+        return this.#place(head);
+      case 'letters':
+        if (head.taken.length > 0) this.#erased(at, head.time);
+        return this.groups.get(head.group)?.take(head);
+      case 'delete':
+        this.#erased(at, head.time);
+        return this.#delete(head);
+      case 'truncate':
+        this.#erased(at, head.time);
+        return this.#truncate(head);
+      case 'touch':
+        return this.#used(head.id, head.usedAt, () => ({}));
+      case 'change':
+        return this.#used(head.id, head.usedAt, ({ copy }) => ({
+          settings: head.settings,
+          copy: head.settings.keep ? copy : null,
+        }));
+      case 'forget':
+        return this.#forget(head.id, head.producer);
+      case 'copied':
+        return this.#update(head.id, ({ settings, cut }) => ({
+          copy: settings.keep ? after(head.copy, cut.offset) : null,
+        }));
+      case 'group':
+        return this.groups.put(head.row, head.isFromNow);
+      case 'ungroup':
+        return this.groups.remove(head.id);
+      case 'checkpoint':
+        // A draft has every row already.
+        if (!this.#base) this.#restoreAll(head);
     }
   }
 
   #append(append: AppendOperation, messages: readonly Buffer[], at: Lamport): void {
-    const { id, settings, producer } = append;
-    if (settings) this.#add(emptyRow(append, settings));
-    const row = this.#rows.get(id);
-    if (!row) return;
+    const { id, settings, producer, time, usedAt } = append;
+    this.firstTime ||= time;
+    this.clock = Math.max(this.clock, usedAt);
+    const before = settings ? undefined : this.streams.named(append.name);
+    const row = settings ? emptyRow(append, settings) : before?.row;
+    if (row?.id !== id) return;
     const hasMessages = messages.length > 0;
     // Every field is named, because spreading the row takes several times as long.
     const appended = {
       id,
       name: row.name,
-      settings: row.settings,
+      time,
       first: row.first === 0 && hasMessages ? at + 1 : row.first,
       tail: hasMessages ? at + messages.length : row.tail,
       count: row.count + messages.length,
       bytes: row.bytes + bytesOf(messages),
+      settings: append.keeps ? { ...row.settings, keep: true } : row.settings,
+      usedAt,
+      copy: row.copy,
+      cut: row.cut,
+      seq: append.seq ?? row.seq,
       isClosed: append.close,
       isDeleted: row.isDeleted,
-      seq: append.seq ?? row.seq,
-      copy: row.copy,
     };
-    this.#rows.set(id, appended);
-    this.groups.appended(appended);
+    this.#replace(before, { row: appended, positions: before ? this.groups.positionsIn(before) : [] });
     if (producer) this.#setProducer(id, { ...producer, writtenAt: at });
     for (const { name, dueAt, value } of append.timers)
       if (value === null) this.timers.remove(id, name);
@@ -115,95 +201,112 @@ export class StreamTable {
   }
 
   #delete({ id, removed }: DeleteOperation): void {
-    this.#update(id, { isDeleted: true });
     this.#dropProducers(id);
     this.timers.removeAll(id);
-    for (const group of this.groups.all) this.#refresh(group, group.forgetLettersOf(id));
-    const row = this.#rows.get(id);
-    if (row) this.groups.restore(row, []);
-    for (const each of removed) this.#remove(each);
+    for (const group of this.groups.all) group.forgetLettersOf(id);
+    const before = removed.includes(id) ? undefined : this.streams.get(id);
+    if (before) this.#replace(before, { row: { ...before.row, isDeleted: true }, positions: [] });
+    for (const each of removed) this.#replace(this.streams.get(each), undefined);
+  }
+
+  #truncate({ id, cut, bytes }: TruncateOperation): void {
+    this.#update(id, ({ copy }) => ({ cut, bytes, copy: copy && after(copy, cut.offset) }));
   }
 
   #place({ position, finished }: PositionOperation): void {
-    const [group, row] = [this.groups.get(position.group), this.#rows.get(position.stream)];
+    const [group, before] = [this.groups.get(position.group), this.streams.get(position.stream)];
     if (finished) group?.letters.finish(finished);
-    if (row) group?.place(row, position);
+    if (group && before)
+      this.#replace(before, { row: before.row, positions: this.groups.positionsIn(before, position) });
   }
 
-  #take(letters: TakenLetters): void {
-    const group = this.groups.get(letters.group);
-    group?.letters.take(letters);
-    if (group)
-      this.#refresh(
-        group,
-        letters.taken.map(({ lane }) => lane),
-      );
+  #used(id: StreamId, usedAt: number, fieldsOf: (row: StreamRow) => Partial<StreamRow>): void {
+    this.clock = Math.max(this.clock, usedAt);
+    this.#update(id, (row) => ({ ...fieldsOf(row), usedAt }));
   }
-  #refresh(group: Group, streams: readonly StreamId[]): void {
-    for (const row of streams.flatMap((id) => this.#rows.get(id) ?? [])) group.refresh(row);
+  #erased(at: Lamport, time: number): void {
+    this.firstTime ||= time;
+    if (time > 0) this.erasures = withErasure(this.erasures, at, time);
   }
 
-  #restoreAll({ groups, letters, streams, timers }: Extract<Operation, { kind: 'checkpoint' }>): void {
-    for (const group of groups) this.groups.put(group, this.rows);
-    for (const row of letters) this.groups.restoreLetters(row);
-    for (const stream of streams) this.#restore(stream);
-    for (const timer of timers) if (this.#rows.has(timer.stream)) this.timers.set(timer);
+  #restoreAll({ groups, summary, streams, packed, timers }: CheckpointOperation): void {
+    for (const row of groups) this.groups.restore(row, summary);
+    if (summary) [this.clock, this.firstTime, this.erasures] = [summary.clock, summary.firstTime, summary.erasures];
+    for (const stream of streams) this.#restore(stream, stream.producers);
+    // A running node has all of these already, and need not decode them.
+    const { byName } = this.streams as PackedStreams;
+    let isKnown = true;
+    for (const { encoded, producers, decode } of packedIn(packed)) {
+      isKnown &&= byName.holds(encoded);
+      if (!isKnown || producers.length > 0) this.#restore(decode(), producers, encoded);
+    }
+    for (const timer of timers) this.timers.set(timer);
   }
-  #restore({ row, producers, positions }: CheckpointedStream): void {
-    if (this.#rows.has(row.id)) this.#rows.set(row.id, row);
-    else this.#add(row);
-    this.#dropProducers(row.id);
-    for (const producer of producers) this.#setProducer(row.id, producer);
-    this.groups.restore(row, positions);
+  #restore(stream: Stream, producers: readonly ProducerRow[], encoded?: Buffer): void {
+    const { id, name } = stream.row;
+    this.#replace(this.streams.named(name), stream, encoded);
+    this.#dropProducers(id);
+    for (const producer of producers) this.#setProducer(id, producer);
   }
 
-  #update(id: StreamId, fields: Partial<StreamRow>): void {
-    const row = this.#rows.get(id);
-    if (row) this.#rows.set(id, { ...row, ...fields });
+  #update(id: StreamId, fieldsOf: (row: StreamRow) => Partial<StreamRow>): void {
+    const before = this.streams.get(id);
+    if (before) this.#replace(before, { row: { ...before.row, ...fieldsOf(before.row) }, positions: before.positions });
   }
-  #add(row: StreamRow): void {
-    this.#rows.set(row.id, row);
-    this.#ids.set(row.name, row.id);
-    this.#countFork(row, 1);
+
+  /** Every change to a stream goes through here, so that all that follows from the rows stays right. */
+  #replace(before: Stream | undefined, after: Stream | undefined, encoded?: Buffer): void {
+    if (after) this.streams.set(after, encoded);
+    else if (before) this.streams.delete(before);
+    if (before) this.#count(before.row, -1);
+    if (after) this.#count(after.row, 1);
+    this.groups.changed(before, after);
   }
-  #remove(id: StreamId): void {
-    const row = this.#rows.get(id);
-    if (!row) return;
-    this.#rows.delete(id);
-    this.#ids.delete(row.name);
-    this.#countFork(row, -1);
-  }
-  #countFork({ settings: { fork } }: StreamRow, change: 1 | -1): void {
+  #count({ settings: { fork, keep, ttlSeconds, expiresAt }, bytes }: StreamRow, sign: 1 | -1): void {
+    this.size += sign;
+    if (keep) this.keptBytes += sign * bytes;
+    if (ttlSeconds !== null || expiresAt !== null) this.expiring += sign;
     if (!fork) return;
-    const count = this.forkCountOf(fork.source) + change;
+    const count = this.forkCountOf(fork.source) + sign;
     if (count > 0) this.#forks.set(fork.source, count);
     else this.#forks.delete(fork.source);
   }
 
   #setProducer(id: StreamId, producer: ProducerRow): void {
     const producers = this.#producers.get(id) ?? new Map<string, ProducerRow>();
-    if (!producers.has(producer.id)) this.#producerCount++;
+    if (!producers.has(producer.id)) this.producerCount++;
     this.#producers.set(id, producers.set(producer.id, producer));
   }
   #forget(id: StreamId, producer: string): void {
-    if (this.#producers.get(id)?.delete(producer)) this.#producerCount--;
+    const producers = this.#producers.get(id);
+    if (producers?.delete(producer)) this.producerCount--;
+    if (producers?.size === 0) this.#producers.delete(id);
   }
   #dropProducers(id: StreamId): void {
-    this.#producerCount -= this.producersOf(id).size;
+    this.producerCount -= this.producersOf(id).size;
     this.#producers.delete(id);
   }
 }
 
+/** The parts of a copy that have messages after an offset. */
+const after = ({ upTo, parts }: Copy, offset: Lamport): Copy => ({
+  upTo,
+  parts: parts.filter(({ last }) => last > offset),
+});
+
 const emptyRow = ({ id, name, previous }: AppendOperation, settings: Settings): StreamRow => ({
   id,
   name,
-  settings,
+  time: 0,
   first: settings.fork?.first ?? 0,
   tail: previous,
   count: 0,
   bytes: 0,
+  settings,
+  usedAt: 0,
+  copy: null,
+  cut: uncut,
+  seq: null,
   isClosed: false,
   isDeleted: false,
-  seq: null,
-  copy: null,
 });

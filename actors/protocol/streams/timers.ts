@@ -1,8 +1,10 @@
 /** Timers: values that the leader appends to their streams when they are due (R71). This file has their rows and encodings. */
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { Heap } from '../heap.ts';
+import { Overlay } from '../overlay.ts';
+import { PackedMap, type Packing, type SortedMap } from '../packedMap.ts';
 import { timerLimits } from './limits.ts';
+import { textAt } from './packing.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
 
 export interface Timer {
@@ -10,7 +12,7 @@ export interface Timer {
   readonly name: string;
   /** Wall time in milliseconds. */
   readonly dueAt: number;
-  /** The message as JSON. A string takes much less memory than a buffer. */
+  /** The message as JSON. */
   readonly value: string;
   /** The time of the write that set it. Timers that are due together fire in this order. */
   readonly setAt: Lamport;
@@ -33,55 +35,98 @@ export interface TimerRequest {
 
 export const noTimers: readonly never[] = [];
 
-export class TimerTable {
-  /** Most streams have one timer at most, and a map would take more memory than the timer itself. */
-  readonly #byStream = new Map<StreamId, Timer | Map<string, Timer>>();
-  size = 0;
+/** Keys are texts, so numbers get a letter for their length, and then sort like numbers. */
+function sortable(value: number): string {
+  const digits = value.toString(36);
+  return digits.length.toString(36) + digits;
+}
+export const timerKeyOf = ({ stream, name }: Pick<Timer, 'stream' | 'name'>): string => sortable(stream) + name;
 
-  *[Symbol.iterator](): Iterator<Timer> {
-    for (const stream of this.#byStream.keys()) yield* this.of(stream);
+/** A place in the queue: the due time and the time of the write, followed by the timer's key. */
+interface Turn {
+  readonly key: string;
+  readonly timerAt: number;
+}
+function turnOf(timer: Timer): Turn {
+  const order = sortable(timer.dueAt) + sortable(timer.setAt);
+  return { key: order + timerKeyOf(timer), timerAt: order.length };
+}
+
+const timerPacking: Packing<string, Timer> = {
+  keyOf: timerKeyOf,
+  keyAt: textAt,
+  write: (out, timer) => void out.text(timerKeyOf(timer)).varint(timer.dueAt).varint(timer.setAt).text(timer.value),
+  read: (from) => {
+    const key = from.text();
+    const nameAt = 1 + Number.parseInt(key[0] as string, 36);
+    const [stream, name] = [Number.parseInt(key.slice(1, nameAt), 36), key.slice(nameAt)];
+    return { stream, name, dueAt: from.varint(), setAt: from.varint(), value: from.text() };
+  },
+};
+const turnPacking: Packing<string, Turn> = {
+  keyOf: ({ key }) => key,
+  keyAt: textAt,
+  write: (out, { key, timerAt }) => void out.text(key).u8(timerAt),
+  read: (from) => ({ key: from.text(), timerAt: from.u8() }),
+};
+
+/** The timers of a stream in a map, by name, from the name `first` on. */
+export function* timersOf(timers: SortedMap<string, Timer>, stream: StreamId, first = ''): Iterable<Timer> {
+  for (const timer of timers.from(timerKeyOf({ stream, name: first }))) {
+    if (timer.stream !== stream) return;
+    yield timer;
   }
-  of(stream: StreamId): Iterable<Timer> {
-    const timers = this.#byStream.get(stream);
-    return timers instanceof Map ? timers.values() : timers ? [timers] : noTimers;
+}
+export const timerCountOf = (timers: SortedMap<string, Timer>, stream: StreamId): number =>
+  timers.sum(sortable(stream), sortable(stream + 1))[0] ?? 0;
+
+export class TimerTable {
+  /** By stream and name. */
+  readonly all: SortedMap<string, Timer>;
+  readonly #queue: SortedMap<string, Turn>;
+  size: number;
+
+  /** With `base`, this is a draft of that table. */
+  constructor(base?: TimerTable) {
+    this.all = base ? new Overlay(base.all, timerPacking) : new PackedMap(timerPacking);
+    this.#queue = base ? new Overlay(base.#queue, turnPacking) : new PackedMap(turnPacking);
+    this.size = base?.size ?? 0;
   }
-  countOf(stream: StreamId): number {
-    const timers = this.#byStream.get(stream);
-    return timers instanceof Map ? timers.size : timers ? 1 : 0;
+  begin(at: Lamport, appliedTo: Lamport): void {
+    for (const map of [this.all, this.#queue]) if (map instanceof Overlay) map.begin(at, appliedTo);
   }
+
   get(stream: StreamId, name: string): Timer | undefined {
-    const timers = this.#byStream.get(stream);
-    return timers instanceof Map ? timers.get(name) : timers?.name === name ? timers : undefined;
+    return this.all.get(timerKeyOf({ stream, name }));
+  }
+  hasAny(stream: StreamId): boolean {
+    if (this.size > 0) for (const _ of timersOf(this.all, stream)) return true;
+    return false;
+  }
+  /** The timers in the order in which they fire. */
+  *inTurn(): Iterable<Timer> {
+    for (const { key, timerAt } of this.#queue.from('')) yield this.all.get(key.slice(timerAt)) as Timer;
   }
 
   set(timer: Timer): void {
-    const { stream, name } = timer;
-    const known = this.#byStream.get(stream);
-    if (!this.get(stream, name)) this.size++;
-    if (known instanceof Map) known.set(name, timer);
-    else if (!known || known.name === name) this.#byStream.set(stream, timer);
-    else this.#byStream.set(stream, new Map([known, timer].map((each) => [each.name, each])));
+    const known = this.all.get(timerKeyOf(timer));
+    if (known?.setAt === timer.setAt) return;
+    if (known) this.#queue.delete(turnOf(known).key);
+    else this.size++;
+    this.all.set(timer);
+    this.#queue.set(turnOf(timer));
   }
   remove(stream: StreamId, name: string): void {
-    if (!this.get(stream, name)) return;
-    const known = this.#byStream.get(stream);
+    const known = this.get(stream, name);
+    if (!known) return;
     this.size--;
-    if (known instanceof Map && known.size > 1) known.delete(name);
-    else this.#byStream.delete(stream);
+    this.all.delete(timerKeyOf(known));
+    this.#queue.delete(turnOf(known).key);
   }
   removeAll(stream: StreamId): void {
-    this.size -= this.countOf(stream);
-    this.#byStream.delete(stream);
+    if (this.size > 0) for (const { name } of [...timersOf(this.all, stream)]) this.remove(stream, name);
   }
 }
-
-/** The timers of a table in the order in which they fire. The leader adds each new one. */
-export const queueOf = (timers: TimerTable): Heap<Timer> =>
-  new Heap<Timer>(
-    (a, b) => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.setAt < b.setAt),
-    (timer) => timers.get(timer.stream, timer.name) === timer,
-    [...timers],
-  );
 
 // ------------------------------------------------------------------------------------------------------- encoding
 

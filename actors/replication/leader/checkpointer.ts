@@ -13,8 +13,8 @@ import type { Core } from '../core.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import type { StreamWriter } from './streamWriter.ts';
 
-/** Checkpoints take about an eighth of the log at most, assuming a hundred bytes for each row. */
-const bytesBetweenPerRow = 8 * 100;
+/** Checkpoints take about a third of the log at most, assuming 65 bytes for each row. With fewer, a start would take longer. */
+const bytesBetweenPerRow = 2 * 65;
 
 export class Checkpointer {
   readonly #core: Core;
@@ -33,8 +33,8 @@ export class Checkpointer {
   get isDue(): boolean {
     const { configuration, streams, streamSizes, diskFull } = this.#core;
     if (this.#isWanted || this.#running) return true;
-    const { size, producerCount, groups, timers } = streams.table;
-    const rows = size + producerCount + groups.positionCount + timers.size;
+    const { size, producerCount, timers } = streams.table;
+    const rows = size + producerCount + timers.size;
     const hasGrown = streams.bytesSinceCheckpoint > Math.max(streamSizes.checkpointGapBytes, rows * bytesBetweenPerRow);
     return configuration.tableFrom > 0 && hasGrown && !diskFull;
   }
@@ -43,7 +43,7 @@ export class Checkpointer {
   next(): InternalEntry | null {
     const { log, configuration, streamSizes } = this.#core;
     this.#running ??= {
-      parts: new Checkpoint(this.#writer.table, streamSizes.partBytes),
+      parts: new Checkpoint(this.#writer.table, streamSizes.partBytes, this.#writer.version),
       from: log.last.index + 1,
       last: 0,
     };

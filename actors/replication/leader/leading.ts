@@ -106,7 +106,7 @@ export class Leading extends Role {
     const { leader } = this;
     const now = this.core.clock.now();
     leader.followers.tick(unansweredSuspicions * timing.suspectMs);
-    if (leader.changes.isDue(now) || leader.streams.isDue(now)) leader.flush();
+    if (leader.changes.isDue(now) || leader.streams.isDue) leader.flush();
     const ends = this.#ends;
     ends.push({ at: now, last: this.core.log.last.index });
     // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.

@@ -19,6 +19,8 @@ const checkAfterGrowthMs = 250;
 const checksPerRetainedSize = 16;
 /** The number of checkpoints within the retention period. It sets how exact the age limit is. */
 const checkpointsPerPeriod = 64;
+/** Erasure has only one day on top of the period, however long that is (R78). */
+const maxSecondsBetweenCheckpoints = 4 * 3600;
 /** A new leader writes checkpoints more often, so that a restart never forgets more than this share of its term. */
 const forgettableShareOfTerm = 1 / 8;
 
@@ -67,7 +69,11 @@ export class Retention {
     // The little room that full disks have left is reserved for barriers and for the entries that trim the log.
     const hasAgeingMessages = (newest.start.firstId < log.nextId || newest.tableFrom > 0) && !diskFull;
     const termSeconds = (now - this.#ledSince) / 1000;
-    const everySeconds = Math.min(newest.keep.seconds / checkpointsPerPeriod, termSeconds * forgettableShareOfTerm);
+    const everySeconds = Math.min(
+      newest.keep.seconds / checkpointsPerPeriod,
+      termSeconds * forgettableShareOfTerm,
+      maxSecondsBetweenCheckpoints,
+    );
     return (hasNewEntries || hasAgeingMessages) && time - newest.time >= everySeconds;
   }
 

@@ -3,29 +3,28 @@
  * that no client asks for: it fires timers (R71), ends leases and back-offs (R55), deletes expired streams (R47), and forgets
  * producers when there are too many.
  *
- * That table is a copy of the committed one, to which every write is applied as it is appended. The copy is made after the
+ * That table is a draft of the committed one, to which every write is applied as it is appended. The draft is made after the
  * barrier is committed, when the two are equal. A leader never truncates its own log, so nothing has to be undone.
  */
 import type { Lamport } from '../../protocol/epoch.ts';
 import { ByteReader } from '../../protocol/formats/bytes.ts';
 import { type EncodedWrite, encodeWrite, readWrite, streamsMark, type Write } from '../../protocol/formats/write.ts';
 import { Deadlines } from '../../protocol/groups/deadlines.ts';
+import type { Group } from '../../protocol/groups/group.ts';
 import { afterDeadline } from '../../protocol/groups/leases.ts';
 import type { Position } from '../../protocol/groups/rows.ts';
-import type { Group } from '../../protocol/groups/table.ts';
-import type { Heap } from '../../protocol/heap.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
-import { decide, deletionOf, firingOf } from '../../protocol/streams/decide.ts';
-import { canExpire, Expiry } from '../../protocol/streams/expiry.ts';
-import { formatOfStreams, formatOfTimers, streamLimits } from '../../protocol/streams/limits.ts';
+import { decide, firingOf } from '../../protocol/streams/decide.ts';
+import { deletionOf, type StreamMoment } from '../../protocol/streams/lifetime.ts';
+import { formatOfStreams, formatOfTimers, limitsIn } from '../../protocol/streams/limits.ts';
 import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
 import { producersToForget } from '../../protocol/streams/producers.ts';
 import { requestCodec } from '../../protocol/streams/requests.ts';
 import type { StreamId } from '../../protocol/streams/rows.ts';
 import type { Step } from '../../protocol/streams/steps.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
-import { queueOf, type Timer } from '../../protocol/streams/timers.ts';
 import type { Core } from '../core.ts';
+import { Expirer } from './expirer.ts';
 import type { InternalEntry } from './internalEntry.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
@@ -33,19 +32,21 @@ const maxOwnWrites = 1_000;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
 export interface OwnWrite {
-  readonly head: (at: Lamport, now: number) => Operation;
+  readonly head: (moment: StreamMoment) => Operation;
   readonly messages?: readonly Buffer[];
 }
 
 export class StreamWriter {
   readonly #core: Core;
   #table: StreamTable | undefined;
-  #timers: Heap<Timer> | undefined;
-  readonly #expiry = new Expiry();
+  #expirer: Expirer | undefined;
   readonly #deadlines = new Deadlines(() => this.#core.wallClock.now());
   #wasDiskFull = false;
   /** The streams to which a producer has written since we last checked the number of producers. */
   readonly #produced = new Set<StreamId>();
+  #sweeps = 0;
+  /** The start that a trim is preparing, or 0. The trimmer sets this. */
+  plannedStart = (): Lamport => 0;
 
   constructor(core: Core) {
     this.#core = core;
@@ -54,12 +55,10 @@ export class StreamWriter {
   /** Do not use this before the barrier is committed. */
   get table(): StreamTable {
     if (this.#table) return this.#table;
-    const { streams, hasAllStreams, clock, wallClock } = this.#core;
+    const { streams, hasAllStreams, clock } = this.#core;
     invariant(hasAllStreams, 'R49', 'the leader does not have the whole stream table');
-    this.#table = streams.table.copy();
-    for (const row of this.#table.rows) this.#expiry.used(row, clock.now(), wallClock.now());
+    this.#table = streams.table.draft();
     this.#deadlines.startAll(this.#table.groups, clock.now());
-    this.#timers = queueOf(this.#table.timers);
     return this.#table;
   }
 
@@ -67,9 +66,17 @@ export class StreamWriter {
   get version(): number {
     return this.#core.configuration.format >= formatOfTimers ? formatOfTimers : formatOfStreams;
   }
-  /** The wall time to store, or 0 while the log format has no place for it. */
-  get #now(): number {
-    return this.version === formatOfTimers ? Math.max(1, Math.floor(this.#core.wallClock.now())) : 0;
+  get #expiry(): Expirer {
+    const isLogged = this.version === formatOfTimers;
+    if (this.#expirer?.isLogged !== isLogged) this.#expirer = new Expirer(this.#core, this.table, isLogged);
+    return this.#expirer;
+  }
+  /** Its times are 0 while the log format has no place for them. */
+  #momentAt(at: Lamport): StreamMoment {
+    const { wallClock, configuration } = this.#core;
+    const { isLogged, clock } = this.#expiry;
+    const start = Math.max(configuration.startLamport, this.plannedStart());
+    return { at, now: isLogged ? Math.max(1, Math.floor(wallClock.now())) : 0, clock: isLogged ? clock : 0, start };
   }
 
   /** Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). */
@@ -77,38 +84,44 @@ export class StreamWriter {
     const write = readWrite(new ByteReader(submitted.bytes));
     const requests = requestCodec.decode(write.contents);
     invariant(requests !== 'malformed', 'R43', 'a malformed request was accepted');
-    const now = this.#now;
-    const steps = decide(this.table, requests, { at, now });
-    return this.#log(steps[0]?.head.kind === 'refused' ? { ...write, key: undefined } : write, steps, at, now);
+    const moment = this.#momentAt(at);
+    const steps = decide(this.table, requests, moment, limitsIn(this.version, this.#core.streamLimits));
+    return this.#log(steps[0]?.head.kind === 'refused' ? { ...write, key: undefined } : write, steps, moment);
   }
 
   entryOf(own: readonly OwnWrite[]): InternalEntry {
     const writes = (first: Lamport): EncodedWrite[] => {
-      const now = this.#now;
-      let at = first;
+      let moment = this.#momentAt(first);
       return own.map(({ head, messages = [] }) => {
-        const write = this.#log(ownWrite, [{ head: head(at, now), messages }], at, now);
-        at += write.count;
+        const write = this.#log(ownWrite, [{ head: head(moment), messages }], moment);
+        moment = { ...moment, at: moment.at + write.count };
         return write;
       });
     };
     return { type: 'streams', count: own.reduce((sum, { messages = [] }) => sum + 1 + messages.length, 0), writes };
   }
 
-  isDue(now: number): boolean {
-    return this.#expiry.isDue(now) || this.idleMs <= 0;
+  get isDue(): boolean {
+    return this.#expirer?.isDue === true || this.idleMs <= 0;
   }
-  /** How long it is until the next timer is due, or the next lease or back-off ends. */
+  /** How long it is until the next timer is due, the next lease or back-off ends, or a sweep takes its next step. */
   get idleMs(): number {
     const { clock, wallClock } = this.#core;
-    const dueAt = this.#timers?.first?.dueAt ?? Number.POSITIVE_INFINITY;
-    return Math.min(dueAt - wallClock.now(), this.#deadlines.nextAt - clock.now());
+    const [timer] = this.#table?.timers.size ? this.#table.timers.inTurn() : [];
+    const timerMs = (timer?.dueAt ?? Number.POSITIVE_INFINITY) - wallClock.now();
+    const sweepMs = this.#unswept.length > 0 ? 1 : Number.POSITIVE_INFINITY;
+    return Math.min(timerMs, sweepMs, this.#deadlines.nextAt - clock.now());
+  }
+  get #unswept(): readonly Group[] {
+    return this.#table?.groups.all.filter(({ needsSweep }) => needsSweep) ?? [];
   }
 
   /** Returns the next entry of the leader's own, if one is due. */
   next(): InternalEntry | null {
-    const { clock, wallClock, configuration, diskFull } = this.#core;
+    const { clock, configuration, diskFull, streamLimits } = this.#core;
     this.#wasDiskFull ||= diskFull;
+    const unswept = this.#unswept;
+    unswept[this.#sweeps++ % unswept.length]?.sweep();
     if (configuration.tableFrom === 0 || diskFull) return null;
     const { table } = this;
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).
@@ -117,8 +130,11 @@ export class StreamWriter {
     const due = this.#deadlines.takeDue(table.groups, clock.now(), maxOwnWrites);
     const own = [...due.map((position) => this.#endOf(position)), ...this.#firings()];
     if (own.length > 0) return this.entryOf(own);
-    const expired = this.#expiry.takeExpired(table, clock.now(), wallClock.now(), maxOwnWrites);
-    if (expired.length > 0) return this.entryOf(expired.map((row) => ({ head: () => deletionOf(table, row) })));
+    const expired = this.#expiry.takeExpired(maxOwnWrites);
+    if (expired.length > 0)
+      return this.entryOf(expired.map((row) => ({ head: ({ now }) => deletionOf(table, row, now) })));
+    if (this.#expiry.needsTick)
+      return this.entryOf([{ head: ({ clock }) => ({ kind: 'touch', id: 0, usedAt: clock }) }]);
     for (const id of this.#produced) {
       const forgets = producersToForget(table, id, streamLimits).slice(0, maxOwnWrites);
       if (forgets.length > 0) return this.entryOf(forgets.map((forget) => ({ head: () => forget })));
@@ -129,17 +145,16 @@ export class StreamWriter {
 
   #endOf(position: Position): OwnWrite {
     const { row } = this.table.groups.get(position.group) as Group;
-    return { head: (at, now) => ({ kind: 'position', position: afterDeadline(row, position, { at, now }) }) };
+    return { head: (moment) => ({ kind: 'position', position: afterDeadline(row, position, moment) }) };
   }
 
   #firings(): OwnWrite[] {
     const own: OwnWrite[] = [];
     const wallNow = this.#core.wallClock.now();
-    for (let bytes = 0; own.length < maxOwnWrites && bytes < this.#core.streamSizes.partBytes; ) {
-      const timer = this.#timers?.first;
-      if (!timer || timer.dueAt > wallNow) break;
-      this.#timers?.takeFirst();
-      own.push({ head: (_, now) => firingOf(this.table, timer, now), messages: [Buffer.from(timer.value)] });
+    let bytes = 0;
+    for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
+      if (timer.dueAt > wallNow || own.length === maxOwnWrites || bytes >= this.#core.streamSizes.partBytes) break;
+      own.push({ head: (moment) => firingOf(this.table, timer, moment), messages: [Buffer.from(timer.value)] });
       bytes += Buffer.byteLength(timer.value);
     }
     return own;
@@ -148,21 +163,14 @@ export class StreamWriter {
   #log(
     write: Omit<Write, 'stream' | 'contents'>,
     steps: readonly Step<Operation>[],
-    at: Lamport,
-    now: number,
+    { at, now }: StreamMoment,
   ): EncodedWrite {
-    const { clock, wallClock } = this.#core;
+    const { clock } = this.#core;
     this.table.apply(steps, at);
     for (const { head } of steps) {
       const group = head.kind === 'position' && this.table.groups.get(head.position.group);
       if (group) this.#deadlines.replace(group.row, head.position, clock.now());
-      if (head.kind !== 'append' && head.kind !== 'touch') continue;
-      for (const { name } of head.kind === 'append' ? head.timers : []) {
-        const timer = this.table.timers.get(head.id, name);
-        if (timer) this.#timers?.add(timer);
-      }
-      const row = this.table.get(head.id);
-      if (row && canExpire(row)) this.#expiry.used(row, clock.now(), wallClock.now());
+      this.#expiry.logged(head);
       if (head.kind === 'append' && head.producer) this.#produced.add(head.id);
     }
     const { tag, key, seen } = write;

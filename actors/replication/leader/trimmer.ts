@@ -19,6 +19,7 @@ import type { Epoch, Index, Lamport } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
 import { windowBytes } from '../../protocol/progress.ts';
+import { erasesOverdue } from '../../protocol/streams/erasures.ts';
 import { tell } from '../../runtime/system.ts';
 import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';
@@ -70,6 +71,7 @@ export class Trimmer {
     this.#streams = streams;
     this.#core = core;
     this.#epoch = epoch;
+    streams.plannedStart = () => this.#progress?.startLamport ?? 0;
   }
 
   /** Whether client writes must wait, because the last key checkpoint needs a fully committed log. */
@@ -115,7 +117,7 @@ export class Trimmer {
       this.#progress = null;
       return 'nothingToTrim';
     }
-    if (progress.copier && !progress.copier.isDone) return this.#copy(progress.copier, target);
+    if (progress.copier && !progress.copier.isDone) return this.#copy(progress, progress.copier);
     if (this.needsTable) return null;
     const part = progress.checkpoint.next();
     if (part) return this.#checkpointEntry(progress, () => part);
@@ -136,16 +138,27 @@ export class Trimmer {
     };
   }
 
-  #copy(copier: Copier, target: TrimTarget): TrimStep {
-    const { space, diskFull } = this.#core;
-    const isWorthwhile = 'id' in target || diskFull || !space || space.log >= minLogPerKeptByte * copier.keptBytes;
+  #copy({ target, startLamport }: TrimProgress, copier: Copier): TrimStep {
+    const { space, diskFull, streams } = this.#core;
+    const isLarge = !space || space.log >= minLogPerKeptByte * streams.table.keptBytes;
+    const isWorthwhile = 'id' in target || diskFull || isLarge || this.#erasesOverdue(startLamport);
+    if (!copier.largest || (isWorthwhile && !copier.isSurveyed)) return copier.next();
     const freeBytes = diskFull ? 0 : (space?.free ?? Number.POSITIVE_INFINITY);
     const hasRoom = copier.dueBytes <= Math.max(freeBytes, maxCopyOnFullDisk);
     if (isWorthwhile && hasRoom) return copier.next();
     this.#progress = null;
-    const stream = copier.largest;
-    if (stream) this.#report({ cause: hasRoom ? 'smallLog' : 'noRoom', streamId: stream.id });
+    this.#report({ cause: hasRoom ? 'smallLog' : 'noRoom', streamId: copier.largest.id });
     return hasRoom ? 'nothingToTrim' : 'noRoom';
+  }
+
+  /** Whether the new start would remove deleted messages that have outlived retention's age limit (R78). */
+  #erasesOverdue(start: Lamport): boolean {
+    const { streams, configuration, wallClock } = this.#core;
+    const { keep, startLamport } = configuration;
+    return (
+      keep.seconds > 0 &&
+      erasesOverdue(streams.table.erasures, startLamport, start, wallClock.now(), keep.seconds * 1000)
+    );
   }
 
   /** The report ends early when the log's start or its settings change, or the stream is gone. */

@@ -9,7 +9,7 @@
  * - The log may start at any index (R34, R35). The entries up to `beginning` were committed and are no longer stored.
  */
 
-import { type Index, type Position, samePosition, start } from '../../protocol/epoch.ts';
+import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { isBefore, type Place } from '../../protocol/formats/record.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
@@ -53,6 +53,9 @@ export class Locations {
   get lowestId(): number {
     return this.#sparseIndexes[0]?.firstId ?? 1;
   }
+  get lowestLamport(): Lamport {
+    return this.#sparseIndexes[0]?.firstLamport ?? 0;
+  }
   get last(): Position {
     return this.#last;
   }
@@ -73,7 +76,7 @@ export class Locations {
     let sparseIndex = this.#sparseIndexes.at(-1);
     if (sparseIndex?.segment === place.segment && place.offset - sparseIndex.newestOffset < markEveryBytes) return;
     if (sparseIndex?.segment !== place.segment) {
-      sparseIndex = new SparseIndex(place.segment, previous, batch.firstId);
+      sparseIndex = new SparseIndex(place.segment, previous, batch.firstId, batch.baseLamport);
       this.#sparseIndexes.push(sparseIndex);
     }
     sparseIndex.add(previous.index, batch.firstId, place.offset);

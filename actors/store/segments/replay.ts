@@ -123,8 +123,9 @@ export class Replay {
 
   /** Applies the summary of a fully committed segment that ends at `end`. */
   adopt(segment: number, summary: Summary, end: LogMark, keys: Uint32Array | null): void {
-    const { position, nextId } = this.#end;
-    this.locations.adopt(new SparseIndex(segment, position, nextId, summary.marks), summary.jumps, end.position);
+    const { position, nextId, lamport } = this.#end;
+    const sparseIndex = new SparseIndex(segment, position, nextId, lamport + 1, summary.marks);
+    this.locations.adopt(sparseIndex, summary.jumps, end.position);
     this.streams.commitTo(position.index);
     if (summary.streamsFrom > 0) this.streams.adopt(segment, summary.streamsFrom, summary.bounds);
     this.#hasStreams ||= summary.streamsFrom > 0;

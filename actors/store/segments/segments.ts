@@ -15,6 +15,7 @@
  *   than the writes. It needs no more disk space later. A full disk therefore stops writes only here, and is detected (`hasRoom`)
  *   while half a segment is still left for writes in flight. The end of that segment is reserved for markers, because no file
  *   can be deleted without one.
+ * - A segment that holds an erasure is closed before it is full, and shortened, so that it can be deleted in time (R-D5).
  * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
  * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
  * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
@@ -81,6 +82,9 @@ export type RequestError = { readonly kind: 'full' | 'failed'; readonly error: D
 /** The space at the end of a segment that is reserved for markers while the disk is full. */
 const roomForMarkers = 16 * frameBytes(0);
 
+/** A segment is shortened to whole pages, so that the file system need not rewrite one that holds frames. */
+const pageBytes = 4096;
+
 const fullSpeed: Pace = { rest: (goOn) => goOn(), isStopped: false };
 
 export class SegmentedLog {
@@ -115,6 +119,8 @@ export class SegmentedLog {
   #write = 0;
   readonly #next: NextSegment;
   #preparedFor = 0;
+  /** The segment that is to be closed early, or 0. */
+  #closing = 0;
 
   constructor(disk: Disk, options: Partial<SegmentedLogOptions> = {}) {
     this.#disk = disk;
@@ -140,6 +146,9 @@ export class SegmentedLog {
   /** The id of the first readable message. */
   get lowestId(): number {
     return this.#locations.lowestId;
+  }
+  get lowestLamport(): Lamport {
+    return this.#locations.lowestLamport;
   }
   /** The last durable entry. */
   get last(): Position {
@@ -330,6 +339,17 @@ export class SegmentedLog {
   /** Writes the items starting at `from`: those that fit go into this segment, the rest into the next, which is ready by then. */
   #put(items: readonly FrameItem[], from: number, commit: Index, done: (outcome: WriteOutcome) => void): void {
     const file = this.#currentFile();
+    if (this.#closing === this.#segment && this.#next.file && this.#fileEnd > 0 && items[from]?.batch) {
+      // Recovery accepts either length, so an error here costs only space.
+      return this.#disk.shorten(
+        file.name,
+        Math.min(file.bytes, Math.ceil(this.#fileEnd / pageBytes) * pageBytes),
+        () => {
+          this.#roll();
+          this.#put(items, from, commit, done);
+        },
+      );
+    }
     let end = this.#start();
     let to = from;
     for (; to < items.length; to++) {
@@ -420,6 +440,17 @@ export class SegmentedLog {
     this.#file = next;
     this.#fileEnd = 0;
     this.#next.file = null;
+  }
+
+  /**
+   * Starts a new segment with one of the next batches, unless the log could already begin at a segment after this Lamport time.
+   * It does nothing on a nearly full disk, where failing to create that segment would stop writes.
+   */
+  closeAfter(at: Lamport, freeBytes: number): void {
+    const newest = this.#locations.beginningBefore(Number.POSITIVE_INFINITY);
+    if (!newest || newest.firstLamport > at || freeBytes < 2 * this.#options.segmentBytes) return;
+    this.#closing = this.#segment;
+    this.#next.make(this.#segment + 1);
   }
 
   /** Retries creating the next segment after the disk was full. */

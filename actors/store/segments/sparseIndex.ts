@@ -3,7 +3,7 @@
  *
  *   each mark: entries since the start of the segment u32 | messages since the start u32 | offset u32
  */
-import type { Index, Position } from '../../protocol/epoch.ts';
+import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
 
 const columns = 3;
 type Column = 0 | 1 | 2;
@@ -17,14 +17,17 @@ export class SparseIndex {
   readonly before: Position;
   /** The id of the segment's first message, or of the next message if it has none. */
   readonly firstId: number;
+  /** Earlier segments hold only lower Lamport times, and this one holds none of those. */
+  readonly firstLamport: Lamport;
   #marks: Uint32Array;
   #count: number;
 
   /** Pass `marks` to restore an index from another one's `marks`. */
-  constructor(segment: number, before: Position, firstId: number, marks?: Uint32Array) {
+  constructor(segment: number, before: Position, firstId: number, firstLamport: Lamport, marks?: Uint32Array) {
     this.segment = segment;
     this.before = before;
     this.firstId = firstId;
+    this.firstLamport = firstLamport;
     this.#marks = marks ?? new Uint32Array(16 * columns);
     this.#count = marks ? marks.length / columns : 0;
   }

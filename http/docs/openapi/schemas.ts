@@ -129,6 +129,9 @@ const healthExtras: Properties = {
     description: 'Problems that need an operator, most serious first. A healthy node can report problems too.',
   },
   archive_lag_seconds: amount('How far the archive is behind the log. Only a leader with `ARCHIVE_URL` reports it.'),
+  erasure_age_seconds: amount(
+    "How long ago the oldest data that is still in this node's log was deleted or truncated. Absent if there is none.",
+  ),
   disk_full: { const: true, description: 'This node refuses writes because its disk is full.' },
   wrong_secret: ids('Disconnected peers that have a different `CLUSTER_SECRET`. Their claimed ids are not verified.'),
 };

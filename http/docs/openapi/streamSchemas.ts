@@ -20,6 +20,11 @@ const stream: Schema = { ...streamName, description: 'The name of the stream.' }
 const keep: Schema = { type: 'boolean', description: 'Whether the messages outlive retention.' };
 const list = (items: Schema, description: string): Schema => ({ type: 'array', items, minItems: 1, description });
 
+const ttl = (description: string): Schema => ({
+  anyOf: [{ type: 'integer', minimum: 0 }, { type: 'null' }],
+  description,
+});
+
 export const envelopePlace = { stream, offset: ref('Offset') };
 export const time = (description: string): Schema => ({
   type: 'string',
@@ -44,7 +49,8 @@ export const streamSchemas = {
       values: { type: 'array', items: {}, description: 'The messages for a JSON stream.' },
       base64: list({ type: 'string' }, 'The messages for any other stream.'),
       expected: { ...offsetOr('-1'), description: 'The tail that the stream must have. `-1` means no message yet.' },
-      keep: { ...keep, description: 'If this append creates the stream, whether its messages outlive retention.' },
+      keep: { ...keep, description: 'Makes its messages outlive retention. This is refused if some are gone already.' },
+      ttl_seconds: ttl('The time to live, if this append creates the stream.'),
       timers: {
         type: 'object',
         additionalProperties: { anyOf: [ref('NewTimer'), { type: 'null' }] },
@@ -85,8 +91,8 @@ export const streamSchemas = {
       id: whole('The Lamport time of its creation. It changes if the stream is deleted and created again.'),
       content_type: { type: 'string', description: 'The media type of its messages.' },
       tail: { ...ref('Offset'), description: 'The offset at which it ends.' },
-      messages: whole('The number of messages appended to it, including trimmed ones.'),
-      bytes: whole('The size of those messages.'),
+      messages: whole('The number of messages appended to it, including trimmed ones but not truncated ones.'),
+      bytes: whole('The size of those messages. After a truncation, it is an estimate.'),
       closed: { type: 'boolean', description: 'Whether it takes no more messages.' },
       keep,
     },
@@ -95,12 +101,41 @@ export const streamSchemas = {
       expires_at: { type: 'string', description: 'Its `Stream-Expires-At`.' },
       forked_from: { ...streamName, description: 'The source of a fork, if the caller may read it.' },
       timers: whole('The number of its pending timers, if it has any.'),
+      truncated_to: { ...ref('Offset'), description: 'The offset of the last truncated message.' },
+      written_at: time('Its last write, unless that was before log format 6.'),
     },
   ),
+  StreamChange: object(
+    'The settings to change. At least one must be given.',
+    {},
+    { keep, ttl_seconds: ttl('The new time to live, which begins now. With null, the stream never expires.') },
+  ),
+  Truncation: object('The messages to drop.', {
+    stream,
+    before: { ...offsetOr('now'), description: 'The message at this offset stays. `now` drops all.' },
+  }),
+  Deletion: object(
+    'The streams to delete.',
+    { prefix: { type: 'string', description: 'The text with which their names begin.' } },
+    {
+      idle_ms: whole(
+        'Spares the streams that were written to within this time, have timers, or are not yet handled by a group.',
+      ),
+      from: { type: 'string', description: 'The `next` of the previous response.' },
+      dry_run: { type: 'boolean', description: 'Only counts the streams.' },
+    },
+  ),
+  DeletionStep: object('What one call has done.', {
+    streams: whole('The number of streams that it deleted, or would delete.'),
+    next: {
+      anyOf: [{ type: 'string' }, { type: 'null' }],
+      description: 'The name at which to go on, or null at the end.',
+    },
+  }),
   Folder: object('The totals of the streams whose names begin with a common prefix.', {
     folder: { type: 'string', description: 'The prefix, which ends in `/`.' },
     streams: whole('The number of streams below it, at any depth.'),
-    messages: whole('The number of messages appended to them, including trimmed ones.'),
+    messages: whole('The number of messages appended to them, including trimmed ones but not truncated ones.'),
     bytes: whole('The size of those messages.'),
   }),
 } as const satisfies Properties;

@@ -1,8 +1,9 @@
 /** The operations on named streams: those of the Durable Streams protocol, and our additions. */
-import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+
 import type { ErrorCode } from '../../answer/errors.ts';
 import { offsetText } from '../../request/offsets.ts';
 import { maxTimeoutMs } from '../../request/query.ts';
+import { maxListedStreams } from '../../streams/listing.ts';
 import { maxListedTimers } from '../../streams/timers.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { ofReads, ofWrites } from './errorAnswers.ts';
@@ -67,6 +68,7 @@ const positioned = (status: number, description: string, ...more: AnswerHeader[]
   description,
   headers: ['Stream-Next-Offset', ...more, 'Lamport-Time', 'Log-Id'],
 });
+const done = (description: string): Answer => ({ status: 204, description, headers: ['Lamport-Time', 'Log-Id'] });
 const messages = { [json]: { schema: {} }, '*/*': { schema: string } };
 const writing = { group: 'streams', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'streams', right: 'read' } as const;
@@ -196,7 +198,7 @@ const read: Operation = {
     query(
       'offset',
       { ...offsetOr('-1', 'first', 'last', 'now'), default: '-1' },
-      '`-1` is the beginning, `first` the oldest message that retention has left, `last` the newest one, and `now` the tail.',
+      '`-1` is the beginning, `first` the oldest message that is left, `last` the newest one, and `now` the tail.',
     ),
     query('live', { type: 'string', enum: ['long-poll', 'sse'] }, 'Waits for new messages. It needs `offset`.'),
     query('cursor', string, 'The `Stream-Cursor` of the previous live response, which keeps caches from repeating it.'),
@@ -271,7 +273,7 @@ const list: Operation = {
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
     query(
       'limit',
-      { type: 'integer', minimum: 1, maximum: streamLimits.streams, default: 1_000 },
+      { type: 'integer', minimum: 1, maximum: maxListedStreams, default: 1_000 },
       'The most lines to return.',
     ),
     ...readParameters,
@@ -292,7 +294,7 @@ const list: Operation = {
       path: '/v1/streams?prefix=chat/',
       status: 200,
       type: ndjson,
-      answer: `${JSON.stringify({ ...listed, closed: false, keep: false })}\n`,
+      answer: `${JSON.stringify({ ...listed, closed: false, keep: false, written_at: exampleTime })}\n`,
     },
     {
       path: '/v1/streams?prefix=chat&delimiter=/',
@@ -340,9 +342,73 @@ const remove: Operation = {
   description:
     'Its forks stay readable. Its messages stay on disk until retention removes them. It has no conditions: to delete a stream only at a known tail, first close it with `Stream-Expected-Offset`.',
   parameters: [name, ...writeParameters, ...keyParameters],
-  answers: [{ status: 204, description: 'The stream was deleted.', headers: ['Lamport-Time', 'Log-Id'] }],
+  answers: [done('The stream was deleted.')],
   errors: [...writeErrors, 'STREAM_NAME_INVALID', 'STREAM_GONE', 'STREAM_CONFLICT'],
   examples: [{ path: tea, status: 204 }],
 };
 
-export const streamOperations: readonly Operation[] = [create, append, appendAll, read, list, listTimers, remove];
+const bodyErrors: readonly ErrorCode[] = [...writeErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'UNKNOWN_PARAMETER'];
+
+const change: Operation = {
+  ...writing,
+  id: 'changeStream',
+  method: 'PATCH',
+  path,
+  summary: { en: 'Change the settings of a stream', es: 'Cambiar los ajustes de un flujo' },
+  description:
+    'A stream can become a kept one only while retention has removed none of its messages. `keep` cannot change for a fork or its source.',
+  parameters: [name, ...writeParameters],
+  body: jsonContent(schema('StreamChange')),
+  answers: [done('The stream has these settings.')],
+  errors: [...bodyErrors, 'STREAM_NAME_INVALID', 'STREAM_GONE', 'STREAM_CONFLICT', 'STREAM_FULL'],
+  examples: [{ path: tea, body: jsonBody('{"keep":true,"ttl_seconds":86400}'), status: 204 }],
+};
+
+const truncate: Operation = {
+  ...writing,
+  id: 'truncateStream',
+  method: 'POST',
+  path: '/v1/truncate',
+  summary: { en: 'Drop the old messages of a stream', es: 'Descartar los mensajes antiguos de un flujo' },
+  description: 'Readers and groups see this as they see a trim. A fork or its source cannot be truncated.',
+  parameters: writeParameters,
+  body: jsonContent(schema('Truncation')),
+  answers: [done('The messages can no longer be read.')],
+  errors: [...bodyErrors, 'STREAM_GONE', 'STREAM_CONFLICT', 'ARCHIVE_UNAVAILABLE'],
+  examples: [{ path: '/v1/truncate', body: jsonBody('{"stream":"chat/tea","before":"now"}'), status: 204 }],
+};
+
+const removeMany: Operation = {
+  ...writing,
+  id: 'deleteStreams',
+  method: 'POST',
+  path: '/v1/delete',
+  summary: { en: 'Delete streams by prefix', es: 'Borrar flujos por prefijo' },
+  description:
+    'One call deletes about a thousand streams. Repeat it with `from` until `next` is null. It needs the right to read the prefix too.',
+  parameters: writeParameters,
+  body: jsonContent(schema('Deletion')),
+  answers: [jsonAnswer(200, 'This step is done.', schema('DeletionStep'), 'Lamport-Time')],
+  errors: bodyErrors.filter((code) => code !== 'STREAM_NOT_FOUND'),
+  examples: [
+    {
+      path: '/v1/delete',
+      body: jsonBody('{"prefix":"bank/","dry_run":true}'),
+      status: 200,
+      answer: { streams: 2, next: null },
+    },
+  ],
+};
+
+export const streamOperations: readonly Operation[] = [
+  create,
+  append,
+  appendAll,
+  read,
+  list,
+  listTimers,
+  change,
+  truncate,
+  removeMany,
+  remove,
+];

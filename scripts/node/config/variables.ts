@@ -3,6 +3,7 @@
  * the table in docs/configuration.md from them.
  */
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import type { TokenFor } from '../../../http/auth/rights.ts';
 import { defaultLimits } from '../../../http/limits.ts';
 import { archiveUrlForms } from '../../../storage/archive/location.ts';
@@ -41,6 +42,8 @@ export const ranges = {
   HANDOVER_MS: { min: 10, max: 60_000 },
   STABLE_MS: { min: 0, max: 600_000 },
   SEGMENT_MB: { min: 16, max: 1024 },
+  MAX_STREAMS: { min: 1, max: 100_000_000 },
+  MAX_TIMERS: { min: 1, max: 100_000_000 },
   MAX_CONNECTIONS: { min: 1, max: 65_536 },
   KEEP_ALIVE_MS: { min: 1000, max: 3_600_000 },
   LONG_POLL_MS: { min: 100, max: 600_000 },
@@ -213,6 +216,12 @@ export const variables: readonly Variable[] = [
     'how long a returning higher-ranked node must stay up before it takes over as leader',
   ),
   integerRow('SEGMENT_MB', '32', 'size of a segment file, in MiB'),
+  integerRow(
+    'MAX_STREAMS',
+    `${streamLimits.streams}`,
+    '[maximum number](operations.md#limits) of streams; the same on every node',
+  ),
+  integerRow('MAX_TIMERS', `${streamLimits.timers}`, 'maximum number of pending timers; the same on every node'),
   integerRow(
     'MAX_CONNECTIONS',
     `${defaultLimits.maxConnections}`,

@@ -75,6 +75,44 @@ Beginnings('whole segments are deleted from the front, and the retained entries 
   assert.is(logical.nextId, author.batches.at(-1)?.nextId);
 });
 
+Beginnings('a segment is closed early only if it holds the erasure, and the disk has room', () => {
+  const story = aLog(1, 1);
+  const { clock, platter, author, log } = story;
+  const at = author.batches.at(-1)?.endLamport ?? 0;
+  const segmentsAfter = (freeBytes: number): number => {
+    log.closeAfter(at, freeBytes);
+    clock.advance(100);
+    writeGroup(clock, log, author.group(1), author.end.index);
+    return log.segments;
+  };
+  assert.equal([20_000, 1e9, 1e9].map(segmentsAfter), [1, 2, 2]);
+  assert.is(platter.content(segment(1)).length, 4096);
+  drop(story, log, author.end.index);
+  assert.ok(log.lowestLamport > at);
+  assert.is(open(story).log.lowestLamport, log.lowestLamport);
+});
+
+Beginnings('a crash at any point of closing a segment early loses nothing, and writes go on', () => {
+  for (let step = 0; step < 40; step++) {
+    const story = aLog(step, 1);
+    const { clock, platter, author, log } = story;
+    const before = author.end;
+    log.closeAfter(Number.POSITIVE_INFINITY, 1e9);
+    clock.advance(100);
+    const items = author.group(1);
+    log.write(items, before.index, () => {});
+    for (let i = 0; i < step % 3; i++) clock.runNext();
+    platter.crash(step % 2 === 0 ? 'power' : 'kill');
+    const { recovered, log: again } = open(story);
+    assert.is.not(recovered.verdict.kind, 'damaged', `step ${step}`);
+    assert.ok(recovered.last.index >= before.index);
+    if (recovered.last.index === before.index) writeGroup(clock, again, items, before.index);
+    for (let i = 0; i < 20; i++) writeGroup(clock, again, author.group(3, 300), before.index);
+    platter.crash('power');
+    assert.equal(namesOf(open(story).reported), namesOf(author.batches));
+  }
+});
+
 Beginnings('a power cut at any point of a drop leaves the old start, the new start, or one in between', () => {
   const found = new Set<number>();
   for (let step = 0; step < 40; step++) {

@@ -202,8 +202,18 @@ test(
       group.call('ack', { receipt, ...timerIn('in') }),
       ...[forGood, { retry_after_ms: 0 }].map((fields) => group.call('fail', { receipt, ...fields })),
       ...controls.map((kind) => group.call(kind, { stream: 'in' })),
+      append(node, { stream: 'new', values: [1], ttl_seconds: 5 }),
+      post(node, 'truncate', { stream: 'in', before: 'now' }),
+      post(node, 'delete', { prefix: 'in', idle_ms: 0 }),
+      callAt(node, '/v1/stream/in', { method: 'PATCH', body: '{"keep":true}' }),
     ]);
-    assert.equal(refused.map(errorOf), Array(10).fill('409 FORMAT_TOO_OLD'));
+    assert.equal(refused.map(errorOf), Array(14).fill('409 FORMAT_TOO_OLD'));
+    // An existing stream cannot become a kept one yet. The answer says so, also to a retry and an acknowledgement.
+    await append(node, { stream: 'old', values: [0] });
+    const appends = ['old', 'fresh'].map((stream) => ({ stream, keep: true, values: [1] }));
+    const keyed = () => post(node, 'append', { appends }, { 'Idempotency-Key': 'keep' });
+    for (const { json } of [await keyed(), await keyed(), await group.call('ack', { receipt, appends })])
+      assert.equal(json.not_kept, ['old']);
     const { streams } = node.parts.facade;
     const batches = (await streams.scan((streams.view() as StreamsView).startIndex, 1e6)) as readonly Batch[];
     assert.is(Math.max(...batches.map(({ version }) => version)), 5);
@@ -215,7 +225,6 @@ test(
       read.map(({ time }) => time),
       [undefined, undefined, timeAt(0)],
     );
-    await group.call('ack', { receipt });
     assert.equal([await group.take('replay'), valuesOf(await group.drain('ack'))], [1, '13']);
   },
   { nodes: 1, ports, ...largeWrites },

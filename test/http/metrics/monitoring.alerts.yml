@@ -222,3 +222,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, instance: a }
             exp_annotations: { summary: 'the log is archived, but a has no ARCHIVE_URL' }
+
+  - name: the streams reach four fifths of their limit, and the timers stay below
+    interval: 1m
+    input_series:
+      - { series: 'dlog_limit_used_ratio{cluster="c", instance="a", limit="streams"}', values: '0.79 0.8x2' }
+      - { series: 'dlog_limit_used_ratio{cluster="c", instance="b", limit="streams"}', values: '0.79 0.8x2' }
+      - { series: 'dlog_limit_used_ratio{cluster="c", instance="a", limit="timers"}', values: '0.79x3' }
+    alert_rule_test:
+      - { alertname: LimitNearlyReached, eval_time: 1m, exp_alerts: [] }
+      - alertname: LimitNearlyReached
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, limit: streams }
+            exp_annotations: { summary: the cluster has reached 80% of its limit on streams }

@@ -55,6 +55,9 @@ const notShown: Readonly<Record<string, string>> = {
   dlog_rescued: '/health and the dashboard of each node say it, with what to do',
   dlog_http_ticks_skipped_total: 'each page tells how many it missed',
   dlog_peer_encrypted: 'changes only with a release or a setting, and the docs say when to look at it',
+  dlog_limit: 'a setting; an alert and /health report when it is near',
+  dlog_limit_used_ratio: 'an alert and /health report it',
+  dlog_erasure_age_seconds: 'status shows it, and it only counts up to the age limit',
   dlog_priority: 'a setting, which does not change while a node runs',
   dlog_node_id: 'the label node of dlog_build_info tells it too, and is shown',
 };

@@ -96,20 +96,4 @@ test('closing honours its key and its expected offset', async ([a, b]) => {
   assert.is((await send(a, 'POST /v1/stream/c', {}, '1')).status, 204);
 });
 
-test('an append names the streams that it cannot make kept, also in a retry and in an acknowledgement', async (nodes) => {
-  const [node] = nodes;
-  await send(node, 'PUT /v1/stream/old', {}, '0');
-  const kept = ['old', 'fresh'].map((stream) => ({ stream, keep: true, values: [1] }));
-  for (const each of nodes) {
-    const { json } = await send(each, 'POST /v1/append', { 'Idempotency-Key': 'keep' }, appends(...kept));
-    assert.equal(json.not_kept, ['old']);
-  }
-  const plain = await send(node, 'POST /v1/append', {}, appends({ stream: 'old', values: [2] }));
-  assert.equal(Object.keys(plain.json), ['offsets']);
-  await send(node, 'PUT /v1/groups/keeper', {}, '{"streams":"old"}');
-  const { receipt } = (await send(node, 'POST /v1/groups/keeper/claim')).json;
-  const acked = await send(node, 'POST /v1/groups/keeper/ack', {}, JSON.stringify({ receipt, appends: kept }));
-  assert.equal(acked.json.not_kept, ['old']);
-});
-
 Options.run();

@@ -53,7 +53,7 @@ test('timers are listed by name, a page at a time, and with their streams', asyn
   assert.equal(await get(node, 'timers/list/1?limit=1&after=a'), [lines[1]]);
   assert.equal(await get(node, 'timers/list/1?after=c'), []);
   const [stream, ...own] = await get(node, 'streams?prefix=list/&timers=true');
-  assert.equal([stream?.timers, own], [3, [lines[2], lines[0], lines[1]]]);
+  assert.equal([stream?.timers, own], [3, lines]);
   const refused = await Promise.all(['none', 'list/*', 'list/1?limit=0'].map((to) => callAt(node, `/v1/timers/${to}`)));
   assert.equal(refused.map(errorOf), ['404 STREAM_NOT_FOUND', '400 STREAM_NAME_INVALID', '400 PARAMETER_INVALID']);
 });

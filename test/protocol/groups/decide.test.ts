@@ -200,17 +200,14 @@ Groups('there are at most 256 groups, and 16 for any one name', () => {
   assert.equal([put('more', 'z'), put('g0', 'a/*')], ['tooManyGroups', 'done']);
 });
 
-Groups('a time to live starts again while a group lags on its stream', () => {
+Groups('a stream does not expire while a group lags on it', () => {
   const world = new GroupWorld();
   world.write(create('jobs/brief', { ttlSeconds: 1 }, '1'));
-  const expiry = new Expiry();
-  expiry.used(world.row('jobs/brief'), 0, 0);
-  assert.is(expiry.takeExpired(world.table, 2_000, 0, 10).length, 0);
+  const expiry = new Expiry(world.table, 10, true);
+  const expiredAt = (clock: number): number => expiry.takeExpired({ clock, wallNow: 0 }, 10).length;
+  assert.is(expiredAt(2_000), 0);
   world.write(toGroup({ kind: 'deleteGroup', group: world.group.row.id }));
-  assert.equal(
-    [3_000, 3_500].map((now) => expiry.takeExpired(world.table, now, 0, 10).length),
-    [0, 1],
-  );
+  assert.equal([2_900, 3_000].map(expiredAt), [0, 1]);
 });
 
 Groups.run();

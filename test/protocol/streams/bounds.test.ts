@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decide } from '../../../actors/protocol/streams/decide.ts';
-import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+import { limitsIn, streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
 import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
@@ -20,7 +20,7 @@ function aTable() {
   const table = new StreamTable();
   let at = 1;
   const write = (...requests: Step<StreamRequest>[]): string => {
-    const steps = decide(table, requests, { at, now: 1 });
+    const steps = decide(table, requests, { at, now: 1, clock: 1, start: 0 }, limitsIn(5, streamLimits));
     table.apply(steps, at);
     for (const { messages } of steps) at += 1 + messages.length;
     const head = steps[0]?.head;
@@ -31,10 +31,10 @@ function aTable() {
   return { table, write };
 }
 
-Bounds('a log has 100,000 streams, and a write that would exceed that creates none', () => {
+Bounds('a log of format 5 has 100,000 streams, and a write that would exceed that creates none', () => {
   const { table, write } = aTable();
   for (let i = 1; i < 100_000; i++) write(create(`${i}`));
-  const tooMany = /^403 STREAM_LIMIT: .* 100000 streams/;
+  const tooMany = /^403 STREAM_LIMIT: .* limit of streams/;
   assert.match(write(...['1', 'a', 'b'].map((name) => append(name, { ifMissing }, 'x'))), tooMany);
   assert.equal([table.size, table.named('1')?.count], [99_999, 0]);
   assert.is(write(create('a')), 'done');

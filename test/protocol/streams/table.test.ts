@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Group } from '../../../actors/protocol/groups/group.ts';
 import { afterDeadline, pointAfterLetter } from '../../../actors/protocol/groups/leases.ts';
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
 import { covers } from '../../../actors/protocol/groups/rows.ts';
-import type { Group } from '../../../actors/protocol/groups/table.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
 import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
@@ -15,6 +15,7 @@ import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import {
   append,
+  change,
   contentsOf,
   create,
   forkOf,
@@ -22,6 +23,7 @@ import {
   remove,
   StreamWorld,
   toGroup,
+  truncation,
 } from '../../support/streamWorld.ts';
 
 const Table = suite('the stream table');
@@ -30,6 +32,7 @@ function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number, 
   const aName = (): string => random.pick(['a', 'b', 'p/c', 'p/d', 'p/e', 'p/q/f', 'p/q/g', 'h']);
   for (let i = 0; i < count; i++) {
     const name = aName();
+    world.clock++;
     const producer = { id: random.pick([...'pqr']), epoch: random.int(2), sequence: random.int(2) };
     world.write(
       random.pick([
@@ -44,6 +47,9 @@ function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number, 
         }),
         remove(name),
         remove(name),
+        change(name, random.chance(0.5), random.pick([null, 5])),
+        append(name, { ifMissing: { keep: true }, ttlSeconds: 3 }, 'four'),
+        truncation(world, name),
       ]),
     );
     world.own(...producersToForget(world.table, world.table.named(name)?.id ?? 0, world.limits));
@@ -69,7 +75,7 @@ function consumeAtRandom(world: StreamWorld, random: SeededRandom, withControl: 
     return;
   }
   const id = group.row.id;
-  const held = [...group.positions.values()].find(({ lease, isBackingOff }) => lease || isBackingOff);
+  const held = [...group.held.values()].find(({ lease, isBackingOff }) => lease || isBackingOff);
   if (random.chance(0.03)) world.write(toGroup({ kind: 'deleteGroup', group: id }));
   else if (withControl && random.chance(0.4)) controlAtRandom(world, group, random);
   else if (!held || random.chance(0.5)) world.write(toGroup({ kind: 'claim', group: id, worker: 'w', max: 2 }));
@@ -86,12 +92,18 @@ function consumeAtRandom(world: StreamWorld, random: SeededRandom, withControl: 
 
 const textOf = (table: StreamTable): string => JSON.stringify(contentsOf(table));
 
+function replayed({ log }: StreamWorld, from = 0): StreamTable {
+  const table = new StreamTable();
+  for (const { steps, at } of log.slice(from)) table.apply(steps, at);
+  return table;
+}
+
 /** Whether a checkpoint leaves the leader's table as it is, and gives that table to a node that starts at or before it. */
-function isRebuilt(seed: number, source = (table: StreamTable): StreamTable => table): boolean {
+function isRebuilt(seed: number, source = ({ table }: StreamWorld): StreamTable => table): boolean {
   const random = new SeededRandom(`table ${seed}`);
   const world = new StreamWorld({ producersInStream: 2, producers: 4 });
   writeAtRandom(world, random, 60);
-  const checkpoint = new Checkpoint(source(world.table), 100);
+  const checkpoint = new Checkpoint(source(world), 100);
   const from = world.log.length - random.int(10);
   do {
     const before = textOf(world.table);
@@ -99,9 +111,7 @@ function isRebuilt(seed: number, source = (table: StreamTable): StreamTable => t
     if (textOf(world.table) !== before) return false;
     writeAtRandom(world, random, random.int(8));
   } while (!checkpoint.isComplete);
-  const rebuilt = new StreamTable();
-  for (const { steps, at } of world.log.slice(from)) rebuilt.apply(steps, at);
-  return textOf(rebuilt) === textOf(world.table);
+  return textOf(replayed(world, from)) === textOf(world.table);
 }
 const seeds = Array.from({ length: 300 }, (_, seed) => seed);
 
@@ -113,12 +123,12 @@ Table('is rebuilt exactly from a checkpoint and the writes around it', () => {
 });
 
 Table('would not be rebuilt from rows that lag behind the end of the log', () => {
-  assert.ok(seeds.some((seed) => !isRebuilt(seed, (table) => table.copy())));
+  assert.ok(seeds.some((seed) => !isRebuilt(seed, replayed)));
 });
 
 Table("keeps each group's lag, leases and ready streams in step with its rows", () => {
   const random = new SeededRandom('groups');
-  const world = new StreamWorld();
+  const world = new StreamWorld({}, { sweepRows: 2, readyStreams: 2 });
   let leases = 0;
   for (let i = 0; i < 3_000; i++) {
     writeAtRandom(world, random, 1, false);
@@ -129,7 +139,10 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
         lag: count - group.positionIn(id).count,
       }));
       const ready = streams.filter(({ lag, lease, isBackingOff }) => lag > 0 && !lease && !isBackingOff);
-      assert.equal(new Set(group.ready), new Set(ready.map(({ stream }) => stream)));
+      assert.is(group.readyCount, ready.length);
+      for (let steps = 0; steps < 10; steps++) group.sweep();
+      assert.ok(group.ready.size >= Math.min(2, ready.length));
+      assert.ok([...group.ready].every((id) => ready.some(({ stream }) => stream === id)));
       assert.equal(
         [group.lag, group.leased, group.backingOff],
         [
@@ -144,20 +157,29 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
   assert.ok(leases > 100, `${leases} leases`);
 });
 
-Table('has copies that are equal to it, but do not change with it', () => {
-  const random = new SeededRandom('copies');
+Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
+  const random = new SeededRandom('drafts');
   const world = new StreamWorld();
-  writeAtRandom(world, random, 200);
-  const [copy, before] = [world.table.copy(), contentsOf(world.table)];
-  writeAtRandom(world, random, 200);
-  assert.equal(contentsOf(copy), before);
-  assert.not.equal(contentsOf(world.table), before);
+  writeAtRandom(world, random, 50);
+  const committed = replayed(world);
+  const draft = committed.draft();
+  for (let [drafted, applied] = [world.log.length, world.log.length]; drafted < 1_000; drafted = world.log.length) {
+    writeAtRandom(world, random, 2);
+    const before = textOf(committed);
+    for (const { steps, at } of world.log.slice(drafted)) draft.apply(steps, at);
+    assert.is(textOf(committed), before);
+    for (const { steps, at } of world.log.slice(applied, applied + random.int(12))) {
+      committed.apply(steps, at);
+      applied++;
+    }
+    assert.equal(contentsOf(draft), contentsOf(world.table));
+  }
 });
 
 Table('has encodings in which damaged bytes are malformed, or decode to what encodes to those very bytes', () => {
   const world = new StreamWorld({ producers: 2 });
   writeAtRandom(world, new SeededRandom('encodings'), 200);
-  world.own(new Checkpoint(world.table).nextPart(), { kind: 'touch', id: 1 });
+  world.own(new Checkpoint(world.table).nextPart(), { kind: 'touch', id: 1, usedAt: 0 });
   const producer = { id: 'p', epoch: 1, sequence: 2 };
   const requests = [create('a', forkOf('b', 3), 'x'), append('a', { producer, expected: -1 }, 'y'), remove('a')];
   const receipt = { stream: 1, lease: 2, offset: 3, count: 4 };

@@ -13,7 +13,8 @@ const timers = (delays: Record<string, number | null>) => ({
   ifMissing,
   timers: Object.entries(delays).map(([name, ms]) => ({ name, value: ms ? '1' : null, ms: ms ?? 0, isDelay: !!ms })),
 });
-const pending = ({ table, now }: StreamWorld) => [...table.timers].map(({ name, dueAt }) => `${name} ${dueAt - now}`);
+const pending = ({ table, now }: StreamWorld) =>
+  [...table.timers.inTurn()].map(({ name, dueAt }) => `${name} ${dueAt - now}`);
 
 Timers('are set, replaced and cancelled together with messages or an acknowledgement, or not at all', () => {
   const world = new GroupWorld();
@@ -37,13 +38,13 @@ Timers('end when their stream is closed or deleted, and cancelling one creates n
 
 Timers('keep their stream from expiring until the last one has fired', () => {
   for (const lifetime of [{ ttlSeconds: 1 }, { expiresAt: '1970-01-01T00:00:01Z' }]) {
-    const [world, expiry] = [new StreamWorld(), new Expiry()];
-    const expiredAt = (ms: number): number => expiry.takeExpired(world.table, ms, ms, 10).length;
+    const world = new StreamWorld();
+    const expiry = new Expiry(world.table, 10, true);
+    const expiredAt = (ms: number): number => expiry.takeExpired({ clock: ms, wallNow: ms }, 10).length;
     world.write(create('a', lifetime));
     world.write(append('a', timers({ x: 1 })));
-    expiry.used(world.row('a'), 0, 0);
     assert.is(expiredAt(60_000), 0);
-    world.own(firingOf(world.table, [...world.table.timers][0]!, world.now));
+    world.own(firingOf(world.table, [...world.table.timers.inTurn()][0]!, world.moment));
     assert.is(expiredAt(120_000), 1);
   }
 });

@@ -119,6 +119,8 @@ Reading('reports all errors together, each with variable, value and accepted val
     INSPECT: '1',
     HEARTBEAT_MS: '1.5',
     SEGMENT_MB: '4',
+    MAX_STREAMS: '0',
+    MAX_TIMERS: '1e6',
     MAX_CONNECTIONS: '-1',
     ALLOWED_ORIGINS: 'example.org',
   });
@@ -135,6 +137,8 @@ Reading('reports all errors together, each with variable, value and accepted val
       'CHAOS=maybe',
       'INSPECT=1',
       'SEGMENT_MB=4',
+      'MAX_STREAMS=0',
+      'MAX_TIMERS=1e6',
       'MAX_CONNECTIONS=-1',
       'ALLOWED_ORIGINS=example.org',
     ],

@@ -11,6 +11,13 @@ export * from '../../../actors/replication/leader/checkpointer.ts';
 
 export class Checkpointer extends real.Checkpointer {
   constructor(core: Core, writer: StreamWriter) {
-    super(core, { table: core.streams.table, entryOf: (own) => writer.entryOf(own) } as StreamWriter);
+    const committed: Pick<StreamWriter, 'table' | 'version' | 'entryOf'> = {
+      table: core.streams.table,
+      get version() {
+        return writer.version;
+      },
+      entryOf: (own) => writer.entryOf(own),
+    };
+    super(core, committed as StreamWriter);
   }
 }

@@ -27,7 +27,7 @@ export class Deduplicator extends real.Deduplicator {
     const requests = requestCodec.decode(readWrite(new ByteReader(submission.write.bytes)).contents);
     const isRefused =
       requests !== 'malformed' &&
-      decide(this.#core.streams.table, requests, { at: 1, now: 1 })[0]?.head.kind === 'refused';
+      decide(this.#core.streams.table, requests, { at: 1, now: 1, clock: 1, start: 0 })[0]?.head.kind === 'refused';
     return isRefused ? { kind: 'new' } : judgement;
   }
 }

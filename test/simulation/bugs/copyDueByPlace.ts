@@ -12,15 +12,15 @@ export * from '../../../actors/replication/leader/copier.ts';
 
 const byPlace = (write: OwnWrite): OwnWrite => ({
   ...write,
-  head: (at, now) => {
-    const head = write.head(at, now);
+  head: (moment) => {
+    const head = write.head(moment);
     if (head.kind !== 'copied') return head;
-    return { ...head, copy: { ...head.copy, upTo: (head.copy.parts[0]?.at ?? at) - 1 } };
+    return { ...head, copy: { ...head.copy, upTo: (head.copy.parts[0]?.at ?? moment.at) - 1 } };
   },
 });
 
 export class Copier extends real.Copier {
   constructor(core: Core, writer: StreamWriter, start: Lamport) {
-    super(core, { entryOf: (own) => writer.entryOf(own.map(byPlace)) } as StreamWriter, start);
+    super(core, { table: writer.table, entryOf: (own) => writer.entryOf(own.map(byPlace)) } as StreamWriter, start);
   }
 }

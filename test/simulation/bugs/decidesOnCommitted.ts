@@ -20,6 +20,8 @@ export class StreamWriter extends real.StreamWriter {
     this.#core = core;
   }
   override decide(submitted: EncodedWrite, at: Lamport): EncodedWrite {
+    const entry = this.entryOf([]);
+    if ('writes' in entry) entry.writes(at); // This starts the stream clock, which would otherwise be the first to use the table.
     this.#isDeciding = true;
     return super.decide(submitted, at);
   }

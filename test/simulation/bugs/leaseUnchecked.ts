@@ -8,6 +8,6 @@ export const decideForGroup: typeof real.decideForGroup = (table, request, momen
   const decided = real.decideForGroup(table, request, moment);
   if (decided !== 'leaseLost' || request.kind !== 'ack') return decided;
   const { stream, offset, count } = request.receipt;
-  const position = table.groups.get(request.group)?.positions.get(stream);
+  const position = table.groups.get(request.group)?.positionIn(stream);
   return position ? { kind: 'position', position: { ...position, offset, count, lease: null } } : decided;
 };

@@ -134,12 +134,14 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['keysNotTold', 'R33', 'protocol/dedup/keyCheckpoint', 'keyOfGone', 1, /^R10a: "again" appears 2/]),
   // Named streams
   bug(['decidesOnCommitted', 'R43', 'replication/leader/streamWriter', ['slow disk'], 1, /^H22/], streams),
-  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 12, /^H22/], streams),
+  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 4, /^H22/], streams),
   bug(['conditionsBeforeKey', 'R45', 'replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
+  bug(['clockCountedTwice', 'R47', 'replication/core', ['stop'], 12, /^I38:.*early/], streams),
+  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 1, /^I27/], streams),
   bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 1, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'replication/core', 'copiesStreams', 1, /^I26/], streams),
-  bug(['copyDueByPlace', 'R51', 'replication/leader/copier', ['trim'], 1, /^I27/], streams),
+  bug(['copyDueByPlace', 'R51', 'replication/leader/copier', ['trim'], 2, /^I27/], streams),
   // Consumer groups. The last four bugs above would break them too.
   bug(['leaseUnchecked', 'R53', 'protocol/groups/decide', [], 1, /^I28/], groups),
   bug(['grantsOnCommitted', 'R52', 'replication/leader/streamWriter', [], 1, /^I28.*is valid/], {
@@ -157,7 +159,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['failuresKept', 'R55', 'protocol/groups/decide', [], 1, /^H26.*healthy/], groups),
   bug(['neverSingle', 'R55', 'protocol/groups/decide', [], 1, /^H26.*crashed/], groups),
   bug(['oneTry', 'R56', 'protocol/groups/decide', [], 2, /^H26.*healthy/], groups),
-  bug(['neverAlone', 'R70', 'protocol/groups/leases', [], 21, /^H26.*healthy/], groups),
+  bug(['neverAlone', 'R70', 'protocol/groups/leases', [], 10, /^H26.*healthy/], groups),
   bug(['gapSkipped', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H24/], groups),
   bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 2, /^H26.*healthy/], groups),
   bug(['checkpointWithoutLeases', 'R49', 'protocol/streams/checkpoint', ['trim'], 1, /^I26/], groups),

@@ -1,11 +1,12 @@
 /**
- * A simulated operator who pauses and resumes groups and streams, ends back-offs, and replays and discards dead letters, and a user
- * who sets and cancels timers. After healing, the operator resumes whatever is still paused.
+ * A simulated operator who pauses and resumes groups and streams, ends back-offs, and replays, discards and truncates dead letters, and
+ * a user who sets and cancels timers. After healing, the operator resumes whatever is still paused.
  */
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { Group } from '../../../actors/protocol/groups/group.ts';
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
-import type { Group } from '../../../actors/protocol/groups/table.ts';
+import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
@@ -50,6 +51,11 @@ export class Controller {
     if (groups.length === 0 || random.chance(0.5))
       return this.#send(node, random.chance(0.05) ? remove(random.pick(timedStreams)) : this.timerStep());
     const group = random.pick(groups);
+    const dead = view.table.named(deadLettersOf(group.row.name));
+    if (dead && random.chance(0.1)) {
+      const cut = { offset: dead.tail, count: dead.count };
+      return this.#send(node, { head: { kind: 'truncate', name: dead.name, id: dead.id, cut }, messages: [] });
+    }
     const stream = random.chance(0.7) ? random.pick([...view.table.rows, undefined])?.name : undefined;
     if (random.chance(0.6)) return this.#takeLetters(node, view, group, random.chance(0.3) ? (stream ?? null) : null);
     const action = random.pick([...controlActions, 'resume', 'resume'] as const);
@@ -85,10 +91,8 @@ export class Controller {
   }
 
   #resumeAll(node: NodeId, { table }: StreamsView): void {
-    for (const { row, positions } of table.groups.all) {
-      const paused = [...positions.values()].flatMap(
-        ({ isPaused, stream }) => (isPaused && table.get(stream)?.name) || [],
-      );
+    for (const { row, held } of table.groups.all) {
+      const paused = [...held.values()].flatMap(({ isPaused, stream }) => (isPaused && table.get(stream)?.name) || []);
       for (const stream of row.isPaused ? [null, ...paused] : paused)
         this.#send(node, toGroup({ kind: 'control', group: row.id, action: 'resume', stream }));
     }

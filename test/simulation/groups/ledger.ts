@@ -1,5 +1,5 @@
 /**
- * Follows consumer groups through the committed log. It checks their leases (I28, I29), and collects what each group did with each
+ * Follows consumer groups through the committed log. It checks their leases (I28, I29, I38), and collects what each group did with each
  * stream for the history checkers. The stream ledger owns it, and shows it every operation before the table applies it.
  */
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
@@ -38,11 +38,13 @@ interface Progress {
   position: Lamport;
   /** When the current lease was granted or last renewed, in milliseconds. */
   renewedAt: number;
+  /** The offset of the last truncated message when the newest lease was granted. */
+  cut: Lamport;
   ending?: 'deleted' | 'expired';
 }
 
 /** The leader measures a lease by its own clock, which may run this much too fast (plan.ts). */
-const maxClockRate = 1.05;
+export const maxClockRate = 1.05;
 
 export class GroupLedger {
   readonly #table: StreamTable;
@@ -91,7 +93,7 @@ export class GroupLedger {
         .map(({ offset }) => offset)
         .filter((offset) => offset > after);
       const names = { group: `${group.name} (${group.id})`, stream: `${stream.name} (${stream.id})` };
-      return { ...names, isKept: stream.settings.keep, offsets, position, traces, ...(ending && { ending }) };
+      return { ...names, offsets, position, traces, ...(ending && { ending }) };
     });
   }
 
@@ -118,7 +120,10 @@ export class GroupLedger {
       if (ms < group.row.leaseMs / maxClockRate)
         wrong('I29', `lease ${lease.number} ran out after ${Math.round(ms)} of its ${group.row.leaseMs} ms`);
     }
-    if (next.lease?.number === at) this.counts.leases++;
+    if (next.lease?.number === at) {
+      this.counts.leases++;
+      progress.cut = stream.cut.offset;
+    }
     this.#leases.set(at, (next.lease ?? lease)?.number);
     Object.assign(progress, { position: next.offset, renewedAt: appendedAt });
   }
@@ -134,18 +139,21 @@ export class GroupLedger {
       const trace: Trace =
         letter.lost === undefined
           ? { kind: kind === 'dead' ? 'dead' : 'result', offset: Number.parseInt(letter.offset ?? '', 10) }
-          : { kind: 'lost', count: letter.lost, start: this.#start };
-      this.#progressOf(group.row, stream).traces.push(trace);
+          : { kind: 'lost', count: letter.lost, start: this.#startOf(stream) };
+      const { traces, cut } = this.#progressOf(group.row, stream);
+      if (trace.kind !== 'lost' && trace.offset <= cut)
+        this.#invariants.report('I38', `group ${groupName} has handled ${trace.offset}, which had been truncated`);
+      traces.push(trace);
       this.counts[({ result: 'results', dead: 'deadLetters', lost: 'lossNotes' } as const)[trace.kind]]++;
     }
   }
-  get #start(): Lamport {
-    return this.#invariants.historyStart('lamport');
+  #startOf({ settings, cut }: StreamRow): Lamport {
+    return Math.max(cut.offset + 1, settings.keep ? 0 : this.#invariants.historyStart('lamport'));
   }
 
   #progressOf(group: GroupRow, stream: StreamRow): Progress {
     const key = `${group.id} ${stream.id}` as const;
-    const progress = this.#progress.get(key) ?? { group, stream, traces: [], position: 0, renewedAt: 0 };
+    const progress = this.#progress.get(key) ?? { group, stream, traces: [], position: 0, renewedAt: 0, cut: 0 };
     this.#progress.set(key, progress);
     return progress;
   }

@@ -19,6 +19,9 @@ export class LetterLedger {
   readonly #subjects = new Map<Lamport, string>();
   /** For each letter that a group has taken, the stream in which it waits, or 0 once it is finished. */
   readonly #lanes = new Map<`${GroupId} ${Lamport}`, StreamId>();
+  /** The last truncated letter in each stream, and the stream of each group's letters. */
+  readonly #cuts = new Map<StreamId, Lamport>();
+  readonly #streams = new Map<GroupId, StreamId>();
 
   constructor(invariants: Pick<Invariants, 'report' | 'gaps'>) {
     this.#invariants = invariants;
@@ -29,6 +32,8 @@ export class LetterLedger {
     if (head.kind === 'append' && head.name.startsWith('dead/'))
       for (const [i, message] of messages.entries()) this.#subjects.set(at + 1 + i, subjectOf(message));
     if (head.kind === 'delete') for (const [key, lane] of this.#lanes) if (lane === head.id) this.#lanes.delete(key);
+    if (head.kind === 'truncate') this.#cuts.set(head.id, head.cut.offset);
+    if (head.kind === 'letters') this.#streams.set(head.group, head.stream);
     if (head.kind === 'letters')
       for (const { offset, lane } of head.taken) {
         if (this.#lanes.has(`${head.group} ${offset}`)) wrong(`${offset} is taken twice`);
@@ -41,7 +46,8 @@ export class LetterLedger {
     this.#lanes.set(`${group} ${offset}`, 0);
     this.counts.lettersReplayed++;
     const outcomes = steps.flatMap(({ messages }) => messages).map(subjectOf);
-    const mayBeLost = outcomes.length === 0 && this.#invariants.gaps.length > 0; // R42
+    const isTruncated = offset <= (this.#cuts.get(this.#streams.get(group) ?? 0) ?? 0);
+    const mayBeLost = outcomes.length === 0 && (isTruncated || this.#invariants.gaps.length > 0); // R42, R77
     if (outcomes.join() !== this.#subjects.get(offset) && !mayBeLost)
       wrong(`${offset} is about ${this.#subjects.get(offset)}, but its result or new letter about [${outcomes}]`);
   }

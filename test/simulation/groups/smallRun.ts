@@ -23,7 +23,8 @@ export const smallGroupRun: PlanOptions = {
       kept: 0,
       expiring: 0,
       churn: 0,
-      sizes: { partBytes: 2000, checkpointGapBytes: 64 * 1024 },
+      lifetime: 0,
+      sizes: { partBytes: 2000, checkpointGapBytes: 64 * 1024, sweepRows: 2, readyStreams: 3 },
     },
     groups: {
       groups: [['all', 'jobs/*']],

@@ -160,7 +160,7 @@ export class Workers {
       const groups = this.#calls.view(node)?.table.groups.all ?? [];
       const rest = (): void => this.#work(worker, Math.min(500, 2 * idleMs));
       if (groups.length === 0) return rest();
-      const ready = groups.filter(({ ready }) => ready.size > 0);
+      const ready = groups.filter(({ readyCount }) => readyCount > 0);
       const { name } = random.pick(ready.length > 0 ? ready : groups).row;
       const leases = random.pick([undefined, 1, 3, 3]);
       const call = {

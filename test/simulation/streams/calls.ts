@@ -6,9 +6,11 @@ import type { Appended, RequestError, StreamsView } from '../../../actors/facade
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import type { StreamRange } from '../../../actors/protocol/streams/reading.ts';
-import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
+import { cutOf, type StreamRange } from '../../../actors/protocol/streams/reading.ts';
+import { formatFor, requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import type { StreamRow } from '../../../actors/protocol/streams/rows.ts';
+import { Leading } from '../../../actors/replication/leader/leading.ts';
+import type { Pipeline } from '../../../actors/replication/pipeline.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import type { ReadOutcome, StreamMessage, StreamStep, WriteOutcome } from '../../history/streamHistory.ts';
@@ -56,8 +58,17 @@ export class StreamCalls {
   view(node: NodeId): StreamsView | undefined {
     const view = this.#cluster.serves(node) ? this.#cluster.node(node).facade.streams.view() : undefined;
     if (view?.kind !== 'view') return undefined;
-    this.ledger.checkTable(node, view);
+    this.ledger.checkTable(`the table of node ${node}`, view);
     return view;
+  }
+
+  /** I26. Once all its writes are committed, the leader's draft must equal the committed table. */
+  checkDraft(node: NodeId, { table, commitIndex }: StreamsView): void {
+    const { role, core } = this.#cluster.node(node).root.system.get('pipeline').getSnapshot().context as Pipeline;
+    const hasDraft = role instanceof Leading && role.leader.established && core.configuration.tableFrom > 0;
+    const draft = hasDraft && role.leader.streams.table;
+    if (draft && draft.appliedTo === table.appliedTo)
+      this.ledger.checkTable(`the draft of node ${node}`, { table: draft, commitIndex });
   }
 
   /** Records a new write, and returns the function that sends it. */
@@ -68,8 +79,10 @@ export class StreamCalls {
     const signature = signatureOf(steps[0] as StreamStep, number);
     const write: RecordedWrite = { steps, signature, attempts: [], ...(key && { key }) };
     this.recorder.writes.push(write);
-    const contents = requestCodec.encode(steps.map((step) => requestOf(step, number)));
+    const requests = steps.map((step) => requestOf(step, number));
+    const contents = requestCodec.encode(requests);
     const options = {
+      format: formatFor(requests),
       ...(key && { key: { key, bodyHash: bodyHashOf(contents) } }),
       ...(keyed?.since !== undefined && { keySince: keyed.since }),
     };
@@ -126,6 +139,7 @@ export class StreamCalls {
     if (!cluster.serves(node)) return end(null);
     const life = cluster.node(node);
     const reader = new StreamReader(life.facade.streams, view, row, wish.after);
+    const isWholeKept = row.settings.keep && wish.after === cutOf(view.table, row);
     const shown: StreamMessage[] = [];
     const until = cluster.clock.now() + wish.followMs;
     /** Set while the reader waits for a commit. */
@@ -136,8 +150,10 @@ export class StreamCalls {
     const finish = (failure?: HttpError | 'lost'): void => {
       if (isAlive()) unwatch?.();
       const isGone = failure instanceof HttpError && failure.code === 'OFFSET_GONE';
-      if (row.settings.keep && wish.after === 0 && (isGone || !failure))
-        this.ledger.checkKept(node, row.id, reader.row.tail, isGone ? 'gone' : shown);
+      if (isWholeKept && (isGone || !failure)) {
+        const read = { id: row.id, after: wish.after, tail: reader.row.tail, asOf: view.commit };
+        this.ledger.checkKept(node, read, isGone ? 'gone' : shown);
+      }
       if (failure && shown.length === 0) return end(isGone ? { kind: 'gone' } : null);
       const { offset: next, isUpToDate, isAtEnd: isClosed } = reader;
       end({ kind: 'messages', id: row.id, shown, next, isUpToDate, isClosed });

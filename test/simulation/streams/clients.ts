@@ -1,14 +1,16 @@
 /**
- * Simulated clients of named streams. They all use the same few names, so their conditions, closes and deletions race.
+ * Simulated clients of named streams. They all use the same few names, so their conditions, closes, truncations and deletions race.
  *
  * - A writer repeats a write that has a key or a producer, sometimes without waiting for the first answer.
  * - A reader continues where it stopped, at any node.
  * - Each node's streams are also read in full after it commits a trim, and at the end of the run.
  */
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import { formatOfStreams } from '../../../actors/protocol/streams/limits.ts';
+import { formatOfStreams, formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
+import { cutOf } from '../../../actors/protocol/streams/reading.ts';
 import type {
   AppendStep,
+  LifetimeStep,
   ProducerPosition,
   StreamHistory,
   StreamStep,
@@ -28,6 +30,9 @@ export const noStreamCounts = {
   readsGone: 0,
   forks: 0,
   expiries: 0,
+  truncations: 0,
+  madeKept: 0,
+  idleDeletions: 0,
   /** Complete checkpoints of the stream table, and complete copies of kept streams. */
   checkpoints: 0,
   copies: 0,
@@ -70,11 +75,12 @@ export class StreamClients {
   }
   get counts(): StreamCounts {
     const { writes, reads } = this.#calls.recorder;
-    const { counts, expiries } = this.ledger.committed;
+    const { counts, expiries, lifetimes } = this.ledger.committed;
     const outcomes = writes.flatMap(({ attempts }) => attempts.map(({ outcome }) => outcome.kind));
     const checkpoints = this.#cluster.invariants.configurations.map(({ tableFrom }) => tableFrom);
     return {
       ...counts,
+      ...lifetimes.counts,
       streamWrites: outcomes.filter((kind) => kind === 'done').length,
       streamRefusals: outcomes.filter((kind) => kind === 'refused').length,
       streamReads: reads.length,
@@ -82,6 +88,12 @@ export class StreamClients {
       expiries: expiries.length,
       checkpoints: new Set(checkpoints.filter((index) => index > 0)).size,
     };
+  }
+
+  /** The streams that still have a time to live. */
+  get expiring(): string[] {
+    const { rows } = this.ledger.committed.table;
+    return rows.flatMap(({ name, isDeleted, settings }) => (isDeleted || settings.ttlSeconds === null ? [] : name));
   }
 
   start(): void {
@@ -99,6 +111,7 @@ export class StreamClients {
   /** Checks the node's table after a commit (I26), and its streams if that commit was a trim (I27). */
   committedAt(node: NodeId): void {
     const view = this.#calls.view(node);
+    if (view) this.#calls.checkDraft(node, view);
     if (!view || view.start <= (this.#starts.get(node) ?? 0)) return;
     this.#starts.set(node, view.start);
     this.#cluster.clock.setTimeout(() => this.readAll(node), this.#random.between(0, 300));
@@ -112,7 +125,7 @@ export class StreamClients {
       open++;
       this.#calls.read(node, { stream, after, linearizable: false, followMs: 0 }, (outcome) => {
         open--;
-        const first = outcome?.kind === 'gone' ? this.#firstAt(node) : 0;
+        const first = outcome?.kind === 'gone' ? this.#firstAt(node, stream) : 0;
         if (first > after) read(stream, first);
         else if (!outcome || ('isUpToDate' in outcome && !outcome.isUpToDate)) failed.push(stream);
       });
@@ -121,8 +134,10 @@ export class StreamClients {
     return () => (open > 0 ? null : failed);
   }
   /** The offset that `offset=first` stands for. */
-  #firstAt(node: NodeId): Lamport {
-    return Math.max(0, (this.#calls.view(node)?.start ?? 0) - 1);
+  #firstAt(node: NodeId, stream: string): Lamport {
+    const view = this.#calls.view(node);
+    const row = view?.table.named(stream);
+    return view && row ? Math.max(cutOf(view.table, row), row.settings.keep ? 0 : view.start - 1) : 0;
   }
 
   #repeat(act: (next: () => void) => void): void {
@@ -147,7 +162,7 @@ export class StreamClients {
     const after = random.chance(0.1) ? 0 : (offsets.get(stream) ?? 0);
     const wish = { stream, after, linearizable: random.chance(0.7), followMs: random.pick([0, 0, 100, 600]) };
     this.#calls.read(node, wish, (outcome) => {
-      if (outcome?.kind === 'gone') offsets.set(stream, this.#firstAt(node));
+      if (outcome?.kind === 'gone') offsets.set(stream, this.#firstAt(node, stream));
       if (outcome?.kind === 'messages') offsets.set(stream, outcome.next);
       next();
     });
@@ -183,22 +198,26 @@ export class StreamClients {
 
   /** A cluster has an older format if its founders restarted while it formed (R40). */
   #upgrade(node: NodeId): void {
-    const order = { revision: null, change: { format: formatOfStreams } };
+    const format = this.#random.chance(this.#plan.lifetime) ? formatOfTimers : formatOfStreams;
+    const order = { revision: null, change: { format } };
     if (this.#cluster.serves(node))
       this.#cluster.ask(node, 'council', { type: 'order.given', order, settle: () => undefined });
   }
 
   #drawSteps(): readonly StreamStep[] {
     const random = this.#random;
-    const { names, kept, expiring, churn } = this.#plan;
+    const { names, kept, expiring, churn, lifetime } = this.#plan;
     const [stream = '', ...others] = random.shuffle(names);
     const texts = (count: number): string[] =>
       Array.from({ length: count }, () => `s${++this.#texts}`.padEnd(Math.min(200, this.#plan.textBytes), '.'));
+    if (random.chance(lifetime)) return [this.#drawLifetime(stream)];
     const append = (name: string): AppendStep => ({
       kind: 'append',
       stream: name,
       texts: texts(random.pick([1, 1, 3])),
-      ...(random.chance(0.5) && { ifMissing: { keep: random.chance(kept) } }),
+      // This also makes an existing stream a kept one, so it must be rare there.
+      ...(random.chance(0.5) && { ifMissing: { keep: random.chance(this.#tails.has(name) ? kept / 20 : kept) } }),
+      ...(lifetime > 0 && random.chance(expiring / 4) && { ttlSeconds: random.pick([1, 2]) }),
       ...(random.chance(0.4) && { expected: this.#tails.get(name) ?? -1 }),
     });
     if (!random.chance(churn)) {
@@ -220,6 +239,22 @@ export class StreamClients {
         ...(kind === 'fork' && { fork: { source, ...(offset !== undefined && { offset }) } }),
       },
     ];
+  }
+
+  /** The HTTP layer finds a cut by reading the stream. This client looks it up in the ledger. */
+  #drawLifetime(stream: string): LifetimeStep {
+    const random = this.#random;
+    const { table, messages } = this.ledger.committed;
+    const { id = 0, time = 0 } = table.named(stream) ?? {};
+    const own = messages.get(id)?.filter(({ offset }) => offset > id) ?? [];
+    const kind = random.pick(['truncate', 'truncate', 'change', 'change', 'change', 'delete'] as const);
+    if (kind === 'delete') return { kind, stream, texts: [], idleSince: Math.max(1, time + random.pick([-1, 0, 100])) };
+    if (kind === 'truncate' && own.length > 0) {
+      const count = random.chance(0.3) ? own.length : 1 + random.int(own.length);
+      return { kind, stream, texts: [], id, cut: { offset: own[count - 1]?.offset ?? 0, count } };
+    }
+    const ttlSeconds = random.chance(this.#plan.expiring) ? random.pick([1, 2, 5]) : undefined;
+    return { kind: 'change', stream, texts: [], keep: random.chance(0.5), ttlSeconds };
   }
 
   /** All writers share one producer for each stream. Sometimes one of them takes over with a new epoch. */
@@ -244,6 +279,8 @@ export class StreamClients {
       if (steps.length === 1 && outcome.tail !== undefined) this.#tails.set(first.stream, outcome.tail);
       return;
     }
+    if (first.kind === 'delete' && first.idleSince)
+      this.ledger.committed.lifetimes.checkIdle(outcome.at, first.idleSince);
     let at = outcome.at - 1;
     for (const { kind, stream, texts } of steps) {
       at += 1 + texts.length;

@@ -5,9 +5,11 @@
  * It also tells the history checkers what clients cannot know: when writes without an answer took effect, which streams expired,
  * and what a rescue lost.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
 import { StreamTable } from '../../../actors/protocol/streams/table.ts';
@@ -17,7 +19,10 @@ import { contentsOf } from '../../support/streamWorld.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import { LetterLedger } from '../groups/letterLedger.ts';
 import { TimerLedger } from '../timers/ledger.ts';
+import { LifetimeLedger } from './lifetimeLedger.ts';
 import { signatureOfLogged } from './writes.ts';
+
+type WholeRead = Readonly<Record<'id' | 'after' | 'tail' | 'asOf', Lamport>>;
 
 const describe = (table: StreamTable): string => JSON.stringify(contentsOf(table));
 
@@ -33,27 +38,31 @@ class Replayed {
   readonly expiries: Expiry[] = [];
   /** The Lamport times between these bounds were skipped by a rescue (R42). */
   readonly lost: { readonly after: Lamport; readonly before: Lamport }[] = [];
+  /** When the log got format 6. */
+  keepsFrom = Number.POSITIVE_INFINITY;
   readonly counts = { forks: 0, copies: 0 };
   readonly groups: GroupLedger;
   readonly letters: LetterLedger;
   readonly timers: TimerLedger;
+  readonly lifetimes: LifetimeLedger;
 
   constructor(invariants: Invariants) {
     this.groups = new GroupLedger(this.table, invariants);
     this.letters = new LetterLedger(invariants);
     this.timers = new TimerLedger(invariants);
+    this.lifetimes = new LifetimeLedger(this.table, invariants);
   }
 
   apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
     const [first] = steps;
     if (!first || first.head.kind === 'checkpoint') return;
     const signature = signatureOfLogged(first, this.table);
-    if (tag.origin === 0 && first.head.kind === 'delete')
+    if (tag.origin === 0 && first.head.kind === 'delete' && first.head.id > 0)
       this.expiries.push({ id: first.head.id, at: firstAt, noticedAt: now });
     else if (signature) this.effects.push({ signature, at: firstAt });
     let at = firstAt;
     for (const { head, messages } of steps) {
-      for (const ledger of [this.groups, this.letters, this.timers])
+      for (const ledger of [this.groups, this.letters, this.timers, this.lifetimes])
         ledger.observe({ head, messages }, { at, appendedAt, isOwn: tag.origin === 0, steps });
       if (head.kind === 'copied') this.counts.copies++;
       if (head.kind === 'append') {
@@ -102,6 +111,8 @@ export class StreamLedger {
       // If the rescued log was empty, the rescue's entry is the first.
       const { nextId, endLamport } = committedLog[replayed.batches - 1] ?? { nextId: 1, endLamport: 0 };
       if (batch.firstId > nextId) replayed.lost.push({ after: endLamport, before: batch.baseLamport });
+      if ((batch.configuration?.format ?? 0) >= formatOfTimers)
+        replayed.keepsFrom = Math.min(replayed.keepsFrom, batch.baseLamport);
       const appended = this.#appended.get(`${batch.baseIndex} ${batch.crc}`);
       if (!appended) continue;
       for (const write of appended.writes) replayed.apply(write, appended.at, this.#now());
@@ -111,23 +122,23 @@ export class StreamLedger {
   }
 
   /** I26 */
-  checkTable(node: NodeId, { table, commitIndex }: Pick<StreamsView, 'table' | 'commitIndex'>): void {
+  checkTable(whose: string, { table, commitIndex }: Pick<StreamsView, 'table' | 'commitIndex'>): void {
     // A node's table may be a few events ahead of the commits that it has announced.
     if (commitIndex > (this.#invariants.committedLog.at(-1)?.endIndex ?? 0)) return;
-    const expected = this.committed.tables.findLast(({ index }) => index <= commitIndex)?.contents ?? '';
+    const expected = this.committed.tables.findLast(({ index }) => index <= commitIndex)?.contents ?? '{}';
     const found = describe(table as StreamTable);
-    if (found === expected) return;
+    // The rows of a draft have not been encoded, so their fields may be in another order.
+    if (found === expected || isDeepStrictEqual(JSON.parse(found), JSON.parse(expected))) return;
     const from = Math.max(0, [...found].findIndex((letter, i) => letter !== expected[i]) - 40);
     const [has, needs] = [found, expected].map((contents) => `…${contents.slice(from, from + 120)}…`);
-    this.#invariants.report(
-      'I26',
-      `at commit ${commitIndex}, the table of node ${node} has ${has} instead of ${needs}`,
-    );
+    this.#invariants.report('I26', `at commit ${commitIndex}, ${whose} has ${has} instead of ${needs}`);
   }
 
-  /** I27. `read` is what the node returned for the whole of a kept stream, up to `tail`. */
-  checkKept(node: NodeId, id: StreamId, tail: Lamport, read: readonly StreamMessage[] | 'gone'): void {
-    const expected = this.committed.messages.get(id)?.filter(({ offset }) => offset <= tail) ?? [];
+  /** I27. `read` is what the node returned for the whole of a stream that was kept at its commit `asOf`. */
+  checkKept(node: NodeId, { id, after, tail, asOf }: WholeRead, read: readonly StreamMessage[] | 'gone'): void {
+    const { messages, lifetimes } = this.committed;
+    if (read === 'gone' && (lifetimes.releasedAt.get(id) ?? 0) > asOf) return;
+    const expected = messages.get(id)?.filter(({ offset }) => offset > after && offset <= tail) ?? [];
     this.#invariants.check(
       JSON.stringify(read) === JSON.stringify(expected),
       'I27',

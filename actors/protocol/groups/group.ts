@@ -1,0 +1,176 @@
+/**
+ * A consumer group, with what follows from its positions: its lag, and the streams that it can lease.
+ *
+ * A group may lag on millions of streams, so it *tracks* only some thousand in memory, and counts the others. A sweep over its streams
+ * finds those when there is room again. A stream with a lease, a back-off, a pause or a replayed letter is always tracked.
+ */
+import type { StreamSizes } from '../streams/limits.ts';
+import { atTailOf, type Stream } from '../streams/packing.ts';
+import type { StreamId } from '../streams/rows.ts';
+import { type NameRange, nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
+import { Letters, type LettersRow } from './letters.ts';
+import { ReadyQueue } from './readyQueue.ts';
+import { deadLettersOf, type GroupRow, type Position, startOf } from './rows.ts';
+
+const nothingReady = new ReadyQueue();
+
+export class Group {
+  row: GroupRow;
+  /** If set, the group has no positions in the streams that nobody has written to since its creation, and is at their tails. */
+  isFromNow = false;
+  letters: Letters;
+  readonly #streams: StreamMap;
+  readonly #sizes: StreamSizes;
+  readonly #deadLetters: string;
+  readonly #held: Map<StreamId, Position>;
+  readonly #lags: Map<StreamId, number>;
+  readonly #ready: ReadyQueue;
+  readonly #counts = { lag: 0, untracked: 0, leased: 0, backingOff: 0, postponed: 0, paused: 0 };
+  #unswept: NameRange | null = null;
+
+  /** With `source`, this is a copy of that group. */
+  constructor(row: GroupRow, streams: StreamMap, sizes: StreamSizes, source?: Group) {
+    this.row = row;
+    this.#streams = streams;
+    this.#sizes = sizes;
+    this.#deadLetters = deadLettersOf(row.name);
+    this.#held = new Map(source?.held);
+    this.#lags = new Map(source?.lags);
+    this.#ready = new ReadyQueue(source ? source.#ready : undefined);
+    this.letters = new Letters(source?.letters.row);
+    if (!source) return;
+    this.isFromNow = source.isFromNow;
+    this.#counts = { ...source.#counts };
+  }
+
+  /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
+  get lag(): number {
+    return this.#counts.lag + this.letters.replaying;
+  }
+  get leased(): number {
+    return this.#counts.leased;
+  }
+  get backingOff(): number {
+    return this.#counts.backingOff;
+  }
+  /** How many of the streams that back off are waiting for the archive. */
+  get postponed(): number {
+    return this.#counts.postponed;
+  }
+  get pausedStreams(): number {
+    return this.#counts.paused;
+  }
+  /** The positions that have a lease, a back-off or a pause. */
+  get held(): ReadonlyMap<StreamId, Position> {
+    return this.#held;
+  }
+  /** The lag of each tracked stream. */
+  get lags(): ReadonlyMap<StreamId, number> {
+    return this.#lags;
+  }
+  /** The tracked streams that have unacknowledged messages, and are not held. */
+  get ready(): Omit<ReadyQueue, 'add' | 'remove'> {
+    return this.row.isPaused ? nothingReady : this.#ready;
+  }
+  /** The number of such streams, tracked or not. */
+  get readyCount(): number {
+    return this.row.isPaused ? 0 : this.#ready.size + this.#counts.untracked;
+  }
+  get #range(): NameRange {
+    const { streams } = this.row;
+    return streams.endsWith('*') ? rangeBelow(streams.slice(0, -1)) : { low: streams, high: nextAfter(streams) };
+  }
+
+  positionIn(id: StreamId): Position {
+    const stream = this.#held.has(id) ? undefined : this.#streams.get(id);
+    return this.#held.get(id) ?? (stream && this.positionOf(stream)) ?? startOf(this.row.id, id);
+  }
+  /** Undefined if the group is still at the stream's start. */
+  positionOf({ row, positions }: Stream): Position | undefined {
+    const { id } = this.row;
+    for (const position of positions) if (position.group === id) return position;
+    const isPassed = this.isFromNow && row.count > 0 && row.tail < id && !row.isDeleted;
+    return isPassed && row.name !== this.#deadLetters ? atTailOf(id, row) : undefined;
+  }
+  lagOf(stream: Stream): number {
+    return this.#ownLagOf(stream, this.positionOf(stream)) + (this.letters.lanes.get(stream.row.id)?.size ?? 0);
+  }
+  #ownLagOf({ row }: Stream, position: Position | undefined): number {
+    return row.isDeleted || row.name === this.#deadLetters ? 0 : row.count - (position?.count ?? 0);
+  }
+
+  /** Counts the lag of a new group, without reading its streams. */
+  begin(isFromNow: boolean): void {
+    this.isFromNow = isFromNow;
+    if (isFromNow) return;
+    const { count, withMessages } = this.#streams.totalsOf(this.#range);
+    Object.assign(this.#counts, { lag: count, untracked: withMessages });
+    this.sweep();
+  }
+  /** Counts the lag of a group that a starting node finds in a checkpoint. */
+  recount(): void {
+    for (const stream of [...this.#streams.within(this.#range)]) this.changed(undefined, stream);
+  }
+
+  get needsSweep(): boolean {
+    return this.#counts.untracked > 0 && this.#ready.size < this.#sizes.readyStreams;
+  }
+  /** Takes one step, if there is room to track more streams. */
+  sweep(): void {
+    if (!this.needsSweep) return;
+    const { streams, rest } = this.#streams.step(this.#unswept ?? this.#range, this.#sizes.sweepRows);
+    this.#unswept = rest;
+    const untracked = streams.filter((stream) => this.lagOf(stream) > 0 && !this.#lags.has(stream.row.id));
+    for (const stream of untracked.sort((a, b) => a.row.id - b.row.id)) this.changed(stream, stream, true);
+  }
+
+  /** Call this for every change to one of its streams, or to the letters that wait in it. */
+  changed(before: Stream | undefined, after: Stream | undefined, mustTrack = false): void {
+    const [counts, { id }] = [this.#counts, (after ?? (before as Stream)).row];
+    const position = after && this.positionOf(after);
+    const [lagBefore, own] = [
+      before ? this.#ownLagOf(before, this.positionOf(before)) : 0,
+      after ? this.#ownLagOf(after, position) : 0,
+    ];
+    counts.lag += own - lagBefore;
+    if (lagBefore > 0 && !this.#lags.has(id)) counts.untracked--;
+
+    const isHeld = !!position && (!!position.lease || !!position.isBackingOff || position.isPaused);
+    this.#countHeld(this.#held.get(id), -1);
+    if (isHeld) this.#countHeld(position, 1);
+    if (isHeld) this.#held.set(id, position);
+    else this.#held.delete(id);
+
+    const lag = after && !after.row.isDeleted ? own + (this.letters.lanes.get(id)?.size ?? 0) : 0;
+    const hasRoom = this.#ready.size < this.#sizes.readyStreams || this.#ready.has(id);
+    const isTracked = lag > 0 && (hasRoom || mustTrack || isHeld || lag > own || !!position?.backoff);
+    if (isTracked) this.#lags.set(id, lag);
+    else this.#lags.delete(id);
+    if (lag > 0 && !isTracked) counts.untracked++;
+    if (isTracked && !isHeld) this.#ready.add(id, !!position?.backoff);
+    else this.#ready.remove(id);
+  }
+  #countHeld(position: Position | undefined, sign: 1 | -1): void {
+    if (position?.lease) this.#counts.leased += sign;
+    if (position?.isBackingOff) this.#counts.backingOff += sign;
+    if (position?.isBackingOff === 'forArchive') this.#counts.postponed += sign;
+    if (position?.isPaused) this.#counts.paused += sign;
+  }
+
+  take(letters: LettersRow): void {
+    this.#refresh(this.letters.take(letters));
+  }
+  replaceLetters(row?: LettersRow): void {
+    const lanes = [...this.letters.lanes.keys()];
+    this.letters = new Letters(row);
+    this.#refresh([...lanes, ...this.letters.lanes.keys()]);
+  }
+  /** Call this before a stream is deleted. */
+  forgetLettersOf(stream: StreamId): void {
+    if (stream === this.letters.stream) this.replaceLetters();
+    else this.letters.closeLane(stream);
+  }
+  #refresh(ids: readonly StreamId[]): void {
+    for (const stream of ids.flatMap((id) => this.#streams.get(id) ?? [])) this.changed(stream, stream);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Changes on top of a map that will later get the same ones. The leader sees its uncommitted writes this way, without a second copy of
+ * the committed table (R43). Each change has the Lamport time of its write, and is forgotten once the map below has caught up with it.
+ */
+import type { Lamport } from './epoch.ts';
+import { addTo, type Packing, type SortedMap } from './packedMap.ts';
+
+export class Changes<K, V> {
+  /** Oldest first. A deletion has no value. */
+  protected readonly changes = new Map<K, { readonly value: V | undefined; readonly at: Lamport }>();
+  #at: Lamport = 0;
+  #forgottenTo: Lamport = 0;
+
+  /** The next changes belong to the write at `at`, and the map below has all writes up to `appliedTo`. */
+  begin(at: Lamport, appliedTo: Lamport): void {
+    this.#at = at;
+    if (appliedTo === this.#forgottenTo) return;
+    this.#forgottenTo = appliedTo;
+    for (const [key, change] of this.changes) {
+      if (change.at > appliedTo) break;
+      this.changes.delete(key);
+    }
+  }
+
+  change(key: K, value: V | undefined): void {
+    this.changes.delete(key);
+    this.changes.set(key, { value, at: this.#at });
+  }
+  lookUp(key: K, below: { get(key: K): V | undefined }): V | undefined {
+    const change = this.changes.get(key);
+    return change ? change.value : below.get(key);
+  }
+}
+
+export class Overlay<V> extends Changes<string, V> implements SortedMap<string, V> {
+  readonly #below: SortedMap<string, V>;
+  readonly #packing: Packing<string, V>;
+
+  constructor(below: SortedMap<string, V>, packing: Packing<string, V>) {
+    super();
+    this.#below = below;
+    this.#packing = packing;
+  }
+
+  get(key: string): V | undefined {
+    return this.lookUp(key, this.#below);
+  }
+  set(value: V): void {
+    this.change(this.#packing.keyOf(value), value);
+  }
+  delete(key: string): void {
+    this.change(key, undefined);
+  }
+
+  *from(low: string): Iterable<V> {
+    const keys = [...this.changes].flatMap(([key, { value }]) => (value && key >= low ? key : [])).sort();
+    let next = 0;
+    for (const value of this.#below.from(low)) {
+      const key = this.#packing.keyOf(value);
+      while (next < keys.length && (keys[next] as string) <= key) yield this.get(keys[next++] as string) as V;
+      if (!this.changes.has(key)) yield value;
+    }
+    for (const key of keys.slice(next)) yield this.get(key) as V;
+  }
+
+  sum(low: string, high: string): number[] {
+    const sums = this.#below.sum(low, high);
+    for (const [key, { value }] of this.changes) {
+      if (key < low || key >= high) continue;
+      const before = this.#below.get(key);
+      if (before) addTo(sums, this.#packing.weigh?.(before), -1);
+      if (value) addTo(sums, this.#packing.weigh?.(value), 1);
+    }
+    return sums;
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * A sorted map that keeps its values encoded, so that millions of them take little memory and give the garbage collector no work.
+ *
+ * It is a list of pages, each a buffer with up to 128 values in the order of their keys. A lookup is two binary searches, and decodes
+ * one value. Pages change in place, unless a snapshot shares them.
+ */
+import { ByteReader, ByteWriter } from './formats/bytes.ts';
+
+export interface Packing<K, V> {
+  keyOf(value: V): K;
+  /** Reads the key of the encoded value that begins at `at`. */
+  keyAt(bytes: Buffer, at: number): K;
+  write(out: ByteWriter, value: V): void;
+  read(from: ByteReader): V;
+  /** The numbers that `sum` adds up. */
+  weigh?(value: V): readonly number[];
+}
+
+/** What `PackedMap` and `Overlay` have in common. */
+export interface SortedMap<K, V> {
+  get(key: K): V | undefined;
+  set(value: V): void;
+  delete(key: K): void;
+  /** The values from this key on. The map must not change while they are being read. */
+  from(key: K): Iterable<V>;
+  /** The number of values from `low` up to but not including `high`, followed by the sums of their weights. */
+  sum(low: K, high: K): number[];
+}
+
+const maxValues = 128;
+const maxBytes = 16 * 1024;
+/** A page is dissolved when it is down to an eighth of both limits. */
+const minShare = 1 / 8;
+
+export function addTo(sums: number[], weights: readonly number[] | undefined, sign: 1 | -1): void {
+  sums[0] = (sums[0] ?? 0) + sign;
+  for (let i = 0; weights && i < weights.length; i++) sums[i + 1] = (sums[i + 1] ?? 0) + sign * (weights[i] as number);
+}
+
+class Page {
+  bytes: Buffer;
+  /** Value i lies between `starts[i]` and `starts[i + 1]`. */
+  readonly starts = new Uint32Array(maxValues + 2);
+  size = 0;
+  sums: number[] = [];
+  readonly number: number;
+  /** The number of snapshots that had been taken when this page was made. Later ones share it. */
+  readonly version: number;
+
+  constructor(number: number, version: number, capacity: number) {
+    this.number = number;
+    this.version = version;
+    this.bytes = Buffer.allocUnsafeSlow(capacity);
+  }
+
+  startOf(slot: number): number {
+    return this.starts[slot] as number;
+  }
+  get used(): number {
+    return this.startOf(this.size);
+  }
+
+  /** Removes `count` values at this slot, which is 0 or 1, and inserts one. */
+  splice(slot: number, count: number, value?: Buffer): void {
+    const { starts, used } = this;
+    const [begin, end] = [this.startOf(slot), this.startOf(slot + count)];
+    const [growth, added] = [(value?.length ?? 0) - (end - begin), (value ? 1 : 0) - count];
+    if (used + growth > this.bytes.length) this.resize(used + growth);
+    if (growth !== 0 && end < used) this.bytes.copyWithin(end + growth, end, used);
+    if (value) this.bytes.set(value, begin);
+    if (added !== 0) starts.copyWithin(slot + count + added, slot + count, this.size + 1);
+    this.size += added;
+    for (let i = slot + count + added; i <= this.size; i++) starts[i] = (starts[i] as number) + growth;
+  }
+  resize(needed: number): void {
+    const bytes = Buffer.allocUnsafeSlow(Math.ceil(needed * 1.25) + 64);
+    this.bytes.copy(bytes, 0, 0, this.used);
+    this.bytes = bytes;
+  }
+  /** Fills an empty page with the values of another, from this slot on. */
+  fill(source: Page, slot: number): void {
+    const begin = source.startOf(slot);
+    source.bytes.copy(this.bytes, 0, begin, source.used);
+    this.size = source.size - slot;
+    for (let i = 0; i <= this.size; i++) this.starts[i] = source.startOf(slot + i) - begin;
+  }
+}
+
+export class PackedMap<K extends string | number, V> implements SortedMap<K, V> {
+  readonly #packing: Packing<K, V>;
+  readonly #onPlaced: ((value: V, page: number) => void) | undefined;
+  #pages = [new Page(0, 0, 0)];
+  /** `#lows[i]` is the lowest key that belongs to page i + 1. */
+  #lows: K[] = [];
+  #byNumber: (Page | undefined)[] = [...this.#pages];
+  readonly #freeNumbers: number[] = [];
+  #snapshots = { taken: 0, open: 0 };
+  /** Where the last search ended: the page's place in the list, the slot, and whether the key is there. */
+  readonly #found = { key: undefined as K | undefined, at: 0, slot: 0, isThere: false };
+
+  /** `onPlaced` hears the number of each value's page whenever that changes, so that another index can point to it. */
+  constructor(packing: Packing<K, V>, onPlaced?: (value: V, page: number) => void) {
+    this.#packing = packing;
+    this.#onPlaced = onPlaced;
+  }
+
+  get(key: K): V | undefined {
+    const page = this.#search(key);
+    return this.#found.isThere ? this.#read(page, this.#found.slot) : undefined;
+  }
+
+  /** Whether the map has exactly this encoded value. */
+  holds(encoded: Buffer): boolean {
+    const page = this.#search(this.#packing.keyAt(encoded, 0));
+    const { slot, isThere } = this.#found;
+    return isThere && encoded.compare(page.bytes, page.startOf(slot), page.startOf(slot + 1)) === 0;
+  }
+
+  /** The first value in the page with this number whose encoding passes the test. */
+  find(number: number, test: (bytes: Buffer, at: number) => boolean): V | undefined {
+    const page = this.#byNumber[number];
+    for (let slot = 0; page && slot < page.size; slot++)
+      if (test(page.bytes, page.startOf(slot))) return this.#read(page, slot);
+    return undefined;
+  }
+
+  *from(key: K): Iterable<V> {
+    this.#search(key);
+    for (let { at, slot } = this.#found; at < this.#pages.length; at++, slot = 0)
+      for (const page = this.#pages[at] as Page; slot < page.size; slot++) yield this.#read(page, slot);
+  }
+
+  /** Only the pages at both ends are decoded. */
+  sum(low: K, high: K): number[] {
+    this.#search(low);
+    const first = { ...this.#found };
+    this.#search(high);
+    const last = this.#found;
+    const sums = [0];
+    for (let { at, slot } = first; at <= last.at; at++, slot = 0) {
+      const page = this.#pages[at] as Page;
+      const end = at === last.at ? last.slot : page.size;
+      if (slot === 0 && end === page.size) for (const [i, sum] of page.sums.entries()) sums[i] = (sums[i] ?? 0) + sum;
+      else for (; slot < end; slot++) addTo(sums, this.#weightsAt(page, slot), 1);
+    }
+    return sums;
+  }
+
+  set(value: V, encoded = this.encode(value)): void {
+    const page = this.#edit(this.#packing.keyOf(value));
+    const { at, slot, isThere } = this.#found;
+    if (isThere) addTo(page.sums, this.#weightsAt(page, slot), -1);
+    addTo(page.sums, this.#packing.weigh?.(value), 1);
+    page.splice(slot, isThere ? 1 : 0, encoded);
+    this.#found.isThere = true;
+    if (!isThere) this.#onPlaced?.(value, page.number);
+    if (page.size > maxValues || (page.used > maxBytes && page.size > 1)) this.#split(at, slot === page.size - 1);
+  }
+  encode(value: V): Buffer {
+    const out = new ByteWriter(128);
+    this.#packing.write(out, value);
+    return out.finish();
+  }
+
+  delete(key: K): void {
+    const page = this.#edit(key);
+    const { at, slot, isThere } = this.#found;
+    if (!isThere) return;
+    addTo(page.sums, this.#weightsAt(page, slot), -1);
+    page.splice(slot, 1);
+    this.#found.key = undefined;
+    if (page.size > maxValues * minShare || page.used > maxBytes * minShare || this.#pages.length === 1) return;
+    this.#pages.splice(at, 1);
+    this.#lows.splice(Math.max(0, at - 1), 1);
+    this.#byNumber[page.number] = undefined;
+    this.#freeNumbers.push(page.number);
+    for (let i = 0; i < page.size; i++) this.set(this.#read(page, i));
+  }
+
+  /** The map as it is now, for reading. Call `release` on it afterwards, or writers go on copying pages. */
+  snapshot(): PackedMap<K, V> {
+    const copy = new PackedMap(this.#packing);
+    [copy.#pages, copy.#lows] = [this.#pages.slice(), this.#lows.slice()];
+    copy.#snapshots = this.#snapshots;
+    this.#snapshots.taken++;
+    this.#snapshots.open++;
+    return copy;
+  }
+  release(): void {
+    this.#snapshots.open--;
+  }
+
+  #read(page: Page, slot: number): V {
+    return this.#packing.read(new ByteReader(page.bytes, page.startOf(slot)));
+  }
+  #weightsAt(page: Page, slot: number): readonly number[] | undefined {
+    return this.#packing.weigh?.(this.#read(page, slot));
+  }
+
+  #search(key: K): Page {
+    const found = this.#found;
+    if (key === found.key) return this.#pages[found.at] as Page;
+    // Keys often come in order, so the search begins where the previous one ended.
+    const low = this.#lows[Math.max(0, found.at - 1)];
+    const high = this.#lows[found.at];
+    const isNear =
+      found.at <= this.#lows.length && low !== undefined && key >= low && (high === undefined || key < high);
+    let at = isNear ? found.at : 0;
+    let lastAt = isNear ? found.at : this.#lows.length;
+    while (at < lastAt) {
+      const middle = (at + lastAt) >>> 1;
+      if (key < (this.#lows[middle] as K)) lastAt = middle;
+      else at = middle + 1;
+    }
+    const page = this.#pages[at] as Page;
+    let slot = 0;
+    let end = page.size;
+    let isThere = false;
+    let middle = at === found.at ? Math.min(found.slot + 1, end - 1) : end >>> 1;
+    for (; slot < end && !isThere; middle = (slot + end) >>> 1) {
+      const other = this.#packing.keyAt(page.bytes, page.startOf(middle));
+      isThere = key === other;
+      if (key < other) end = middle;
+      else slot = isThere ? middle : middle + 1;
+    }
+    found.key = key;
+    found.at = at;
+    found.slot = slot;
+    found.isThere = isThere;
+    return page;
+  }
+
+  #edit(key: K): Page {
+    const page = this.#search(key);
+    const { taken, open } = this.#snapshots;
+    if (open === 0 || page.version === taken) return page;
+    const copy = new Page(page.number, taken, page.bytes.length);
+    copy.fill(page, 0);
+    copy.sums = [...page.sums];
+    this.#byNumber[page.number] = copy;
+    this.#pages[this.#found.at] = copy;
+    return copy;
+  }
+
+  /** A page that has grown at its end stays nearly full, because the next keys will probably be higher still. */
+  #split(at: number, isAtEnd: boolean): void {
+    const page = this.#pages[at] as Page;
+    const slot = Math.max(page.size >> 1, isAtEnd ? page.size - 2 : 0);
+    const capacity = isAtEnd ? page.used : page.used - page.startOf(slot);
+    const next = new Page(this.#freeNumbers.pop() ?? this.#byNumber.length, this.#snapshots.taken, capacity);
+    next.fill(page, slot);
+    page.size = slot;
+    if (page.bytes.length > 1.3 * page.used) page.resize(page.used);
+    this.#byNumber[next.number] = next;
+    this.#pages.splice(at + 1, 0, next);
+    this.#lows.splice(at, 0, this.#packing.keyAt(next.bytes, 0));
+    this.#found.key = undefined;
+    const { weigh } = this.#packing;
+    for (let i = 0; i < next.size; i++) {
+      const value = weigh || this.#onPlaced ? this.#read(next, i) : undefined;
+      const weights = value && weigh?.(value);
+      addTo(page.sums, weights, -1);
+      addTo(next.sums, weights, 1);
+      if (value) this.#onPlaced?.(value, next.number);
+    }
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * The compact encoding of a stream's row with its positions. The table keeps it in memory, and checkpoints of format 6 hold it as it is.
+ *
+ *   name | id | flags | time | first, tail, count, bytes | the fields that the flags name | positions
+ *
+ * An order that two groups have handled takes about twenty bytes more than its name.
+ */
+import { ByteReader, type ByteWriter } from '../formats/bytes.ts';
+import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from '../groups/rows.ts';
+import type { Packing } from '../packedMap.ts';
+import {
+  isUsual,
+  type ProducerRow,
+  readCopy,
+  readList,
+  readProducerRow,
+  readSettings,
+  type StreamId,
+  type StreamRow,
+  uncut,
+  usualSettings,
+  writeCopy,
+  writeSettings,
+} from './rows.ts';
+
+/** A row, with the positions that groups have in the stream. */
+export interface Stream {
+  readonly row: StreamRow;
+  readonly positions: readonly Position[];
+}
+
+const flag = { keep: 1, isClosed: 2, hasSettings: 4, hasUse: 8, hasCopy: 16, hasCut: 32, isDeleted: 64, hasSeq: 128 };
+const hasOtherOffsets = 256;
+
+/** The position of a group that has handled all messages, and holds nothing else. */
+export const atTailOf = (group: number, { id, tail, count }: Pick<StreamRow, 'id' | 'tail' | 'count'>): Position =>
+  startOf(group, id, tail, count);
+const isAtTail = (position: Position, { tail, count }: StreamRow): boolean =>
+  position.offset === tail &&
+  position.count === count &&
+  position.failures + position.singleTo === 0 &&
+  position.error === null &&
+  !(position.lease || position.isBackingOff || position.backoff) &&
+  !(position.isPaused || position.isDead || position.letter);
+
+function write(out: ByteWriter, { row, positions }: Stream): void {
+  const { id, settings, first, tail, seq, copy, cut, usedAt } = row;
+  // Offsets are stored as distances, unless the stream is empty or a fork.
+  const base = first >= id && tail >= id ? id : 0;
+  const flags =
+    (isUsual(settings) ? (settings.keep ? flag.keep : 0) : flag.hasSettings) |
+    (row.isClosed ? flag.isClosed : 0) |
+    (row.isDeleted ? flag.isDeleted : 0) |
+    (usedAt > 0 ? flag.hasUse : 0) |
+    (copy ? flag.hasCopy : 0) |
+    (cut.count > 0 ? flag.hasCut : 0) |
+    (seq === null ? 0 : flag.hasSeq) |
+    (base === id ? 0 : hasOtherOffsets);
+  out.text(row.name).varint(id).varint(flags).varint(row.time);
+  out.varint(first - base).varint(tail - base);
+  out.varint(row.count).varint(row.bytes);
+  if (flags & flag.hasSettings) writeSettings(out, settings);
+  if (usedAt > 0) out.varint(usedAt);
+  if (copy) writeCopy(out, copy);
+  if (cut.count > 0) writePoint(out, cut);
+  if (seq !== null) out.text(seq);
+  out.varint(positions.length);
+  for (const position of positions)
+    if (isAtTail(position, row)) out.varint(position.group);
+    else writePosition(out.varint(0), position);
+}
+
+function read(from: ByteReader): Stream {
+  const name = from.text();
+  const id = from.varint();
+  const flags = from.varint();
+  const base = flags & hasOtherOffsets ? 0 : id;
+  const row = {
+    id,
+    name,
+    time: from.varint(),
+    first: base + from.varint(),
+    tail: base + from.varint(),
+    count: from.varint(),
+    bytes: from.varint(),
+    settings: flags & flag.hasSettings ? readSettings(from) : usualSettings[flags & flag.keep ? 'kept' : 'plain'],
+    usedAt: flags & flag.hasUse ? from.varint() : 0,
+    copy: flags & flag.hasCopy ? readCopy(from) : null,
+    cut: flags & flag.hasCut ? readPoint(from) : uncut,
+    seq: flags & flag.hasSeq ? from.text() : null,
+    isClosed: (flags & flag.isClosed) > 0,
+    isDeleted: (flags & flag.isDeleted) > 0,
+  };
+  const positions: Position[] = [];
+  for (let left = from.varint(); left > 0 && from.ok; left--) {
+    const group = from.varint();
+    positions.push(group > 0 ? atTailOf(group, row) : readPosition(from));
+  }
+  return { row, positions };
+}
+
+/** A text of up to 16 KiB has one or two bytes of length before it. */
+const textStartAt = (bytes: Buffer, at: number): number => at + ((bytes[at] as number) < 0x80 ? 1 : 2);
+function textEndAt(bytes: Buffer, at: number): number {
+  const low = bytes[at] as number;
+  return low < 0x80 ? at + 1 + low : at + 2 + (low & 0x7f) + 0x80 * (bytes[at + 1] as number);
+}
+export const textAt = (bytes: Buffer, at: number): string =>
+  bytes.toString('utf8', textStartAt(bytes, at), textEndAt(bytes, at));
+
+/** Reads the id without decoding the rest, because a search by id tries a whole page. */
+export function idAt(bytes: Buffer, at: number): StreamId {
+  let id = 0;
+  for (let i = textEndAt(bytes, at), scale = 1; ; i++, scale *= 0x80) {
+    const byte = bytes[i] as number;
+    id += (byte & 0x7f) * scale;
+    if (byte < 0x80) return id;
+  }
+}
+
+export const streamPacking: Packing<string, Stream> = {
+  keyOf: ({ row }) => row.name,
+  keyAt: textAt,
+  write,
+  read,
+  weigh: ({ row: { isDeleted, count, cut, bytes } }) =>
+    isDeleted ? [0, 0, 0, 0, 0] : [1, count > 0 ? 1 : 0, count, cut.count, bytes],
+};
+
+interface PackedStream {
+  readonly encoded: Buffer;
+  readonly producers: readonly ProducerRow[];
+  decode(): Stream;
+}
+
+/** The streams in a part of a checkpoint of format 6, each with its producers. */
+export function* packedIn(packed: Buffer): Iterable<PackedStream> {
+  for (const from = new ByteReader(packed); from.left > 0; ) {
+    const [encoded, producers] = [from.bytes(), readList(from, readProducerRow)];
+    if (!from.ok) throw new Error('a checkpoint holds a malformed stream');
+    yield { encoded, producers, decode: () => streamPacking.read(new ByteReader(encoded)) };
+  }
+}

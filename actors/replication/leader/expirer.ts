@@ -1,0 +1,64 @@
+/**
+ * Runs the stream clock at the leader, and tells `Expiry` what is logged (R47).
+ *
+ * The clock goes on from the newest reading in the log, counted from the moment when this node saw that committed. A node that
+ * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream can expire.
+ */
+import { Expiry } from '../../protocol/streams/expiry.ts';
+import type { Operation } from '../../protocol/streams/operations.ts';
+import type { StreamRow } from '../../protocol/streams/rows.ts';
+import type { StreamTable } from '../../protocol/streams/table.ts';
+import type { Core } from '../core.ts';
+
+/** A restart of all nodes forgets at most an eighth of the leader's term, within these bounds. */
+const tick = { shareOfTerm: 1 / 8, minMs: 1_000, maxMs: 600_000 };
+
+export class Expirer {
+  /** Whether the log format has a place for the clock. */
+  readonly isLogged: boolean;
+  readonly #core: Core;
+  readonly #table: StreamTable;
+  readonly #expiry: Expiry;
+  readonly #origin: number;
+  readonly #firstReading: number;
+
+  constructor(core: Core, table: StreamTable, isLogged: boolean) {
+    this.isLogged = isLogged;
+    this.#core = core;
+    this.#table = table;
+    this.#expiry = new Expiry(table, core.streamSizes.sweepRows, isLogged);
+    this.#origin = table.clock > 0 ? core.streamClockSeenAt - table.clock : core.clock.now();
+    this.#firstReading = this.clock;
+  }
+
+  get clock(): number {
+    return Math.max(1, Math.floor(this.#core.clock.now() - this.#origin));
+  }
+  get #clocks(): { readonly clock: number; readonly wallNow: number } {
+    return { clock: this.clock, wallNow: this.#core.wallClock.now() };
+  }
+
+  get needsTick(): boolean {
+    if (!this.isLogged || this.#table.expiring === 0) return false;
+    const everyMs = Math.min(tick.maxMs, Math.max(tick.minMs, (this.clock - this.#firstReading) * tick.shareOfTerm));
+    return this.clock - this.#table.clock >= everyMs;
+  }
+  get isDue(): boolean {
+    return this.#expiry.isDue(this.clock) || this.needsTick;
+  }
+
+  takeExpired(max: number): StreamRow[] {
+    return this.#expiry.takeExpired(this.#clocks, max);
+  }
+
+  /** Call this after the operation has been applied. */
+  logged(head: Operation): void {
+    if (head.kind === 'delete') return this.#expiry.deleted(head.id);
+    if (this.#table.expiring === 0) return;
+    // An append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
+    const isUse = head.kind === 'append' || head.kind === 'touch';
+    const isNews = head.kind === 'change' || (isUse && (!this.isLogged || ('settings' in head && head.settings)));
+    const row = isNews ? this.#table.get(head.id) : undefined;
+    if (row) this.#expiry.used(row, this.#clocks);
+  }
+}

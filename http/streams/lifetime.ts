@@ -1,0 +1,135 @@
+/** The calls that decide how long messages stay: `PATCH /v1/stream/NAME`, `POST /v1/truncate` and `POST /v1/delete` (R77). */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { StreamsView } from '../../actors/facade.ts';
+import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
+import { formatOfTimers, maxTextBytes, nameError, streamSizes } from '../../actors/protocol/streams/limits.ts';
+import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import { refuse, sendJson } from '../answer/answer.ts';
+import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import { requireRights } from '../auth/routeRights.ts';
+import { isTtl, ttlRule } from '../request/appends.ts';
+import { checkedJson, parsed } from '../request/json.ts';
+import { parseOffset } from '../request/offsets.ts';
+import { type Call, callOf } from '../request/writes.ts';
+import { answer, type FailureReason, failureOf } from './answers.ts';
+import { submit, type WriteNeeds, write } from './calls.ts';
+import { messagesBefore } from './scrollback.ts';
+import { rowIn, viewAt } from './views.ts';
+
+/** One call to delete by prefix ends after a step that reaches either of these numbers of streams. */
+const deleteLimits = { examined: 100_000, deleted: 1_000 } as const;
+
+const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
+
+/** Reads a call whose body is an object with no other fields than these. If that fails, it answers the client. */
+async function callWith(edge: WriteNeeds, ctx: Exchange, names: readonly string[]) {
+  const call = await callOf(edge, ctx);
+  if (!call) return undefined;
+  const json = checkedJson(call.body);
+  if (json instanceof HttpError) return void refuse(ctx, json);
+  const fields = parsed(json) as Readonly<Record<string, unknown>>;
+  if (json.trimStart().startsWith('{') && Object.keys(fields).every((name) => names.includes(name)))
+    return { call, fields };
+  return void refuse(ctx, invalid(`the body must be an object with no other fields than ${names.join(', ')}`));
+}
+
+async function carryOut(edge: WriteNeeds, ctx: Exchange, head: StreamRequest, call: Call): Promise<void> {
+  const result = await submit(edge, ctx, [{ head, messages: [] }], call);
+  if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, result.head.name));
+  else if (result) answer(ctx, 204, {});
+}
+
+export async function patchStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
+  const given = await callWith(edge, ctx, ['keep', 'ttl_seconds']);
+  if (!given) return;
+  const { keep, ttl_seconds: seconds } = given.fields;
+  if (keep === undefined && seconds === undefined) return refuse(ctx, invalid('give "keep", "ttl_seconds" or both'));
+  if (keep !== undefined && typeof keep !== 'boolean') return refuse(ctx, invalid('"keep" must be true or false'));
+  if (seconds !== undefined && !isTtl(seconds)) return refuse(ctx, invalid(ttlRule));
+  const ttl = seconds === undefined ? null : { seconds };
+  await carryOut(edge, ctx, { kind: 'change', name, keep: keep ?? null, ttl }, given.call);
+}
+
+export async function postTruncate(edge: WriteNeeds, ctx: Exchange): Promise<void> {
+  const given = await callWith(edge, ctx, ['stream', 'before']);
+  if (!given) return;
+  const { call, fields } = given;
+  const { stream: name } = fields;
+  if (typeof name !== 'string' || nameError(name)) return refuse(ctx, invalid('"stream" must be the name of a stream'));
+  const before =
+    fields.before === 'now' ? 'now' : typeof fields.before === 'string' ? parseOffset(fields.before) : undefined;
+  if (before === undefined) return refuse(ctx, invalid('"before" must be "now" or an offset from an earlier response'));
+  const view =
+    requireRights(edge, ctx, [`write=${name}`]) ??
+    (await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true }));
+  if (view instanceof HttpError) return refuse(ctx, view);
+  if (before !== 'now' && before > view.commit)
+    return refuse(ctx, invalid('the log has not reached the offset "before"'));
+  const row = rowIn(view, name);
+  if (row instanceof HttpError) return refuse(ctx, row);
+  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(call.timeoutMs));
+  const found =
+    before === 'now' || before > row.tail
+      ? [{ offset: row.tail, count: row.count }]
+      : await messagesBefore(streams, view, row, before, 1);
+  // If the earlier messages are gone already, the write changes nothing.
+  if (found instanceof HttpError && found.code !== 'OFFSET_GONE') return refuse(ctx, found);
+  const [{ offset, count } = row.cut] = found instanceof HttpError ? [] : found;
+  await carryOut(edge, ctx, { kind: 'truncate', name, id: row.id, cut: { offset, count } }, call);
+}
+
+/** Each stream is deleted by a write of its own. After an error some may be gone, and a repeat deletes the rest. */
+export async function postDelete(edge: WriteNeeds, ctx: Exchange): Promise<void> {
+  const given = await callWith(edge, ctx, ['prefix', 'idle_ms', 'from', 'dry_run']);
+  if (!given) return;
+  const { call, fields } = given;
+  const { prefix, idle_ms: idleMs = 0, from = '', dry_run: isDry = false } = fields;
+  if (typeof prefix !== 'string' || prefix === '' || prefix.includes('*') || Buffer.byteLength(prefix) > maxTextBytes)
+    return refuse(ctx, invalid('"prefix" must be the beginning of stream names, such as "orders/", without "*"'));
+  if (!isTtl(idleMs) || idleMs === null)
+    return refuse(ctx, invalid('"idle_ms" must be a whole number of milliseconds'));
+  if (typeof from !== 'string') return refuse(ctx, invalid('"from" must be the "next" of the previous answer'));
+  if (typeof isDry !== 'boolean') return refuse(ctx, invalid('"dry_run" must be true or false'));
+  const view =
+    requireRights(edge, ctx, [`write:${prefix}`]) ??
+    requireRights(edge, ctx, [`read:${prefix}`]) ??
+    (await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true }));
+  if (view instanceof HttpError) return refuse(ctx, view);
+  const isForIdle = fields.idle_ms !== undefined;
+  if (isForIdle && view.format < formatOfTimers)
+    return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
+  const idleSince = isForIdle ? Math.max(1, Math.floor(view.wallClock.now()) - idleMs) : 0;
+  const range = { ...rangeBelow(prefix), low: from > prefix ? from : prefix };
+  const { names, next } = await chosenIn(view, range, idleSince, isDry ? deleteLimits.examined : deleteLimits.deleted);
+  if (isDry) return sendJson(ctx, 200, { streams: names.length, next }, ['Lamport-Time', `${view.commit}`]);
+  const results = await Promise.all(
+    names.map((name) => write(edge, [{ head: { kind: 'delete', name, idleSince }, messages: [] }], call)),
+  );
+  const done = results.flatMap((result) =>
+    result instanceof HttpError || result.head?.kind === 'refused' ? [] : result,
+  );
+  const error = results.find((result) => result instanceof HttpError);
+  if (error) {
+    const detail = `${error.detail}; ${done.length} of ${names.length} streams are known to be deleted`;
+    return refuse(ctx, new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
+  }
+  const token = Math.max(view.commit, ...done.map((result) => result.token));
+  sendJson(ctx, 200, { streams: done.length, next }, ['Lamport-Time', `${token}`]);
+}
+
+/** The names of the first streams to delete, and the name at which the next call goes on. */
+async function chosenIn({ table }: StreamsView, range: NameRange, idleSince: number, wanted: number) {
+  const names: string[] = [];
+  let left: NameRange | null = range;
+  for (let seen = 0; left && seen < deleteLimits.examined && names.length < wanted; seen += streamSizes.sweepRows) {
+    const { streams, rest } = table.streams.step(left, streamSizes.sweepRows);
+    for (const stream of streams)
+      if (!stream.row.isDeleted && (idleSince === 0 || isIdle(table, stream, idleSince))) names.push(stream.row.name);
+    left = rest;
+    await nextTurn();
+  }
+  return { names, next: left?.low ?? null };
+}
