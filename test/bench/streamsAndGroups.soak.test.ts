@@ -39,21 +39,20 @@ async function eachRecordsFigures(system: System, names: readonly string[]): Pro
   assert.equal([...new Set(book.measured().rows.map(({ scenario }) => scenario))], names);
 }
 
-// `stream-table` comes first, because it needs a node without streams.
 Scenarios('each scenario for streams records its figures', () =>
-  eachRecordsFigures(oneNode, [
-    'stream-table',
-    'stream-appends',
-    'stream-conditional',
-    'stream-readers',
-    'stream-cold',
-  ]),
+  eachRecordsFigures(oneNode, ['stream-appends', 'stream-conditional', 'stream-readers', 'stream-cold']),
 );
 
 // `group-failover` comes last, because it leaves a node dead.
 Scenarios('each scenario for groups records its figures', () => {
   const start = (folder: string) => startOurs(folder, { env: { ...longTimeouts, STABLE_MS: '0' } });
-  return eachRecordsFigures({ ...ours, start }, ['application', 'group-wake', 'replica-start', 'group-failover']);
+  return eachRecordsFigures({ ...ours, start }, [
+    'stream-table',
+    'application',
+    'group-wake',
+    'replica-start',
+    'group-failover',
+  ]);
 });
 
 Scenarios.run();

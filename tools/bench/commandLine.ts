@@ -63,7 +63,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
-  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), stream-table and page (100,000)
+  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000) and archive (300)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
@@ -111,7 +111,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const seconds = given.number('seconds', 'a number from 0.1 to 3600', (n) => n >= 0.1 && n <= 3_600);
   const warm = given.number('warm', 'a number from 0.1 to 60', (n) => n >= 0.1 && n <= 60);
   const messages = given.integer('messages', { min: 10_000, max: 1e9 });
-  const streams = given.integer('streams', { min: 10, max: 100_000 });
+  const streams = given.integer('streams', { min: 10, max: 5_000_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
   const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
   const clients = given.text('clients')?.split(',').map(Number) ?? [1, 16, 64, 256];

@@ -121,6 +121,11 @@ function readAll(at: Endpoint): Promise<number> {
   });
 }
 
+/** A node with millions of streams takes long to start. One that has exited is reported by the wait after this one. */
+const startMs = 600_000;
+const hasStarted = async (node: RealNode): Promise<true | undefined> =>
+  !node.running || (await node.health())?.status === 200 || undefined;
+
 /** Exposes the cluster for scenarios that only apply to this log. */
 export interface OwnRunning extends Running {
   readonly cluster: RealCluster;
@@ -137,6 +142,7 @@ export async function startOurs(
   const cluster = await RealCluster.plan({ ...options, env, parent: folder });
   prepare?.(cluster);
   const inOrder = async (): Promise<void> => {
+    for (const node of cluster.nodes) await until(`node ${node.id} to start`, () => hasStarted(node), startMs);
     await cluster.ready();
     await cluster.leads(best ?? Math.max(...cluster.ids), 30_000);
   };
@@ -174,13 +180,19 @@ export async function startOurs(
       await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
       const beganAt = performance.now();
       cluster.start();
-      await until('a write to succeed', async () => {
-        for (const node of cluster.nodes) {
-          const answer = await node.call('/', { body: '{"message":"again"}', withinMs: 20_000 }).catch(() => undefined);
-          if (answer?.status === 200) return true;
-        }
-        return undefined;
-      });
+      await until(
+        'a write to succeed',
+        async () => {
+          for (const node of cluster.nodes) {
+            const answer = await node
+              .call('/', { body: '{"message":"again"}', withinMs: 20_000 })
+              .catch(() => undefined);
+            if (answer?.status === 200) return true;
+          }
+          return undefined;
+        },
+        startMs,
+      );
       const ms = performance.now() - beganAt;
       await inOrder();
       return ms;

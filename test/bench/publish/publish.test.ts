@@ -53,7 +53,7 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
   const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
   const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
   const page = pagesOf(missed, read)['docs/speed.md']!;
-  assert.match(page, '| 100,000 streams: extra start time | 3,000 ms |\n');
+  assert.match(page, '| a million streams: extra start time | 3,000 ms |\n');
   assert.match(page, '- `stream-table` **failed** a check: some writes failed');
   assert.not.match(page, 'too slow');
   assert.equal(faultsOf('stream-table', missed), []);

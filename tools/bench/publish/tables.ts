@@ -169,8 +169,8 @@ function streams(sheet: Sheet): string {
     ['`POST /` in the same run as the appends', appends('ours-http')],
     ["appends at the protocol's reference server", appends('reference')],
     ...valuesOf(sheet, 'stream-table', [
-      ['100,000 streams: extra memory after a restart', 'memoryMiB', 'MiB'],
-      ['100,000 streams: extra start time', 'startMs', 'ms'],
+      ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
+      ['a million streams: extra start time', 'startMs', 'ms'],
     ]),
   ]);
   return `${tableOf(sheet, streamRows)}\n\n${more}`;

@@ -1,92 +1,159 @@
 /**
- * Measures the memory and start time that streams cost. Three single nodes hold no streams, a tenth of them and all of them, with
- * one message each, and are restarted in turns. A single node leads, and a leader needs more memory than a follower.
+ * Measures what streams cost. One cluster grows to a fiftieth, a fifth and all of them, and is compared with an empty one at each size.
+ * Each stream has a name of 43 bytes and one message, and two groups start at their tails.
  */
-import { median } from '../book.ts';
-import { oneNode, ours } from '../ours.ts';
-import { VerdictBuilder } from '../own.ts';
-import { inTurns, pause, type Stage, textBytes, times, words } from '../stage.ts';
-import { type Endpoint, type Running, textOf } from '../systems.ts';
+import { until } from '../../../test/support/realCluster.ts';
+import { median, type Row } from '../book.ts';
+import { type OwnRunning, ours, startOurs } from '../ours.ts';
+import { elections, VerdictBuilder } from '../own.ts';
+import { ourShop } from '../shop/ourShop.ts';
+import { Counter, inParallel, orderOf } from '../shop/shop.ts';
+import { inTurns, pause, type Stage, times, words } from '../stage.ts';
+import type { Endpoint } from '../systems.ts';
 import { residentMiB } from '../usage.ts';
-import { forEach, listStreams, readTexts, request } from './calls.ts';
-import { bodyOf, roomOf } from './ways.ts';
+import { forEach, request } from './calls.ts';
 
 const scenario = 'stream-table';
-const costs = [
-  { key: 'memoryMiB', name: 'memory after a restart', unit: 'MiB', limit: 100 },
-  { key: 'startMs', name: 'time to the first write', unit: 'ms', limit: 2_000 },
-] as const;
+const nameOf = (i: number): string =>
+  `orders/${(Math.imul(i, 2654435761) >>> 0).toString(16).padStart(8, '0')}-0000-4000-8000-000000000000`;
+const leaderOf = async (running: OwnRunning): Promise<Endpoint> => (await running.endpoints()).leader;
+const memoryOf = (running: OwnRunning): number => Math.max(...running.processes().map(({ pid }) => residentMiB(pid)));
 
-interface Subject {
-  readonly streams: number;
-  readonly running: Running;
-  readonly at: Endpoint;
-}
-
-const memoryOf = ({ running }: Subject): number => residentMiB(running.processes()[0]!.pid);
-
-const create = ({ at, streams }: Subject): Promise<void> =>
-  forEach(times(Math.ceil(streams / 100)), (part) => {
-    const indexes = times(Math.min(100, streams - 100 * part)).map((i) => 100 * part + i);
-    const list = indexes.map((i) => `{"stream":"${roomOf(i)}","expected":"-1","values":[${bodyOf(i, textBytes)}]}`);
+async function grow(at: Endpoint, from: number, to: number): Promise<void> {
+  const create = (part: number): Promise<string> => {
+    const first = from + 100 * part;
+    const list = times(Math.min(100, to - first)).map((i) => `{"stream":"${nameOf(first + i)}","values":[${i}]}`);
     return request(at, 'POST', '/v1/append', `{"appends":[${list}]}`);
-  });
-
-/** Checks that all streams are listed, and reads up to a hundred of them. */
-async function verify({ at, streams }: Subject): Promise<void> {
-  const listed = (await listStreams(at, '')).length;
-  if (listed !== streams) throw new Error(`the node lists ${words(listed)} streams instead of ${words(streams)}`);
-  for (let i = streams - 1; i >= 0; i -= Math.ceil(streams / 100))
-    if ((await readTexts(at, roomOf(i))).join() !== textOf(i, textBytes))
-      throw new Error(`${roomOf(i)} does not hold the message that was written to it`);
+  };
+  await forEach(times(Math.ceil((to - from) / 100)), create, 4);
 }
+
+/** All the work that goes through the whole table. The trim writes a checkpoint. */
+async function useAll(at: Endpoint, streams: number): Promise<void> {
+  const listing = await fetch(`http://${at.host}:${at.port}/v1/streams?prefix=orders/&limit=${streams + 1}`);
+  let listed = 0;
+  for await (const piece of listing.body ?? [])
+    for (let i = piece.indexOf(10); i >= 0; i = piece.indexOf(10, i + 1)) listed++;
+  if (listed !== streams) throw new Error(`the node lists ${words(listed)} streams instead of ${words(streams)}`);
+  for (const path of ['/v1/streams?delimiter=/', '/v1/streams?prefix=orders/&delimiter=/', '/metrics'])
+    await request(at, 'GET', path);
+  await request(at, 'PUT', '/v1/groups/all', '{"streams":"orders/*"}');
+  const { lag } = JSON.parse(await request(at, 'GET', '/v1/groups/all'));
+  if (lag !== streams) throw new Error(`a new group lags by ${words(lag)} messages instead of ${words(streams)}`);
+  await request(at, 'POST', '/v1/groups/all/claim', '{}');
+  await request(at, 'DELETE', '/v1/groups/all');
+  for (const group of [`billing${streams}`, `shipping${streams}`])
+    await request(at, 'PUT', `/v1/groups/${group}`, '{"streams":"orders/*","from":"now"}');
+  await request(at, 'POST', '/', '{"message":"the old start"}');
+  const { id } = JSON.parse(await request(at, 'POST', '/', '{"message":"the new start"}'));
+  // The call gives up waiting before a long trim is done.
+  const trim = () => request(at, 'PATCH', '/cluster', `{"first_id":${id}}`).catch(() => undefined);
+  await until('the trim', trim, 300_000);
+}
+
+/** The longest that any node takes to answer a trivial request while `work` runs. */
+async function longestPause({ cluster }: OwnRunning, work: Promise<void>): Promise<number> {
+  let [isOver, longest] = [false, 0];
+  const probes = cluster.nodes.map(async (node) => {
+    for (; !isOver; await pause(10)) {
+      const began = performance.now();
+      await node.call('/health/live');
+      longest = Math.max(longest, performance.now() - began);
+    }
+  });
+  await Promise.all([work.finally(() => (isOver = true)), ...probes]);
+  return longest;
+}
+
+let turns = 0;
+async function rates(running: OwnRunning, count: number) {
+  const shop = await ourShop([await leaderOf(running)]);
+  const books = await shop.open(`many${++turns}`);
+  const began = performance.now();
+  await inParallel(64, count, (id) => books.place(orderOf(id)));
+  const placed = performance.now();
+  const jobs = new Counter();
+  const billing = await books.bill(64, () => jobs.add());
+  await jobs.reach(count);
+  await billing.invoiced(count);
+  const billed = performance.now();
+  await billing.stop();
+  await books.remove(count);
+  await shop.close();
+  return { placing: (1000 * count) / (placed - began), billing: (1000 * count) / (billed - placed) };
+}
+
+async function restarts(running: OwnRunning, warmMs: number) {
+  const startMs = await running.reopen!();
+  await pause(warmMs);
+  const memoryMiB = memoryOf(running);
+  const [survivor] = (await running.endpoints()).others;
+  const began = performance.now();
+  await running.crashLeader!();
+  await until('a write', () =>
+    request(survivor!, 'POST', '/v1/append', '{"appends":[{"stream":"gap","values":[1]}]}').catch(() => undefined),
+  );
+  const gapMs = performance.now() - began;
+  await running.mend!();
+  return { startMs, memoryMiB, gapMs };
+}
+
+const figures = {
+  memoryMiB: ['extra memory after a restart', 'MiB', { most: 200 }],
+  startMs: ['extra start time', 'ms', { most: 2_000 }],
+  gapMs: ['gap when the leader is killed, as a share of the empty cluster', '%', { most: 150 }],
+  placing: ['placing orders, as a share of the empty cluster', '%', { least: 80 }],
+  billing: ['billing orders, as a share of the empty cluster', '%', { least: 80 }],
+  pauseMs: ['longest pause in listings, a new group, a checkpoint and a trim', 'ms', { most: 50 }],
+} as const;
 
 async function run({ running, wanted, book, folder, say }: Stage): Promise<void> {
-  const most = wanted.streams ?? 100_000;
-  const tenth = Math.round(most / 10);
+  const most = wanted.streams ?? 5_000_000;
+  const sizes = [most / 50, most / 5, most].map(Math.ceil);
   const judge = new VerdictBuilder();
-  const subjects: Subject[] = [];
+  const full = await startOurs(folder);
+  const both = [running as OwnRunning, full];
   try {
-    for (const streams of [0, tenth, most]) {
-      const own = streams === 0 ? running : await oneNode.start(folder);
-      const subject = { streams, running: own, at: (await own.endpoints()).leader };
-      subjects.push(subject);
-      await create(subject);
-      say(`    ${words(streams)} streams: ${words(memoryOf(subject))} MiB right after creating them`);
-    }
-    const restarts = await inTurns(subjects, wanted.runs, async (subject) => {
-      const startMs = await subject.running.reopen!();
-      await pause(wanted.warmMs);
-      return { startMs, memoryMiB: memoryOf(subject) };
-    });
-    for (const subject of subjects) await verify(subject);
-
-    for (const { key, name, unit, limit } of costs) {
-      const samples = restarts.map((each) => each.map((restart) => restart[key]));
-      for (const [i, { streams }] of subjects.entries()) {
-        const row = { id: `${scenario} ${key} ${streams}`, scenario, words: `${words(streams)} streams: ${name}` };
-        for (const sample of samples[i]!) book.add({ ...row, unit, best: 'low' }, ours.name, sample);
+    for (const [i, streams] of sizes.entries()) {
+      const [at, electionsBefore] = [await leaderOf(full), await elections(full.cluster)];
+      await grow(at, sizes[i - 1] ?? 0, streams);
+      say(`    ${words(streams)} streams have been created`);
+      const pauseMs = await longestPause(full, useAll(at, streams));
+      judge.look((await elections(full.cluster)) === electionsBefore, `${words(streams)} streams: no election`);
+      say(`    ${words(streams)} streams: ${words(memoryOf(full))} MiB before a restart`);
+      const [none = [], all = []] = await inTurns(both, wanted.runs, async (side) => {
+        const costs = await restarts(side, wanted.warmMs);
+        await rates(side, Math.ceil(2 * wanted.warmMs));
+        return {
+          ...costs,
+          ...(await rates(side, Math.ceil(4_000 * wanted.seconds))),
+          pauseMs: side === full ? pauseMs : 0,
+        };
+      });
+      for (const key of Object.keys(figures) as (keyof typeof figures)[]) {
+        const [name, unit, limit] = figures[key];
+        const [empty = 0, own = 0] = [none, all].map((samples) => median(samples.map((sample) => sample[key])));
+        const value = unit === '%' ? (100 * own) / empty : own - empty;
+        const text = `${words(streams)} streams: ${name}`;
+        const best: Row['best'] = 'most' in limit ? 'low' : 'high';
+        book.add({ id: `${scenario} ${key} ${streams}`, scenario, words: text, unit, best }, ours.name, value);
+        // The aims are set for a million streams.
+        if (streams === sizes.findLast((size) => size <= 1_000_000))
+          judge.aim(key, value, limit, `${text}: ${words(value)} ${unit}`);
       }
-      const [none = 0, few = 0, all = 0] = samples.map(median);
-      const extra = `${words(most)} streams add ${words(all - none)} ${unit}`;
-      judge.aim(key, all - none, { most: limit }, `${name}: ${extra}, target at most ${words(limit)}`);
-      // The cost of the tenth can be smaller than the noise, which multiplying by ten would turn into the result.
-      const noise = Math.max(...samples[0]!) - Math.min(...samples[0]!);
-      judge.look(
-        all - none <= 10 * Math.max(few - none, noise),
-        `${name}: ${extra} and ${words(tenth)} add ${words(few - none)} (noise ${words(noise)}), target at most 10 times as much`,
-      );
+      for (const group of ['billing', 'shipping'])
+        await request(await leaderOf(full), 'DELETE', `/v1/groups/${group}${streams}`);
     }
   } finally {
-    for (const subject of subjects.slice(1)) await subject.running.stop();
+    await full.stop();
   }
   book.verdicts.push(judge.verdict(scenario, ours.name));
 }
 
 export const streamTable = {
   name: scenario,
-  words: 'the memory and start time of a node with 100,000 streams, beside 10,000 and none',
+  words: 'memory, start, failover, pauses and rates with 100,000, one million and five million streams',
   isLong: true,
-  systems: [oneNode],
+  systems: [ours],
   run,
 };
