@@ -88,6 +88,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is refusing writes: its disk has no room for the next segment'
 
+      - alert: LimitNearlyReached
+        expr: max by (cluster, limit) (dlog_limit_used_ratio) >= 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the cluster has reached {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}'
+
       # A new leader counts the lag from its election, so the alert looks back far enough to outlast a change of leader.
       - alert: ArchiveBehind
         expr: max by (cluster) (max_over_time(dlog_archive_lag_seconds[2m])) > 60
