@@ -1,6 +1,7 @@
 /**
  * Measures what streams cost. One cluster grows to a fiftieth, a fifth and all of them, and is compared with an empty one at each size.
- * Each stream has a name of 43 bytes and one message, and two groups start at their tails.
+ * Each stream has a name of 43 bytes and one message, and two groups start at their tails. The restart follows the growth at once, so
+ * it replays that too.
  */
 import { until } from '../../../test/support/realCluster.ts';
 import { median, type Row } from '../book.ts';
@@ -111,7 +112,7 @@ async function run({ running, wanted, book, folder, say }: Stage): Promise<void>
   const most = wanted.streams ?? 5_000_000;
   const sizes = [most / 50, most / 5, most].map(Math.ceil);
   const judge = new VerdictBuilder();
-  const full = await startOurs(folder);
+  const full = await startOurs(folder, { env: { MAX_STREAMS: `${2 * most + 100_000}` } });
   const both = [running as OwnRunning, full];
   try {
     for (const [i, streams] of sizes.entries()) {
@@ -121,18 +122,18 @@ async function run({ running, wanted, book, folder, say }: Stage): Promise<void>
       const pauseMs = await longestPause(full, useAll(at, streams));
       judge.look((await elections(full.cluster)) === electionsBefore, `${words(streams)} streams: no election`);
       say(`    ${words(streams)} streams: ${words(memoryOf(full))} MiB before a restart`);
-      const [none = [], all = []] = await inTurns(both, wanted.runs, async (side) => {
-        const costs = await restarts(side, wanted.warmMs);
-        await rates(side, Math.ceil(2 * wanted.warmMs));
-        return {
-          ...costs,
-          ...(await rates(side, Math.ceil(4_000 * wanted.seconds))),
-          pauseMs: side === full ? pauseMs : 0,
-        };
-      });
+      // A restart would favour the full cluster's rates, because its replay warms up the compiler.
+      for (const side of both) await rates(side, Math.ceil(4 * wanted.warmMs));
+      const speeds = await inTurns(both, 3 * wanted.runs, (side) => rates(side, Math.ceil(2_000 * wanted.seconds)));
+      const costs = await inTurns(both, wanted.runs, (side) => restarts(side, wanted.warmMs));
+      const samples: readonly Partial<Record<keyof typeof figures, number>>[][] = [0, 1].map((side) => [
+        ...(speeds[side] ?? []),
+        ...(costs[side] ?? []),
+        { pauseMs: side * pauseMs },
+      ]);
       for (const key of Object.keys(figures) as (keyof typeof figures)[]) {
         const [name, unit, limit] = figures[key];
-        const [empty = 0, own = 0] = [none, all].map((samples) => median(samples.map((sample) => sample[key])));
+        const [empty = 0, own = 0] = samples.map((side) => median(side.flatMap((sample) => sample[key] ?? [])));
         const value = unit === '%' ? (100 * own) / empty : own - empty;
         const text = `${words(streams)} streams: ${name}`;
         const best: Row['best'] = 'most' in limit ? 'low' : 'high';
