@@ -1,4 +1,4 @@
-/** The entry point `distributed-log/xstate`. It is the client's only file that imports XState, so other programs do not load it. */
+/** The entry point `distributed-log/xstate`. Only it and the files of workflows import XState, so other programs do not load it. */
 import {
   type AnyMachineSnapshot,
   type AnyStateMachine,
@@ -10,6 +10,9 @@ import {
   transition,
 } from 'xstate';
 import type { Logic } from './types.ts';
+
+export { taskOf, workflows } from './workflows.ts';
+export type * from './workflowTypes.ts';
 
 /**
  * Turns an XState machine into the logic of a replica, for `log.state(stream, fromMachine(machine))`. Only `assign` and `raise`
@@ -44,7 +47,7 @@ function checkHasNoEffects(node: AnyStateNode): void {
   const feature = (['after', 'invoke'] as const).find((name) => node[name].length > 0);
   if (feature)
     throw new TypeError(
-      `the state ${node.id} uses \`${feature}\`, which a replica cannot run; move timers and effects to a consumer group`,
+      `the state ${node.id} uses \`${feature}\`, which a replica cannot run; use workflows() instead`,
     );
   for (const child of Object.values(node.states)) checkHasNoEffects(child);
 }

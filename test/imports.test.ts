@@ -75,7 +75,8 @@ const rules: readonly Rule[] = [
   { of: 'client/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   { of: 'client/lendRequire.ts', may: ['node:module'] },
-  { of: 'client/xstate.ts', may: ['client/types.ts', 'xstate'] },
+  { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
+  { of: 'client/workflow', may: ['client/', 'xstate'] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
