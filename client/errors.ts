@@ -22,7 +22,7 @@ export interface LogErrorDetails extends ErrorOptions {
 export class LogError extends Error {
   /**
    * An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED or STREAM_REPLACED. Replicas add
-   * EVENT_REFUSED and REDUCE_FAILED.
+   * EVENT_REFUSED and REDUCE_FAILED, and a workflow adds WORKFLOW_FAILED.
    */
   readonly code: string;
   /** For a write, whether it reached the log: `not_done`, `unknown` or `done`. */

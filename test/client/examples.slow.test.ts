@@ -32,6 +32,7 @@ const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]]
     /^[\da-f-]+@\d+\n$/,
   ],
   ['docs/streams.md', /^\S+ hello\n\S+ tea\?\nbank\/a -10\nbank\/b 10\n$/],
+  ['docs/workflows.md', /^charging 30\n\{ paid: true \}\n$/],
   ['docs/state.md', /^90 10\nEVENT_REFUSED\n$/, /^shipped\nEVENT_REFUSED\n$/, /^accounts\/ann 70\naccounts\/bob 5\n$/],
 ];
 

@@ -37,6 +37,7 @@ const pages = [
   'docs/proxy.md',
   'docs/security.md',
   'docs/state.md',
+  'docs/workflows.md',
   'docs/streams.md',
   'docs/testing.md',
   'docs/speed.md',
