@@ -185,6 +185,11 @@ export class TestCluster {
     return this.#clock.skip(ms);
   }
 
+  /** Lets `ms` pass in one step, without the heartbeats in between. Several nodes would take each other for dead. */
+  jump(ms: number): void {
+    this.#clock.jump(ms);
+  }
+
   /** Advances the clock until the highest of these nodes leads, and all of them have caught up with it. */
   async settle(nodes = this.nodes.filter(({ isRunning }) => isRunning)): Promise<void> {
     const leaderId = Math.max(...nodes.map(({ id }) => id));

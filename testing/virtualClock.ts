@@ -5,7 +5,7 @@
  * every step and skips nested ones.)
  *
  * - Timers fire by due time, and ties in the order they were set, so the same calls give the same run.
- * - While a timer's callback runs, `now()` is exactly its due time. Time never goes back.
+ * - While a timer's callback runs, `now()` is exactly its due time, except after `jump`. Time never goes back.
  * - A callback never runs inside the `setTimeout` call that set it, or after `clearTimeout`.
  * - If a callback throws, its timer is consumed, the clock stays usable, and the error reaches the caller that advanced time.
  */
@@ -74,7 +74,7 @@ export class VirtualClock implements Clock {
     else if (++this.#firedAtThisInstant > maxTimersAtOneInstant) {
       throw new Error(`time stands still at ${this.#now} ms: timers of no delay set one another for ever`);
     }
-    this.#now = timer.dueAt;
+    this.#now = Math.max(this.#now, timer.dueAt);
     this.fired++;
     timer.callback();
     return true;
@@ -88,6 +88,14 @@ export class VirtualClock implements Clock {
 
   advance(ms: number): void {
     this.runUntil(this.#now + ms);
+  }
+
+  /** Moves the clock at once, and then fires the overdue timers. A process that wakes from sleep sees the same. */
+  jump(ms: number): void {
+    this.advance(0);
+    this.#now += ms;
+    this.#firedAtThisInstant = 0;
+    this.advance(0);
   }
 
   #remove(place: number): void {

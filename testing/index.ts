@@ -1,0 +1,42 @@
+/** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/client.md. */
+import { connect } from '../client/node.ts';
+import type { Codec, Log, Options, Session } from '../client/types.ts';
+import { TestCluster } from './cluster.ts';
+import { patienceMs, TimeTravel } from './timeTravel.ts';
+
+/** A client with a node of its own. `close()` also stops the node, and its data is gone. */
+export interface TestLog<T = string> extends Log<T> {
+  /** The node's base URL, for other clients. */
+  readonly url: string;
+  /**
+   * Moves the node's clock forward by `ms`. It stops at each timer and at the end of each back-off, and waits there until the consumers
+   * of this client and its sessions have nothing left to do. `advance(0)` only waits for them. The clock also runs in real time.
+   *
+   * If the handlers make no progress for two real seconds, it goes on without them. They keep their leases.
+   */
+  advance(ms: number): Promise<void>;
+}
+
+/** Starts a node in this process, on a free loopback port, and resolves with a client for it. The options are those of `connect()`. */
+export function testLog(options?: Options): Promise<TestLog>;
+export function testLog<T>(options: Options & { readonly codec: Codec<T> }): Promise<TestLog<T>>;
+export async function testLog(options?: Options): Promise<TestLog> {
+  const cluster = await TestCluster.start({ nodes: 1 });
+  const { url } = cluster.node(1);
+  const time = new TimeTravel(cluster);
+  const watched = (session: Session<string>): Session<string> =>
+    Object.assign(session, { consume: time.watching(session.consume.bind(session)) });
+  try {
+    const log = connect(url, options);
+    const [session, close] = [log.session.bind(log), log.close.bind(log)];
+    return Object.assign(watched(log), {
+      url,
+      advance: (ms) => time.advance(ms),
+      session: (bookmark) => watched(session(bookmark)),
+      close: (options) => close({ timeoutMs: patienceMs, ...options }).finally(() => cluster.close()),
+    } satisfies Omit<TestLog, keyof Session<string>>);
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
