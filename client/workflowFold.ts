@@ -59,7 +59,7 @@ export function fold(
   try {
     if (!effect) return stepped(next, event);
     if (effect.kind === 'timer') return stepped(next, effect.event);
-    if (effect.kind === 'action') return hasFailed ? failed(next, errorOf(event.error)) : next;
+    if (effect.kind === 'action') return hasFailed ? failed({ ...next, pending: [] }, errorOf(event.error)) : next;
     const outcome = hasFailed ? { error: errorOf(event.error) } : { output: event.output };
     return stepped(next, { type: event.type, ...outcome, actorId: effect.name });
   } catch (error) {
@@ -83,10 +83,11 @@ export function stepped(instance: Instance, event: AnyEventObject): Instance {
   return withEffects(instance, snapshot.children, ...transition(snapshot.machine as AnyStateMachine, snapshot, event));
 }
 
+/** The actions of earlier events still run, because XState would have run them by now. */
 const failed = (instance: Instance, error: unknown): Instance => ({
   ...instance,
   snapshot: { ...instance.snapshot, status: 'error', error },
-  pending: [],
+  pending: instance.pending.filter(({ kind }) => kind === 'action'),
 });
 
 function withEffects(
