@@ -2,12 +2,13 @@
  * `npm run example -- NAME`: runs one of examples/ on a temporary cluster of three nodes.
  *
  * - A program gets the nodes' addresses in DISTRIBUTED_LOG_URLS, and the leader is killed while it works. Its exit code is ours.
- * - A page is served until Ctrl-C, and the user kills nodes in the dashboard.
+ * - A page is served until Ctrl-C, and the user kills nodes in the dashboard. If it has a worker, that restarts whenever it is killed.
  * - However the example ends, the nodes are stopped and their folder is removed.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/node.ts';
 import { optionsOrExit, parse } from '../arguments.ts';
@@ -18,7 +19,7 @@ import { serveSite } from './site.ts';
 const examples = [
   { name: 'chat', isPage: true, about: 'a web page with rooms and scrollback' },
   { name: 'ledger', isPage: false, about: 'concurrent transfers that never overdraw' },
-  { name: 'orders', isPage: false, about: 'a state machine for each order, and workers that write each invoice once' },
+  { name: 'orders', isPage: false, about: 'a durable workflow for each order, whose worker is killed' },
   { name: 'webhooks', isPage: false, about: 'timers, retries, pauses and dead letters, against a flaky receiver' },
 ] as const;
 type Example = (typeof examples)[number];
@@ -28,6 +29,7 @@ const help = `Runs an example on a temporary cluster of three nodes.
 
 ${list}
 
+  --page         with orders: serve its live page and run a worker, until Ctrl-C
   --port 8101    the first node's port (default: 8001, or the next free one of 8101, 8201, …)`;
 
 /** The leader is killed once the streams hold this many messages, which is early in the work of every program. */
@@ -35,6 +37,8 @@ const killAfterMessages = 30;
 /** The killed node stays down for longer than any program runs. */
 const downMs = 300_000;
 const leaderWithinMs = 30_000;
+/** A killed worker stays down long enough for the user to see that its orders wait. */
+const workerDownMs = 5_000;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const urlsOf = ({ nodes }: Cluster): string[] => nodes.map(({ url }) => url);
@@ -54,11 +58,24 @@ async function killLeaderMidway(cluster: Cluster, signal: AbortSignal): Promise<
   say(`>> Killed the leader, node ${leader}.`);
 }
 
+function launch(file: string, cluster: Cluster): ChildProcess {
+  const path = fileURLToPath(new URL(`../../examples/${file}`, import.meta.url));
+  const env = { ...process.env, DISTRIBUTED_LOG_URLS: urlsOf(cluster).join(',') };
+  return spawn(process.execPath, ['--enable-source-maps', path], { env, stdio: 'inherit' });
+}
+
+async function keepWorker({ name }: Example, cluster: Cluster, interrupted: AbortSignal): Promise<void> {
+  while (!interrupted.aborted) {
+    const worker = launch(`${name}/worker.js`, cluster);
+    say(`>> Started a worker. Try: kill -9 ${worker.pid}`);
+    await once(worker, 'exit', { signal: interrupted }).catch(() => worker.kill());
+    await setTimeout(workerDownMs, undefined, { signal: interrupted }).catch(() => {});
+  }
+}
+
 /** Resolves with the program's exit code. */
 async function runProgram({ name }: Example, cluster: Cluster, interrupted: AbortSignal): Promise<number> {
-  const path = fileURLToPath(new URL(`../../examples/${name}/main.js`, import.meta.url));
-  const env = { ...process.env, DISTRIBUTED_LOG_URLS: urlsOf(cluster).join(',') };
-  const program = spawn(process.execPath, ['--enable-source-maps', path], { env, stdio: 'inherit' });
+  const program = launch(`${name}/main.js`, cluster);
   interrupted.addEventListener('abort', () => program.kill());
   const ended = new AbortController();
   killLeaderMidway(cluster, ended.signal).catch((error: Error) => {
@@ -69,8 +86,8 @@ async function runProgram({ name }: Example, cluster: Cluster, interrupted: Abor
   return code ?? 1;
 }
 
-async function run(example: Example, port: number | null, interrupted: AbortSignal): Promise<number> {
-  const site = example.isPage ? await serveSite(example.name) : undefined;
+async function run(example: Example, port: number | null, page: boolean, interrupted: AbortSignal): Promise<number> {
+  const site = example.isPage || page ? await serveSite(example.name) : undefined;
   say('>> Starting three nodes …');
   const cluster = await startCluster({ nodes: 3, port, wan: false, env: site && { ALLOWED_ORIGINS: site.origin } });
   try {
@@ -83,21 +100,26 @@ async function run(example: Example, port: number | null, interrupted: AbortSign
     say(`\n  Open in two windows:   ${site.origin}/`);
     say(`  Then kill a node at:   ${urls[0]}/dashboard#network`);
     say('  Ctrl-C stops the nodes and deletes their data.');
-    await once(interrupted, 'abort');
+    await (page ? keepWorker(example, cluster, interrupted) : once(interrupted, 'abort'));
     return 0;
   } finally {
     await cluster.end();
   }
 }
 
-const parsed = parse(process.argv.slice(2), { flags: [], values: ['port'], files: [0, Infinity] }, (given) => ({
+const parsed = parse(process.argv.slice(2), { flags: ['page'], values: ['port'], files: [0, Infinity] }, (given) => ({
   name: given.files.join(' '),
+  page: given.has('page'),
   port: given.integer('port', { min: 1024, max: 63_000 }) ?? null,
 }));
-const { name, port } = optionsOrExit('npm run example', parsed, help);
+const { name, page, port } = optionsOrExit('npm run example', parsed, help);
 const example = examples.find((one) => one.name === name);
 if (!example) {
   process.stderr.write(`${name === '' ? 'Name an example' : `There is no example "${name}". Choose one`}:\n${list}\n`);
+  process.exit(2);
+}
+if (page && example.name !== 'orders') {
+  process.stderr.write(`npm run example: only orders takes --page. Run ${name} without it.\n`);
   process.exit(2);
 }
 
@@ -106,7 +128,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.on(signal, () => interrupt.abort(128 + constants.signals[signal]));
 process.stdout.on('error', () => {}); // The nodes must be stopped even if the terminal is gone.
 
-const code = await run(example, port, interrupt.signal).catch((error) => {
+const code = await run(example, port, page, interrupt.signal).catch((error) => {
   if (interrupt.signal.aborted) return 1; // Ctrl-C also reaches a cluster that is still starting, and makes it fail.
   if (!(error instanceof Unusable)) throw error;
   process.stderr.write(`npm run example: ${error.message}\n`);

@@ -16,13 +16,11 @@ Programs('ledger keeps its total and overdraws no account, while the leader is k
   }),
 );
 
-Programs('orders writes one invoice for each paid order, while the leader is killed and handlers throw', () =>
+Programs('orders charges and ships each paid order once, while its worker and the leader are killed', () =>
   withExample('orders', async ({ ends, text }) => {
     assert.is(await ends(withinMs), 0, text());
-    assert.match(
-      text(),
-      /Killed the leader.*\n(\d\d) orders were paid.*Checked \1 invoices: .* after [1-9]\d* retries/s,
-    );
+    assert.match(text(), /Killed the leader.*Checked 10 orders: 8 were charged and shipped once/s);
+    assert.match(text(), /(Sent order \d to the bank).*Killed the worker.*\1/s);
   }),
 );
 

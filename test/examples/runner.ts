@@ -23,13 +23,13 @@ async function freeFirstPort(): Promise<number> {
 
 /** `body` must wait for the example to end. Afterwards, no node and no file may be left. */
 export async function withExample(
-  name: string,
+  words: string,
   body: (example: ScriptProcess, ports: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const first = await freeFirstPort();
   const ports = [first, first + 1, first + 2];
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const example = run(runner, [name, '--port', `${first}`], { TMPDIR: folder });
+  const example = run(runner, [...words.split(' '), '--port', `${first}`], { TMPDIR: folder });
   try {
     await body(example, ports);
     assert.equal(readdirSync(folder), []);

@@ -25,7 +25,7 @@ Examples('have fewer than 150 lines each, counting all their files', () => {
 Examples('import this project only by its public names', () => {
   for (const name of names) {
     for (const [, path = ''] of sourceOf(name).matchAll(/\b(?:from|import) ?\(?'([^']+)'/g))
-      assert.match(path, /^(?:distributed-log\/(?:client|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
+      assert.match(path, /^(?:distributed-log\/(?:client|testing|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
   }
 });
 
