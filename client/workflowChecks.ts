@@ -34,6 +34,15 @@ export function checkActor(where: string, logic: AnyActorLogic | undefined): voi
   throw notDurable(where, 'an actor that is not a promise');
 }
 
+/** The machine comes from the application's copy of XState. An old one does not report its delays and actors, which would never run. */
+export function checkXState(machine: AnyStateMachine): void {
+  const probe: AnyStateMachine = Reflect.construct(machine.constructor, [{ after: { 1: {} } }]);
+  if (!initialTransition(probe)[1].some(({ type }) => type === 'xstate.raise'))
+    throw new TypeError(
+      `the machine ${machine.id} comes from an XState that is too old for workflows; update it to 5.19.0 or later`,
+    );
+}
+
 /** `assign` and `enqueueActions` may hide more, which the fold refuses when it gets there. */
 export function checkDurable(machine: AnyStateMachine, node: AnyStateNode = machine.root): void {
   const where = `the state ${node.id}`;

@@ -3,7 +3,7 @@ import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate
 import { LogError } from './errors.ts';
 import { reasonOf } from './reasons.ts';
 import type { CallOptions, Logic, Replica, Session } from './types.ts';
-import { checkDurable } from './workflowChecks.ts';
+import { checkDurable, checkXState } from './workflowChecks.ts';
 import { fold, type Instance, isOver, isReserved, started, startType, stepped } from './workflowFold.ts';
 import type { Task, WorkflowOptions, Workflows } from './workflowTypes.ts';
 import { runningTasks, WorkflowWorker } from './workflowWorker.ts';
@@ -45,7 +45,10 @@ export function workflows(
   if (finishedTtlSeconds !== undefined && !(Number.isSafeInteger(finishedTtlSeconds) && finishedTtlSeconds >= 0))
     throw new TypeError('finishedTtlSeconds must be a whole number');
   const machines = new Map<unknown, AnyStateMachine>([...Object.entries(older), [version, machine]]);
-  for (const each of machines.values()) checkDurable(each);
+  for (const each of machines.values()) {
+    checkXState(each);
+    checkDurable(each);
+  }
 
   function machineOf(wanted: unknown): AnyStateMachine {
     const found = machines.get(wanted);

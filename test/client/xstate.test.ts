@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, emit, enqueueActions, fromCallback, log, raise, spawnChild } from 'xstate';
 import { createMachine as createOldMachine } from 'xstate-5.18';
-import { fromMachine } from '../../client/xstate.ts';
+import { fromMachine, workflows } from '../../client/xstate.ts';
 
 const Machines = suite('client: fromMachine');
 
@@ -114,6 +114,14 @@ Machines('runs no effect when it starts, decides, folds, saves or loads', async 
   const loaded = noisy.load?.(noisy.save?.(noisy.reduce(noisy.initial, { type: 'go' })));
   await new Promise((resolve) => setTimeout(resolve)); // Timers fire in order, so a delayed raise would have come first.
   assert.equal([loaded?.value, ran], ['b', []]);
+});
+
+Machines('workflows refuses a machine of an XState that does not report its delays', () => {
+  const old = createOldMachine({ id: 'old' }) as never;
+  const log = undefined as never; // The check comes before any use of the log.
+  const tooOld = /the machine old comes from an XState that is too old .* 5\.19\.0 or later/;
+  assert.throws(() => workflows(log, 'orders', old, { version: 'v1' }), tooOld);
+  assert.throws(() => workflows(log, 'orders', order, { version: 'v2', older: { v1: old } }), tooOld);
 });
 
 Machines.run();
