@@ -85,7 +85,7 @@ const rules: readonly Rule[] = [
   // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
   { of: 'scripts/experiment/', may: ['scripts/', 'client/', 'http/live/protocol.ts', 'node:', 'ws'] },
-  { of: 'testing/', may: ['testing/', 'scripts/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
+  { of: 'testing/', may: ['testing/', 'client/', 'scripts/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
   { of: 'scripts/test/', may: ['scripts/test/', 'scripts/arguments.ts', 'node:', 'uvu/run'] },
   { of: 'scripts/build/', may: ['node:', 'esbuild'] },
   { of: 'scripts/example/', may: ['scripts/', 'client/', 'node:', 'esbuild'] },

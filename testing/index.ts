@@ -2,9 +2,12 @@
 import { connect } from '../client/node.ts';
 import type { Codec, Log, Options, Session } from '../client/types.ts';
 import { TestCluster } from './cluster.ts';
-import { patienceMs, TimeTravel } from './timeTravel.ts';
+import { TimeTravel } from './timeTravel.ts';
 
-/** A client with a node of its own. `close()` also stops the node, and its data is gone. */
+/** An idle consumer would otherwise hold up each test for a second, waiting for the answer to its claim. */
+const closeTimeoutMs = 100;
+
+/** A client with a node of its own. `close()` waits only 100 ms by default, and then stops the node, whose data is gone. */
 export interface TestLog<T = string> extends Log<T> {
   /** The node's base URL, for other clients. */
   readonly url: string;
@@ -33,7 +36,7 @@ export async function testLog(options?: Options): Promise<TestLog> {
       url,
       advance: (ms) => time.advance(ms),
       session: (bookmark) => watched(session(bookmark)),
-      close: (options) => close({ timeoutMs: patienceMs, ...options }).finally(() => cluster.close()),
+      close: (options) => close({ timeoutMs: closeTimeoutMs, ...options }).finally(() => cluster.close()),
     } satisfies Omit<TestLog, keyof Session<string>>);
   } catch (error) {
     await cluster.close();

@@ -12,7 +12,7 @@ import type { Session } from '../client/types.ts';
 import type { TestCluster } from './cluster.ts';
 
 /** How long we wait for handlers that make no progress, in real time. */
-export const patienceMs = 2_000;
+const patienceMs = 2_000;
 const maxAdvanceMs = 100 * 365 * 86_400_000;
 
 type Consume = Session<unknown>['consume'];

@@ -51,7 +51,7 @@ Kit(
     let tries = 0;
     await log.stream('jobs').append(['job']);
     log.consume('jobs', { streams: 'jobs', tries: 4, backoffMs: minute }, () => {
-      throw ++tries === 1 ? new RetryLater(day) : new Error('no');
+      throw ++tries === 1 ? new RetryLater({ afterMs: day }) : new Error('no');
     });
     await log.advance(day - minute);
     assert.is(tries, 1);
