@@ -55,11 +55,26 @@ export interface Serving {
   stop(): Promise<void>;
 }
 
-/** Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`. */
+const problemsOnStderr: Logger = {
+  write: (level, _event, message) => {
+    if (level === 'warn' || level === 'error') process.stderr.write(`distributed-log: ${message}\n`);
+  },
+  module: () => problemsOnStderr,
+  fatal: (event, message) => problemsOnStderr.write('error', event, message),
+  drained: (done) => done(),
+  flushSync: () => {},
+};
+
+/**
+ * Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`.
+ *
+ * @param logger By default, warnings and errors go to stderr.
+ * @param on `failed` is called if the node cannot go on, and must end the process. By default, that is an uncaught exception.
+ */
 export async function serve(
   config: Config,
-  logger: Logger,
-  on: { made(facade: NodeFacade): void; failed(reason: string): void },
+  logger: Logger = problemsOnStderr,
+  on: { made?(facade: NodeFacade): void; failed?(reason: string): void } = {},
   clock: Clock = realClock,
 ): Promise<Serving> {
   const closers: (() => unknown)[] = [];
@@ -158,7 +173,7 @@ export async function serve(
     streamLimits: config.streamLimits,
     memory: config.memory,
     autoVote: config.autoVote,
-    failed: on.failed,
+    ...(on.failed && { failed: on.failed }),
     past: historyResponder(incidentHistory),
     ports: {
       clock,
@@ -171,7 +186,7 @@ export async function serve(
       log: incidentHistory.listening(logger),
     },
   });
-  on.made(node.facade);
+  on.made?.(node.facade);
 
   const kill = (): void => {
     flushLog();

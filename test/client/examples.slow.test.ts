@@ -9,6 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { trimAll } from '../support/nodeCalls.ts';
+import { freePort } from '../support/ports.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { all } from './outcomes.ts';
 import { withClients } from './world.ts';
@@ -30,6 +31,8 @@ const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]]
     /^\{ due: 30 \}\n$/,
     /^$/,
     /^[\da-f-]+@\d+\n$/,
+    /^Your cart is waiting\.\n$/,
+    /^1\n$/,
   ],
   ['docs/streams.md', /^\S+ hello\n\S+ tea\?\nbank\/a -10\nbank\/b 10\n$/],
   ['docs/workflows.md', /^charging 30\n\{ paid: true \}\n$/],
@@ -58,6 +61,7 @@ Examples('compile strictly, and print what they should', async () => {
     symlinkSync(join(root, 'node_modules', 'undici-types'), join(folder, 'node_modules', 'undici-types'));
     symlinkSync(join(root, 'node_modules', 'xstate'), join(folder, 'node_modules', 'xstate'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+    const ownPort = `${await freePort()}`;
     await withTestCluster({}, async (cluster) => {
       const programs = expected.flatMap(([page, ...printed]) => {
         const codes = codeIn(page);
@@ -66,7 +70,7 @@ Examples('compile strictly, and print what they should', async () => {
       });
       for (const { code, name } of programs) {
         const here = code.replace(/127\.0\.0\.1:800([123])/g, (_, id) => `127.0.0.1:${cluster.node(Number(id)).port}`);
-        writeFileSync(join(folder, `${name}.ts`), here);
+        writeFileSync(join(folder, `${name}.ts`), here.replaceAll(/\b8101\b/g, ownPort));
       }
       const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
       const options = ['--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
