@@ -76,7 +76,10 @@ const rules: readonly Rule[] = [
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   { of: 'client/lendRequire.ts', may: ['node:module'] },
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
-  { of: 'client/workflow', may: ['client/', 'xstate'] },
+  ...['s', 'Checks', 'Fold', 'Types', 'Worker'].map((part) => ({
+    of: `client/workflow${part}.ts`,
+    may: ['client/', 'xstate'],
+  })),
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
