@@ -26,6 +26,7 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
     entryPoints: [
       'scripts/command.mjs',
       ...['index', 'browser', 'node', 'xstate'].map((name) => `dist/client/${name}.js`),
+      'dist/testing/index.js',
       ...begun,
     ],
     absWorkingDir: root,
@@ -46,7 +47,9 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
 }
 
 function reachedByTypes(): readonly string[] {
-  const reached = new Set(['dist/scripts/node/serve.d.ts', 'dist/client/index.d.ts', 'dist/client/xstate.d.ts']);
+  const reached = new Set(
+    ['scripts/node/serve', 'client/index', 'client/xstate', 'testing/index'].map((name) => `dist/${name}.d.ts`),
+  );
   for (const file of reached) {
     for (const [, name = ''] of textOf(file).matchAll(/(?:\bfrom |\bimport\()'(\.[^']+)\.ts'/g)) {
       reached.add(join(dirname(file), `${name}.d.ts`));
@@ -75,7 +78,7 @@ Package('contains all code that its entry points reach, and no other', async () 
     'package.json names them in `files`, and nothing needs them',
   );
   assert.equal(
-    [...files].filter((path) => /\.map$|^dist\/test|\.ts$(?<!\.d\.ts)/.test(path)),
+    [...files].filter((path) => /\.map$|^dist\/test\/|\.ts$(?<!\.d\.ts)/.test(path)),
     [],
   );
   const { dependencies } = JSON.parse(textOf('package.json')) as { readonly dependencies: object };
@@ -92,8 +95,11 @@ Package('exports the same through import and require', async () => {
   assert.is(require('distributed-log').serve, node.serve);
   assert.is(require('distributed-log/client').connect, client.connect);
   const machines = await import('distributed-log/xstate');
-  assert.equal(Object.keys(machines), ['fromMachine']);
+  assert.equal(Object.keys(machines), ['fromMachine', 'taskOf', 'workflows']);
   assert.is(require('distributed-log/xstate').fromMachine, machines.fromMachine);
+  const kit = await import('distributed-log/testing');
+  assert.equal(Object.keys(kit), ['testLog']);
+  assert.is(require('distributed-log/testing').testLog, kit.testLog);
   const { version } = require('distributed-log/package.json') as { readonly version: string };
   assert.match(version, /^\d+\.\d+\.\d+$/);
 });

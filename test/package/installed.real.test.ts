@@ -1,11 +1,12 @@
 /** The package as users get it: npm installs its tarball in an empty folder, with dependencies from the registry. */
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { captureOutput, freePort } from '../support/clusterScript.ts';
@@ -91,14 +92,14 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
 
 Installed('provides all entry points through import and require', () => {
   const names =
-    "Object.keys(node).includes('serve') && Object.keys(client).includes('connect') && 'fromMachine' in machines";
+    "Object.keys(node).includes('serve') && Object.keys(client).includes('connect') && 'fromMachine' in machines && 'workflows' in machines && 'testLog' in kit";
   writeFileSync(
     join(folder, 'imports.mjs'),
-    `import * as node from 'distributed-log';\nimport * as client from 'distributed-log/client';\nimport * as machines from 'distributed-log/xstate';\nconsole.log(${names});\n`,
+    `import * as node from 'distributed-log';\nimport * as client from 'distributed-log/client';\nimport * as machines from 'distributed-log/xstate';\nimport * as kit from 'distributed-log/testing';\nconsole.log(${names});\n`,
   );
   writeFileSync(
     join(folder, 'requires.cjs'),
-    `const node = require('distributed-log');\nconst client = require('distributed-log/client');\nconst machines = require('distributed-log/xstate');\nconsole.log(${names});\n`,
+    `const node = require('distributed-log');\nconst client = require('distributed-log/client');\nconst machines = require('distributed-log/xstate');\nconst kit = require('distributed-log/testing');\nconsole.log(${names});\n`,
   );
   for (const program of ['imports.mjs', 'requires.cjs']) assert.is(said(folder, process.execPath, program), 'true\n');
 });
@@ -109,6 +110,7 @@ export async function start(logger: Logger): Promise<Serving | undefined> {
   const outcome = readConfig(process.env, (path: string) => path);
   if ('faults' in outcome) return undefined;
   const config: Config = outcome.ok;
+  await (await serve(config)).stop();
   return serve(config, logger, { made: (facade) => facade.status().lamportTime, failed: (reason: string) => {} });
 }`;
 const clientProgram = `
@@ -122,6 +124,58 @@ export async function order(item: string, signal: AbortSignal): Promise<number |
     return error instanceof LogError ? error.code : 'other';
   }
 }`;
+
+/** `test` comes from a test runner. */
+const workflowTest = `
+import { deepStrictEqual } from 'node:assert';
+import { testLog } from 'distributed-log/testing';
+import { taskOf, workflows } from 'distributed-log/xstate';
+import { fromPromise, setup } from 'xstate';
+test('cancels an unpaid order', async () => {
+  const keys = new Set();
+  const machine = setup({ actors: { cancel: fromPromise(async (args) => void keys.add(taskOf(args).key)) } }).createMachine({
+    initial: 'unpaid',
+    states: {
+      unpaid: { after: { 1_800_000: 'cancelling' } },
+      cancelling: { invoke: { src: 'cancel', onDone: 'cancelled' } },
+      cancelled: { type: 'final' },
+    },
+  });
+  const log = await testLog();
+  try {
+    const orders = workflows(log, 'orders', machine, { version: 'v1' });
+    orders.work();
+    await orders.start('17');
+    await log.advance(29 * 60_000);
+    deepStrictEqual(keys.size, 0);
+    await log.advance(60_000);
+    deepStrictEqual([keys.size, (await orders.open('17')).state.value], [1, 'cancelled']);
+  } finally {
+    await log.close();
+  }
+});`;
+const workflowProgram = `
+import { json } from 'distributed-log/client';
+import { type TestLog, testLog } from 'distributed-log/testing';
+import { type Task, taskOf, type Workflows, workflows } from 'distributed-log/xstate';
+import { setup } from 'xstate';
+const machine = setup({
+  types: { input: {} as { total: number }, events: {} as { type: 'pay' }, output: {} as number },
+  actions: { mail: (args) => void (taskOf(args) satisfies Task) },
+}).createMachine({ output: 1 });
+const log: TestLog<number> = await testLog({ codec: json<number>() });
+const orders: Workflows<typeof machine> = workflows(log, 'orders', machine, { version: 'v1' });
+await orders.start(log.url, { total: 1 });
+await orders.send('17', { type: 'pay' });
+export const total: number = await orders.result('17');
+// @ts-expect-error
+await orders.start('17', { total: '1' });
+// @ts-expect-error
+await orders.send('17', { type: 'steal' });
+// @ts-expect-error
+export const text: string = await orders.result('17');
+// @ts-expect-error
+await log.advance('30m');`;
 
 /** The compiler's errors for a program, with the package's own types checked too. */
 function faultsIn(program: string, lib: readonly string[], types: readonly string[]): string {
@@ -143,6 +197,23 @@ Installed("has types that need only Node's, and client types that work with eith
     faultsIn(clientProgram.replace('{ item }', '{ item: 1 }'), ['dom'], []),
     /number.*not assignable.*string/,
   );
+});
+
+Installed('types the input, events and output of a workflow, and the test kit', () => {
+  assert.is(faultsIn(workflowProgram, [], ['node']), '');
+});
+
+Installed('has a test kit that works under node:test, Vitest and uvu, and lets them exit', () => {
+  // The runners come from this checkout, so that the project has nothing but the package and its dependencies.
+  for (const runner of ['vitest', 'uvu'])
+    symlinkSync(join(root, 'node_modules', runner), join(folder, 'node_modules', runner));
+  const run = (runner: string, end: string, ...args: readonly string[]): string => {
+    writeFileSync(join(folder, 'order.test.mjs'), `import { test } from '${runner}';${workflowTest}\n${end}`);
+    return stripVTControlCharacters(said(folder, process.execPath, ...args, 'order.test.mjs'));
+  };
+  assert.match(run('node:test', '', '--test', '--test-reporter=tap'), /^# pass 1$/m);
+  assert.match(run('vitest', '', 'node_modules/vitest/vitest.mjs', 'run', '--testTimeout=60000'), /Tests +1 passed/);
+  assert.match(run('uvu', 'test.run();'), /Passed: +1$/m);
 });
 
 heavy(Installed)('also installs from git, where npm builds it', () => {
