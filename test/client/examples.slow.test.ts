@@ -61,7 +61,7 @@ Examples('compile strictly, and print what they should', async () => {
     symlinkSync(join(root, 'node_modules', 'undici-types'), join(folder, 'node_modules', 'undici-types'));
     symlinkSync(join(root, 'node_modules', 'xstate'), join(folder, 'node_modules', 'xstate'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-    const ownPort = `${await freePort()}`;
+    const ownPorts: Record<string, number> = { 8101: await freePort(), 9101: await freePort() }; // For `serve`.
     await withTestCluster({}, async (cluster) => {
       const programs = expected.flatMap(([page, ...printed]) => {
         const codes = codeIn(page);
@@ -70,7 +70,10 @@ Examples('compile strictly, and print what they should', async () => {
       });
       for (const { code, name } of programs) {
         const here = code.replace(/127\.0\.0\.1:800([123])/g, (_, id) => `127.0.0.1:${cluster.node(Number(id)).port}`);
-        writeFileSync(join(folder, `${name}.ts`), here.replaceAll(/\b8101\b/g, ownPort));
+        writeFileSync(
+          join(folder, `${name}.ts`),
+          here.replace(/\b[89]101\b/g, (port) => `${ownPorts[port]}`),
+        );
       }
       const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
       const options = ['--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
