@@ -1,4 +1,5 @@
 /** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/client.md. */
+import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import { connect } from '../client/node.ts';
 import type { Codec, Log, Options, Session } from '../client/types.ts';
 import { TestCluster } from './cluster.ts';
@@ -24,7 +25,8 @@ export interface TestLog<T = string> extends Log<T> {
 export function testLog(options?: Options): Promise<TestLog>;
 export function testLog<T>(options: Options & { readonly codec: Codec<T> }): Promise<TestLog<T>>;
 export async function testLog(options?: Options): Promise<TestLog> {
-  const cluster = await TestCluster.start({ nodes: 1 });
+  // The node must find all expired streams directly after a jump, not in steps.
+  const cluster = await TestCluster.start({ nodes: 1, node: { streamSizes: { ...streamSizes, sweepRows: 1e9 } } });
   const { url } = cluster.node(1);
   const time = new TimeTravel(cluster);
   const watched = (session: Session<string>): Session<string> =>

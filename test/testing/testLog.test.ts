@@ -63,7 +63,9 @@ Kit(
 Kit(
   'lets times to live run out',
   withLog(async (log) => {
-    await log.stream('brief', { ttlSeconds: 600 }).append([1]);
+    const hundred = (i: number) =>
+      Array.from({ length: 100 }, (_, j) => ({ stream: `brief/${i}-${j}`, values: [1], ttlSeconds: 600 }));
+    await Promise.all(Array.from({ length: 25 }, (_, i) => log.appendAll(hundred(i)))); // More than one entry can delete.
     await log.stream('long', { ttlSeconds: 86_400 }).append([1]);
     const names = async () => (await log.listStreams()).map(({ stream }) => stream);
     await log.advance(11 * minute);
