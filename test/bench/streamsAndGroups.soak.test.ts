@@ -49,6 +49,7 @@ Scenarios('each scenario for groups records its figures', () => {
   return eachRecordsFigures({ ...ours, start }, [
     'stream-table',
     'application',
+    'workflows',
     'group-wake',
     'replica-start',
     'group-failover',

@@ -21,7 +21,7 @@ export interface BenchOptions {
   readonly million: number;
   /** Overrides the number of messages in `million`, `keyed`, `learner`, `catch-up`, `replica-start`, `soak` and `keep`. */
   readonly messages?: number;
-  /** Overrides the number of streams in the `stream-…` and `group-…` scenarios. */
+  /** Overrides the number of streams in the `stream-…`, `group-…` and `workflows` scenarios. */
   readonly streams?: number;
   /** Overrides the size of the log in `stream-cold` and `archive`. */
   readonly logMb?: number;
@@ -63,7 +63,8 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
-  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000)
+  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
+                  and the number of waiting instances in workflows (100,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000) and archive (300)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)

@@ -25,6 +25,7 @@ import { timers } from './streams/timers.ts';
 import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
+import { workflows } from './workflows/contests.ts';
 
 export const scenarios: readonly (Comparison | Scenario)[] = [
   ...presets.filter(({ isLong }) => !isLong),
@@ -33,5 +34,5 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],
-  ...[streamCold, streamReaders, streamTable, timers, groupWake, replicaStart, groupFailover, archive],
+  ...[streamCold, streamReaders, streamTable, timers, groupWake, replicaStart, groupFailover, workflows, archive],
 ];

@@ -1,5 +1,5 @@
 /** Measures a system's resource usage: the memory and CPU time of its processes, and the size of its files. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -17,13 +17,26 @@ export const diskReadBytes = (pid: number): number =>
 
 /** Linux reports CPU time to programs in hundredths of a second, regardless of the kernel's own tick rate. */
 const tickMs = 10;
-/** Sums utime and stime of all threads from /proc/<pid>/stat (proc(5)). The name before them may contain any character. */
+/** The fields of /proc/<pid>/stat (proc(5)) after the name, which may contain any character. */
+const fieldsIn = (stat: string): string[] => stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+/** Sums utime and stime of all threads. */
 export function cpuMsIn(stat: string): number {
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const fields = fieldsIn(stat);
   return (Number(fields[11]) + Number(fields[12])) * tickMs;
 }
 /** The CPU time used since the process started. */
 export const cpuMs = (pid: number): number => cpuMsIn(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+/** Like `cpuMs`, for these processes together with their children, including those that have exited. */
+export function familyCpuMs(pids: readonly number[]): number {
+  let ticks = 0;
+  for (const pid of readdirSync('/proc').map(Number).filter(Boolean)) {
+    try {
+      const fields = fieldsIn(readFileSync(`/proc/${pid}/stat`, 'utf8')).map(Number);
+      if (pids.includes(pid) || pids.includes(fields[1]!)) for (const each of fields.slice(11, 15)) ticks += each;
+    } catch {} // The process has exited in the meantime.
+  }
+  return ticks * tickMs;
+}
 
 const blockBytes = 1024 * 1024;
 

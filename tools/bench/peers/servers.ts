@@ -196,7 +196,7 @@ export async function runPeer(peer: Peer): Promise<Running> {
 }
 
 /** The first dotted number in the output of `--version`. */
-const versionOf = (command: string): string =>
+export const versionOf = (command: string): string =>
   /\d+(\.\d+)+/.exec(spawnSync(command, ['--version'], { encoding: 'utf8' }).stdout)?.[0] ?? 'unknown';
 
 /** Retries `attempt` until it resolves, for at most `withinMs`. */
