@@ -80,7 +80,10 @@ export function started(machine: AnyStateMachine, run: string, input: unknown): 
 /** Throws what the machine's guards and assignments throw. */
 export function stepped(instance: Instance, event: AnyEventObject): Instance {
   const { snapshot } = instance;
-  return withEffects(instance, snapshot.children, ...transition(snapshot.machine as AnyStateMachine, snapshot, event));
+  const machine = snapshot.machine as AnyStateMachine;
+  // `transition` creates an actor of its logic. With the machine itself, that would repeat the initial transition for every event.
+  const logic = { getInitialSnapshot: () => snapshot, transition: machine.transition.bind(machine) };
+  return withEffects(instance, snapshot.children, ...transition(logic as unknown as AnyStateMachine, snapshot, event));
 }
 
 /** The actions of earlier events still run, because XState would have run them by now. */
