@@ -8,7 +8,7 @@ export const eventTypes = ['a', 'b', 'c', 'd'];
 export class Outside {
   readonly actions: unknown[] = [];
   /** The promises that have begun, by their input, which differs for each visit to a state. */
-  readonly promises = new Map<string, { resolve(output: number): void; reject(error: Error): void }>();
+  readonly promises = new Map<string, { resolve(output: string): void; reject(error: Error): void }>();
 }
 
 interface Context {
@@ -134,7 +134,7 @@ export function drawMachine(random: SeededRandom): (outside: Outside) => AnyStat
         note: ({ context, event }, label: number) => void actions.push(`${label} ${context.hash} ${textOf(event)}`),
       },
       actors: {
-        task: fromPromise<number, string>(
+        task: fromPromise<string, string>(
           ({ input }) => new Promise((resolve, reject) => promises.set(input, { resolve, reject })),
         ),
       },

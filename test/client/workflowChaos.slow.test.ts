@@ -28,10 +28,11 @@ function aMortal({ client }: World): [Log<string>, () => void] {
   return [log, kill];
 }
 
-const rounds = 2;
-const delayMs = { working: 1_000, resting: 500 };
+const rounds = 3;
+const restMs = 500;
 interface Context {
   readonly id: string;
+  readonly timeoutMs: number;
   readonly timeoutsLeft: number;
   /** It counts the visits to both states. */
   readonly visit: number;
@@ -39,12 +40,17 @@ interface Context {
   readonly results: readonly (readonly number[])[];
 }
 
-/** Works and rests in turns. If the work takes too long, it begins again, and the earlier visit's result comes late. */
+/**
+ * Works twice, rests, works and rests. If the work takes too long, it begins again, and the earlier visit's result comes late. A timer comes
+ * late if the worker that should cancel it has died.
+ */
 const shiftsWith = (run: (name: string, task: Task) => Promise<void>) =>
   setup({
-    types: { context: {} as Context, input: {} as Pick<Context, 'id' | 'timeoutsLeft'> },
+    types: { context: {} as Context, input: {} as Pick<Context, 'id' | 'timeoutMs' | 'timeoutsLeft'> },
+    delays: { timeout: ({ context }) => context.timeoutMs },
     actions: {
       count: assign({ visit: ({ context }) => context.visit + 1 }),
+      take: assign({ results: ({ context, event }) => [...context.results, [context.visit, event.output]] }),
       report: (args) => run(`report ${args.context.id} ${args.context.visit}`, taskOf(args)),
     },
     actors: {
@@ -62,13 +68,13 @@ const shiftsWith = (run: (name: string, task: Task) => Promise<void>) =>
         invoke: {
           src: 'work',
           input: ({ context }) => context,
-          onDone: {
-            target: 'resting',
-            actions: assign({ results: ({ context, event }) => [...context.results, [context.visit, event.output]] }),
-          },
+          onDone: [
+            { guard: ({ context }) => context.results.length === 0, target: 'working', reenter: true, actions: 'take' },
+            { target: 'resting', actions: 'take' },
+          ],
         },
         after: {
-          [delayMs.working]: {
+          timeout: {
             guard: ({ context }) => context.timeoutsLeft > 0,
             actions: assign({ timeoutsLeft: ({ context }) => context.timeoutsLeft - 1 }),
             target: 'working',
@@ -79,7 +85,7 @@ const shiftsWith = (run: (name: string, task: Task) => Promise<void>) =>
       resting: {
         entry: ['count', 'report'],
         after: {
-          [delayMs.resting]: [
+          [restMs]: [
             { guard: ({ context }) => context.results.length < rounds, target: 'working' },
             { target: 'done' },
           ],
@@ -105,8 +111,9 @@ async function checkEvents(log: Log<string>, id: string): Promise<number> {
       late += Number(value.type.startsWith('xstate.done.actor.'));
       continue;
     }
+    const delayMs = before?.value === 'resting' ? restMs : before?.context.timeoutMs;
     if (value.type.startsWith('xstate.after.'))
-      assert.ok(Number(time) >= enteredAt + delayMs[before?.value as 'working'], `${id} took an earlier visit's timer`);
+      assert.ok(Number(time) >= enteredAt + delayMs, `${id} took an earlier visit's timer`);
     enteredAt = Number(time);
   }
   return late;
@@ -141,7 +148,7 @@ async function survive(world: World, random: SeededRandom): Promise<void> {
     shiftsWith(async () => {}),
     options,
   );
-  await Promise.all(ids.map((id, i) => shifts.start(id, { id, timeoutsLeft: i % 3 })));
+  await Promise.all(ids.map((id, i) => shifts.start(id, { id, timeoutMs: 1_000 + 100 * i, timeoutsLeft: i % 4 })));
   let isOver = false;
   const results = Promise.all(ids.map((id) => shifts.result(id))).finally(() => (isOver = true));
   results.catch(() => {}); // It is awaited below.
@@ -170,8 +177,9 @@ async function survive(world: World, random: SeededRandom): Promise<void> {
     assert.is(new Set(taken.map(([visit]) => visit)).size, rounds);
     for (const [visit, askedIn] of taken) {
       assert.is(askedIn, visit, `${i} took an earlier visit's result`);
-      assert.ok(keys.has(`report ${i} ${Number(visit) + 1}`), `${i} has skipped an action`);
     }
+    for (const [visit = 0] of taken.slice(1))
+      assert.ok(keys.has(`report ${i} ${visit + 1}`), `${i} has skipped an action`);
   }
   const late = await Promise.all(ids.map((id) => checkEvents(log, id)));
   for (const [name, own] of keys) assert.is(new Set(own).size, 1, `${name} has had several keys`);

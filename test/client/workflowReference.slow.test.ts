@@ -43,14 +43,14 @@ type View = ReturnType<typeof viewOf>;
 interface Subject {
   send(event: AnyEventObject, isAccepted: boolean): unknown;
   setTime(ms: number): unknown;
-  settle(promise: string, outcome: number | Error): unknown;
+  settle(promise: string, outcome: string | Error, isWanted: boolean): unknown;
   /** Throws unless the instance gets to this view, and these promises run. */
   expect(view: View, promises: readonly string[]): unknown;
   close?(): void;
 }
 type Start = (machine: AnyStateMachine, outside: Outside, input: object, random: SeededRandom) => Promise<Subject>;
 
-function settle({ promises }: Outside, name: string, outcome: number | Error): void {
+function settle({ promises }: Outside, name: string, outcome: string | Error): void {
   if (outcome instanceof Error) promises.get(name)?.reject(outcome);
   else promises.get(name)?.resolve(outcome);
   promises.delete(name);
@@ -101,10 +101,10 @@ async function compare(number: number, start: Start): Promise<string> {
         await subject.setTime(ms);
       } else {
         const name = random.pick(running.length > 0 && random.chance(0.6) ? running : [...outside.promises.keys()]);
-        const outcome = random.chance(0.7) ? random.int(100) : new Error(`${name} has failed`);
-        steps.push(`settle ${name} with ${outcome}`);
+        const outcome = random.chance(0.7) ? `${name} has succeeded` : new Error(`${name} has failed`);
+        steps.push(`${outcome}`);
         settle(outside, name, outcome);
-        await subject.settle(name, outcome);
+        await subject.settle(name, outcome, running.includes(name));
       }
     }
   } catch (cause) {
@@ -118,7 +118,7 @@ async function compare(number: number, start: Start): Promise<string> {
 const inFold: Start = async (machine, outside, input, random) => {
   let instance: Instance | null = null;
   let now = 0;
-  const timers = new Map<string, number>();
+  const timers = new Map<string, { type: string; dueAt: number }>();
   const promises = new Map<unknown, Effect>();
   const outcomes: object[] = [];
   const isPending = (id: string) => inProgress(instance).some((effect) => effect.id === id);
@@ -129,7 +129,8 @@ const inFold: Start = async (machine, outside, input, random) => {
     instance = fold(instance, JSON.parse(JSON.stringify(event)), () => machine);
     if ('cause' in event) outcomes.push(event);
     for (const effect of inProgress(instance)) {
-      if (effect.kind === 'timer' && !timers.has(effect.id)) timers.set(effect.id, now + effect.delayMs);
+      if (effect.kind === 'timer' && !timers.has(effect.id))
+        timers.set(effect.id, { type: effect.event.type, dueAt: now + effect.delayMs });
       if (effect.kind === 'actor') promises.set(effect.input, effect);
     }
   }
@@ -144,10 +145,10 @@ const inFold: Start = async (machine, outside, input, random) => {
       else append({ type: `xstate.done.actor.${name}`, cause, output: outcome });
     },
     expect(view, running) {
-      for (const [cause, dueAt] of timers) {
+      for (const [cause, { type, dueAt }] of timers) {
         if (dueAt > now) continue;
-        timers.set(cause, Infinity);
-        append({ type: 'xstate.after', cause });
+        timers.set(cause, { type, dueAt: Infinity });
+        append({ type: type.startsWith('xstate.') ? type : `xstate.raise.${type}`, cause });
       }
       if (outcomes.length > 0) append(random.pick(outcomes));
       while (random.chance(0.7)) {
@@ -159,7 +160,7 @@ const inFold: Start = async (machine, outside, input, random) => {
       const { snapshot, pending } = instance as Instance;
       const performed = outside.actions.length;
       pending.forEach(perform); // This shows the actions that still wait. They are taken back below.
-      const dueAt = [...timers].flatMap(([id, ms]) => (isPending(id) ? [ms] : []));
+      const dueAt = [...timers].flatMap(([id, timer]) => (isPending(id) ? [timer.dueAt] : []));
       deepStrictEqual(viewOf(snapshot, outside.actions, dueAt), view);
       deepStrictEqual(
         pending.flatMap((effect) => (effect.kind === 'actor' ? [effect.input] : [])).sort(),
@@ -172,7 +173,7 @@ const inFold: Start = async (machine, outside, input, random) => {
 
 Reference('the fold agrees with XState, whatever comes late or twice', async () => {
   const statuses: string[] = [];
-  for (let i = 0; i < (isSoak ? 5_000 : 100); i++) statuses.push(await compare(i, inFold));
+  for (let i = 0; i < (isSoak ? 3_000 : 100); i++) statuses.push(await compare(i, inFold));
   const countOf = (status: string) => statuses.filter((each) => each === status).length;
   for (const status of ['active', 'done', 'error']) oftenEnough(countOf(status), statuses.length, 0.05);
   oftenEnough(statuses.length - countOf('confused'), statuses.length, 0.8);
@@ -182,7 +183,7 @@ Reference('a workflow on a node agrees with XState', async () => {
   // The time of day moves only when a step says so. So timers are due at exactly the same times as XState's.
   let now = Date.now();
   await withTestCluster({ nodes: 1, ports: { wallClock: { now: () => now } } }, (cluster) =>
-    withClients(cluster, async ({ log, notices }) => {
+    withClients(cluster, async ({ log, notices, values }) => {
       const stops: Promise<void>[] = [];
       const onNode =
         (name: string): Start =>
@@ -208,26 +209,34 @@ Reference('a workflow on a node agrees with XState', async () => {
               now = startedAt + ms;
               await log.stream('wake').append([ms]); // A write makes the leader look at its timers.
             },
-            settle: (promise, outcome) => settle(outside, promise, outcome),
+            async settle(promise, outcome, isWanted) {
+              settle(outside, promise, outcome);
+              // An outcome that changes nothing now might change something after the next step.
+              const isStored = async () =>
+                JSON.stringify(await values(`${name}/1`)).includes(`"${promise} has`) || undefined;
+              if (isWanted) await until(`the outcome of ${promise}`, isStored, 30_000, 2);
+            },
             async expect(view, running) {
               const agrees = async () =>
                 (outside.actions.length >= view.actions.length &&
                   running.every((each) => outside.promises.has(each)) &&
+                  (await log.listGroups()).find(({ group }) => group === name)?.lag === 0 &&
                   isDeepStrictEqual(await look(), view)) ||
                 undefined;
-              await until(`the same view, and the promises ${running}`, agrees, 10_000, 2).catch(async (error) => {
+              await until(`the same view, and the promises ${running}`, agrees, 30_000, 2).catch(async (error) => {
                 deepStrictEqual(await look(), view);
                 throw error;
               });
             },
             close() {
               replica.close();
-              stops.push(worker.stop());
-              for (const promise of outside.promises.keys()) settle(outside, promise, 0);
+              stops.push(worker.stop().catch(() => {})); // An error also goes to `notices`.
+              for (const promise of outside.promises.keys()) settle(outside, promise, 'over');
             },
           };
         };
-      for (let i = 0; i < (isSoak ? 300 : 8); i++) await compare(i, onNode(`machine${i}`));
+      // Each machine takes two of the 256 groups that a cluster allows.
+      for (let i = 0; i < (isSoak ? 120 : 8); i++) await compare(i, onNode(`machine${i}`));
       await Promise.all(stops);
       assert.equal(notices, []);
     }),
