@@ -1,4 +1,5 @@
 /** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
+
 import type { EventObject } from 'xstate';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
 import { Observer } from '../../actors/observer/observer.ts';
@@ -6,6 +7,7 @@ import { makeRecord, type NodeRecord } from '../../actors/observer/record.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Frame, FrameOf } from '../../actors/protocol/formats/frames.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
+import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import type { ObserverEvent, SessionsEvent, Viewer } from '../../actors/runtime/events.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aLog, aWrite, EventRecorder, e, emptyLog, nothingBefore } from './actorWorld.ts';
@@ -39,7 +41,7 @@ export class ObserverWorld {
       }),
       clock: () => ({ context: { time: 7 } }),
       sessions: () => ({ context: sessions }),
-      pipeline: () => ({ context: { role: {}, core: { log: this.#emptyLog } } }),
+      pipeline: () => ({ context: { role: {}, core: { log: this.#emptyLog, streams: new CommittedStreams() } } }),
     };
     for (const peer of [2, 3]) {
       snapshots[`link:${peer}`] = () => ({

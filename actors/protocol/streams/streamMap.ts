@@ -42,7 +42,7 @@ export abstract class StreamMap {
       yield stream;
     }
   }
-  /** One step of a sweep: the first `count` streams, and the range that is left, if any. */
+  /** One step of a sweep (R76): the first `count` streams, and the range that is left, if any. */
   step(range: NameRange, count: number): { readonly streams: Stream[]; readonly rest: NameRange | null } {
     const streams: Stream[] = [];
     for (const stream of this.within(range)) {

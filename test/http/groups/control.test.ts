@@ -1,11 +1,9 @@
 /** Retries, pauses and dead letters over HTTP, with the rights and the log format that they and timers need. */
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { folderOf, unpacked } from '../../formats/folders.ts';
+import { useFormat5 } from '../../formats/format5.ts';
 import { bearer, callAt, clusterTests, errorOf, type Listening, tokensFor, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { append, get, hasMetrics, post, put, timeAt, Wall } from '../jobCalls.ts';
@@ -182,14 +180,7 @@ test(
 test(
   'log format 5 refuses the new writes and stores no times, until it is upgraded',
   async ([node], cluster) => {
-    const upgrade = (format: number) => callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) });
-    const folder = join(folderOf(4), '1');
-    await node.kill();
-    const names = readdirSync(folder).map((name) => name.replace(/\.gz$/, ''));
-    node.files = new Map(names.map((name) => [name, unpacked(join(folder, name))]));
-    await node.start();
-    await cluster.settle();
-    assert.is((await upgrade(5)).status, 200);
+    await useFormat5(cluster);
     const group = groupAt(node, 'g');
     await put(node, 'groups/g', { streams: 'in', tries: 2, backoff_ms: 0 });
     await append(node, { stream: 'in', values: [1] });
@@ -218,7 +209,7 @@ test(
     const batches = (await streams.scan((streams.view() as StreamsView).startIndex, 1e6)) as readonly Batch[];
     assert.is(Math.max(...batches.map(({ version }) => version)), 5);
 
-    assert.is((await upgrade(6)).status, 200);
+    assert.is((await callAt(node, '/cluster', { method: 'PATCH', body: '{"format":6}' })).status, 200);
     await append(node, { stream: 'in', values: [3] });
     const read = await get(node, `stream/in?envelope=true&since=${timeAt(0)}`);
     assert.equal(
