@@ -20,7 +20,15 @@ const health: Operation = {
     {
       path: '/health',
       status: 200,
-      answer: { status: 'healthy', node_id: 8001, leader_id: 8003, is_leader: false, lamport_time: 191, uptime: 5.211 },
+      answer: {
+        status: 'healthy',
+        node_id: 8001,
+        leader_id: 8003,
+        is_leader: false,
+        lamport_time: 191,
+        uptime: 5.211,
+        erasure_age_seconds: 2,
+      },
     },
   ],
 };
