@@ -6,7 +6,7 @@
  * A task's message only names its effect. The worker gets the rest from the fold, which also says whether it is still wanted.
  */
 import { type AnyStateMachine, createActor, toPromise } from 'xstate';
-import { RetryLater } from './errors.ts';
+import type { RetryLater } from './errors.ts';
 import type { Append, Consumer, Delivery, Session } from './types.ts';
 import { type Effect, fold, type Instance, inProgress, isOver, startType, storedError } from './workflowFold.ts';
 import type { Task, WorkOptions } from './workflowTypes.ts';
@@ -172,7 +172,7 @@ export class WorkflowWorker {
       return cancel.signal.aborted ? [] : ended('done', { output });
     } catch (error) {
       if (cancel.signal.aborted) return [];
-      if (Object(error).name === RetryLater.name) return again((error as RetryLater).afterMs, retries + 1);
+      if (Object(error).name === 'RetryLater') return again((error as RetryLater).afterMs, retries + 1);
       return ended('error', { error: storable(storedError(error)) });
     } finally {
       clearInterval(watch);

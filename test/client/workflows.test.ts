@@ -60,9 +60,10 @@ test('starts an instance once, and takes only the events that the machine can', 
   assert.match((await failureOf(flow.result('a', { timeoutMs: 1 }))).message, 'is a worker running?');
   const [{ run }] = (await values('once/a')) as [{ run: string }];
   const forged = { type: 'xstate.done.actor.0.(machine).busy', cause: `${run}.0.000` };
-  for (const event of [{ type: 'go' }, forged])
+  for (const event of [{ type: 'go' }, forged]) {
     // @ts-expect-error The machine's types allow neither event.
     assert.is((await failureOf(flow.send('a', event))).code, 'EVENT_REFUSED');
+  }
   assert.is((await flow.send('a', { type: 'stop' })).value, 'done');
   assert.equal([await flow.result('a'), (await values('once/a')).length], [1, 2]);
 });
