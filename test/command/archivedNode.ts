@@ -6,6 +6,7 @@ import { pathToFileURL } from 'node:url';
 import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
 import { archiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import { openStore, parseArchiveUrl } from '../../storage/archive/open.ts';
+import { untilTrue } from '../support/waiting.ts';
 import { advanceUntil, LocalNode } from './localNode.ts';
 
 export class ArchivedNode {
@@ -13,6 +14,7 @@ export class ArchivedNode {
   node!: LocalNode;
   #state: 'up' | 'down' | 'hanging' = 'up';
   readonly #hanging: (() => void)[] = [];
+  #creating = 0;
 
   static async start(): Promise<ArchivedNode> {
     const world = new ArchivedNode();
@@ -43,6 +45,8 @@ export class ArchivedNode {
   async stop(): Promise<void> {
     this.setBucket('up');
     await this.node.stop();
+    // The node does not wait for its last upload, which would write into the folder while we remove it.
+    await untilTrue('the last upload', () => this.#creating === 0);
     rmSync(this.folder, { recursive: true, force: true });
   }
 
@@ -53,7 +57,14 @@ export class ArchivedNode {
       else setImmediate(done, { ok: false, error: { kind: 'failed', message: 'the bucket is down' } });
     };
     return {
-      create: (name, parts, done) => call(done, () => store.create(name, parts, done)),
+      create: (name, parts, done) =>
+        call(done, () => {
+          this.#creating++;
+          store.create(name, parts, (outcome) => {
+            done(outcome);
+            this.#creating--;
+          });
+        }),
       get: (name, offset, length, done) => call(done, () => store.get(name, offset, length, done)),
       list: (prefix, after, done) => call(done, () => store.list(prefix, after, done)),
       remove: (name, done) => call(done, () => store.remove(name, done)),
