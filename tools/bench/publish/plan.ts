@@ -30,7 +30,7 @@ export const steps: readonly Step[] = [
   { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 270, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
-  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 280, isOptional: true },
+  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 200, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
   { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 85, isOptional: true },
 ];

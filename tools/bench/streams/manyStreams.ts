@@ -1,5 +1,5 @@
 /**
- * Measures what streams cost. One cluster grows to a fiftieth, a fifth and all of them, and is compared with an empty one at each size.
+ * Measures what streams cost. One cluster grows to 100,000, a million and then all of them, and is compared with an empty one at each size.
  * Each stream has a name of 43 bytes and one message, and two groups start at their tails. The restart follows the growth at once, so
  * it replays that too.
  */
@@ -110,7 +110,7 @@ const figures = {
 
 async function run({ running, wanted, book, folder, say }: Stage): Promise<void> {
   const most = wanted.streams ?? 5_000_000;
-  const sizes = [most / 50, most / 5, most].map(Math.ceil);
+  const sizes = [...[100_000, 1_000_000].filter((size) => size < most), most];
   const judge = new VerdictBuilder();
   const full = await startOurs(folder, { env: { MAX_STREAMS: `${2 * most + 100_000}` } });
   const both = [running as OwnRunning, full];
@@ -139,8 +139,7 @@ async function run({ running, wanted, book, folder, say }: Stage): Promise<void>
         const best: Row['best'] = 'most' in limit ? 'low' : 'high';
         book.add({ id: `${scenario} ${key} ${streams}`, scenario, words: text, unit, best }, ours.name, value);
         // The aims are set for a million streams.
-        if (streams === sizes.findLast((size) => size <= 1_000_000))
-          judge.aim(key, value, limit, `${text}: ${words(value)} ${unit}`);
+        if (streams === Math.min(most, 1_000_000)) judge.aim(key, value, limit, `${text}: ${words(value)} ${unit}`);
       }
       for (const group of ['billing', 'shipping'])
         await request(await leaderOf(full), 'DELETE', `/v1/groups/${group}${streams}`);
