@@ -6,7 +6,7 @@
  * That table is a draft of the committed one, to which every write is applied as it is appended. The draft is made after the
  * barrier is committed, when the two are equal. A leader never truncates its own log, so nothing has to be undone.
  */
-import type { Lamport } from '../../protocol/epoch.ts';
+import type { Index, Lamport } from '../../protocol/epoch.ts';
 import { ByteReader } from '../../protocol/formats/bytes.ts';
 import { type EncodedWrite, encodeWrite, readWrite, streamsMark, type Write } from '../../protocol/formats/write.ts';
 import { Deadlines } from '../../protocol/groups/deadlines.ts';
@@ -29,6 +29,8 @@ import type { InternalEntry } from './internalEntry.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
 const maxOwnWrites = 1_000;
+/** A node applies all that one commit covers at once. With many full entries of timers, its peers would take it for dead. */
+const maxBurstsInFlight = 2;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
 export interface OwnWrite {
@@ -45,6 +47,8 @@ export class StreamWriter {
   /** The streams to which a producer has written since we last checked the number of producers. */
   readonly #produced = new Set<StreamId>();
   #sweeps = 0;
+  /** Where the uncommitted entries that are full of timers begin. */
+  #bursts: Index[] = [];
   /** The start that a trim is preparing, or 0. The trimmer sets this. */
   plannedStart = (): Lamport => 0;
 
@@ -150,13 +154,17 @@ export class StreamWriter {
 
   #firings(): OwnWrite[] {
     const own: OwnWrite[] = [];
-    const wallNow = this.#core.wallClock.now();
+    const { log, wallClock } = this.#core;
+    this.#bursts = this.#bursts.filter((index) => index > log.commit);
+    if (this.#bursts.length >= maxBurstsInFlight) return own;
+    const wallNow = wallClock.now();
     let bytes = 0;
     for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
       if (timer.dueAt > wallNow || own.length === maxOwnWrites || bytes >= this.#core.streamSizes.partBytes) break;
       own.push({ head: (moment) => firingOf(this.table, timer, moment), messages: [Buffer.from(timer.value)] });
       bytes += Buffer.byteLength(timer.value);
     }
+    if (own.length === maxOwnWrites) this.#bursts.push(log.last.index + 1);
     return own;
   }
 
