@@ -68,7 +68,7 @@ const timersSetIn = ({ messages, timers = 0 }: ListedStream, count: number): num
   timers + Math.max(messages - count, 0);
 /** A write of this many timers stays below the limit for its size. */
 const timersInWrite = 500;
-/** So many streams are verified together. Those of at most `smallBytes` may be held in memory for that. */
+/** The restore verifies this many streams at a time, and may hold those of at most `smallBytes` in memory meanwhile. */
 const verifiedAtOnce = 10_000;
 const smallBytes = 4096;
 /** This message is written and truncated at once, so that readers of a truncated stream still learn that its beginning is gone. */

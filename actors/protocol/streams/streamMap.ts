@@ -17,7 +17,7 @@ export const rangeBelow = (prefix: string): NameRange => ({ low: prefix, high: p
 /** The lowest text that comes after this one. */
 export const nextAfter = (name: string): string => `${name}\0`;
 
-/** Of the streams in a range that are not deleted. `count` includes truncated messages. */
+/** The totals of a range, without its deleted streams. `count` includes truncated messages. */
 export interface Totals {
   readonly streams: number;
   readonly withMessages: number;

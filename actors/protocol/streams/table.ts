@@ -37,7 +37,7 @@ export class StreamTable {
   readonly streams: PackedStreams | DraftStreams;
   readonly groups: GroupTable;
   readonly timers: TimerTable;
-  /** Of a draft, the committed table. */
+  /** If this is a draft, the committed table that it builds on. */
   readonly #base: StreamTable | undefined;
   readonly #sizes: StreamSizes;
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
