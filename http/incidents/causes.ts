@@ -47,7 +47,9 @@ export function tooFewRunning(
 
 function noMajority(nodes: readonly NodePast[], away: readonly NodeId[], during: Span): Cause {
   const [state, ...others] = away.map((id) => absenceOf(pastOf(nodes, id), during)?.kind);
-  return { kind: 'no_majority', away, ...(state && others.every((other) => other === state) && { state }) };
+  const isAlike = state && others.every((other) => other === state);
+  const all = nodes.every((node) => away.includes(node.id) && absenceOf(node, during));
+  return { kind: 'no_majority', away, ...(isAlike && { state }), ...(all && { all }) };
 }
 
 /** The node's longest absence in the period. */

@@ -14,7 +14,7 @@ import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
 /** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
 const handBackMs = 40_000;
-/** Only a fault that began this close to the loss of the majority belongs to it. An earlier fault is an outage of its own. */
+/** A fault that began more than this long before the loss of the majority is an outage of its own. */
 const togetherMs = 3000;
 /** Brief delays this soon after an outage count as part of the recovery. */
 const recoveryMs = 3000;
@@ -23,7 +23,7 @@ const unrecordedMs = 1000;
 /** No call waits longer than this. */
 const longestWaitMs = 60_000;
 /** An outage is major if a call failed, or if clients were held up for this long. */
-const majorMs = 1000;
+export const majorMs = 1000;
 
 const isWait = (one: Incident): one is Extract<Incident, { failed: number }> =>
   one.kind === 'writes' || one.kind === 'reads';
@@ -62,7 +62,7 @@ function culpritsOf(cause: Cause): readonly NodeId[] {
 function explains(fault: Incident, symptom: Incident): boolean {
   const [own, cause] = [rootOf(fault), rootOf(symptom)];
   if (!culpritsOf(own).some((id) => culpritsOf(cause).includes(id))) return false;
-  if (cause.kind === 'no_majority') return Math.abs(fault.from - symptom.from) <= togetherMs;
+  if (cause.kind === 'no_majority') return symptom.from - fault.from <= togetherMs;
   return cause.kind === own.kind || (fault.kind === 'node_away' && cause.kind !== 'cut_off');
 }
 
@@ -182,9 +182,12 @@ function causeOf(details: readonly Incident[]): Cause {
 }
 
 const heldUpMs = (harm: Harm): number => Math.max(harm.leaderless_ms, harm.longest_wait_ms);
-/** Sorts the worst outage first: major before minor, then by how long clients were held up, by failed calls, and newest first. */
+export const isNodeLoss = ({ cause }: Outage): boolean => cause.kind === 'died' || cause.kind === 'not_heard';
+/** A failover may take only milliseconds, but the cluster is then one failure closer to stopping. So it outranks brief delays. */
+function rankOf(outage: Outage): number {
+  if (outage.severity === 'major') return 3;
+  return isNodeLoss(outage) ? 1 + Number(outage.details.some(({ kind }) => kind === 'no_leader')) : 0;
+}
+/** Sorts the worst outage first: by rank, then by how long clients were held up, by failed calls, and newest first. */
 export const byHarm = (a: Outage, b: Outage): number =>
-  Number(b.severity === 'major') - Number(a.severity === 'major') ||
-  heldUpMs(b.harm) - heldUpMs(a.harm) ||
-  b.harm.failed - a.harm.failed ||
-  b.from - a.from;
+  rankOf(b) - rankOf(a) || heldUpMs(b.harm) - heldUpMs(a.harm) || b.harm.failed - a.harm.failed || b.from - a.from;

@@ -280,8 +280,16 @@ export type Cause =
   | { readonly kind: 'link_slow'; readonly node: NodeId; readonly peer: NodeId; readonly ms: number }
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly ms: number }
   | { readonly kind: 'disk_full'; readonly nodes: readonly NodeId[] }
-  /** The nodes in `away` were down, which left too few to elect a leader. `state` says why, if it is the same for all. */
-  | { readonly kind: 'no_majority'; readonly away: readonly NodeId[]; readonly state?: Absence['kind'] }
+  /**
+   * The nodes in `away` were down, which left too few to elect a leader. `state` says why, if it is the same for all. `all` is set
+   * if they are the whole cluster, and their own histories confirm it.
+   */
+  | {
+      readonly kind: 'no_majority';
+      readonly away: readonly NodeId[];
+      readonly state?: Absence['kind'];
+      readonly all?: true;
+    }
   /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }
   /** The leader continued in a higher epoch. */

@@ -1,6 +1,7 @@
 /** Turns the incidents from judge.ts into sentences, on nodes and in browsers. To add a language, add another `Words`. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Cause, Incident, OfKind } from './view.ts';
+import { majorMs } from './outages.ts';
+import type { Cause, Incident, OfKind, Outage } from './view.ts';
 
 type Texts<Kinds extends { readonly kind: string }> = {
   /** `say` describes a nested cause in the same language. */
@@ -9,18 +10,24 @@ type Texts<Kinds extends { readonly kind: string }> = {
 export interface Words {
   readonly what: Texts<Incident>;
   readonly why: Texts<Cause>;
-  /** Joins an incident's description with its cause. */
-  readonly because: (what: string, why: string) => string;
+  /** The facts about an outage. A duration follows each phrase. */
+  readonly phrases: Readonly<Record<'lasted' | 'unended' | 'ongoing' | 'leaderless' | 'upTo' | 'atLeast', string>>;
+  readonly unwritable: string;
+  readonly harmless: string;
+  readonly failed: (calls: number) => string;
+  readonly duration: (ms: number) => string;
+  /** Stands for a duration that has just been given. */
+  readonly thatLong: string;
 }
 
-const listOf = (all: readonly NodeId[], and: string): string =>
+export const listOf = (all: readonly NodeId[], and: string): string =>
   all.length < 2 ? `${all[0] ?? ''}` : `${all.slice(0, -1).join(', ')} ${and} ${all.at(-1)}`;
 const nodes = (all: readonly NodeId[]): string => listOf(all, 'and');
 
-/** `12 ms`, `2.1 s`, `3 min`. */
+/** `12 ms`, `2.1 s`, `15 s`, `3 min`. */
 export function duration(ms: number, comma = '.'): string {
-  if (ms < 1000) return `${Math.round(ms)} ms`;
-  if (ms < 60_000) return `${(ms / 1000).toFixed(1).replace('.', comma)} s`;
+  if (ms < 999.5) return `${Math.round(ms)} ms`;
+  if (ms < 60_000) return `${Number((ms / 1000).toFixed(ms < 10_000 ? 1 : 0))} s`.replace('.', comma);
   return ms < 3 * 3_600_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }
 /** A retention limit: `30 d`, or as a duration if it is not in whole days. */
@@ -29,9 +36,14 @@ export const period = (seconds: number, comma = '.'): string =>
 const lasted = ({ from, to, goes_on }: Incident): string => `${duration(to - from)}${goes_on ? ' so far' : ''}`;
 
 /** The parts of a period without a leader, in brackets. `names` are for detection, the wait for a majority, and the election. */
-export function partsOf(gap: OfKind<Incident, 'no_leader'>, names: readonly string[], comma = '.'): string {
+export function partsOf(
+  gap: OfKind<Incident, 'no_leader'>,
+  names: readonly string[],
+  most: string,
+  comma = '.',
+): string {
   const parts = [gap.unnoticed_ms, gap.no_majority_ms, gap.election_ms].flatMap((ms, i) =>
-    ms ? `${duration(ms, comma)} ${names[i]}` : [],
+    ms ? `${duration(ms) === duration(gap.to - gap.from) ? most : duration(ms, comma)} ${names[i]}` : [],
   );
   return parts.length > 1 || gap.no_majority_ms ? ` (${parts.join(', ')})` : '';
 }
@@ -40,11 +52,12 @@ export const limitsOf = ({ bytes, seconds }: OfKind<Incident, 'retention_set'>, 
   ...(bytes > 0 ? [`${Number((bytes / 1e9).toFixed(2))} GB`.replace('.', comma)] : []),
   ...(seconds > 0 ? [period(seconds, comma)] : []),
 ];
-const states = { paused: 'stalled', died: 'crashed or been killed', stopped: 'been shut down' } as const;
+const states = { paused: 'stalled', died: 'crashed or were killed', stopped: 'were shut down' } as const;
 
 export const english: Words = {
   what: {
-    no_leader: (one) => `no leader for ${lasted(one)}${partsOf(one, ['to detect', 'without a majority', 'to elect'])}`,
+    no_leader: (one) =>
+      `no leader for ${lasted(one)}${partsOf(one, ['to detect', 'without a majority', 'to elect'], 'most of it')}`,
     writes: (one) => `writes at ${one.node} ${waited(one)}`,
     reads: (one) => `linearizable reads at ${one.node} ${waited(one)}`,
     node_away: (one) =>
@@ -78,15 +91,30 @@ export const english: Words = {
     link_slow: ({ node, peer, ms }) => `round trips between ${node} and ${peer} took up to ${duration(ms)}`,
     disk_slow: ({ node, ms }) => `disk writes on ${node} took up to ${duration(ms)}`,
     disk_full: ({ nodes: full }) => `the disk on ${nodes(full)} was full`,
-    no_majority: ({ away, state }) =>
-      `there was no majority without ${nodes(away)}${state ? `, which had ${states[state]}` : ''}`,
+    no_majority: ({ away, state, all }) => {
+      const what = state ? states[state] : 'were unavailable';
+      if (all) return `all nodes ${what}`;
+      return `${nodes(away)} ${away.length > 1 ? what : what.replace('were', 'was')}, which left no majority`;
+    },
     handed_over: ({ node, to }) => `${node} transferred leadership to ${to}, the preferred leader`,
     renewed: ({ node }) => `${node} renewed its leadership in a higher epoch`,
     voters_changed: ({ voters }) => `the voters changed to ${nodes(voters)}`,
     started: ({ node }) => `${node} had just started`,
     no_leader: ({ ms, because }, say) => `there was no leader for ${duration(ms)} because ${say(because)}`,
   },
-  because: (what, why) => `${what}: ${why}`,
+  phrases: {
+    lasted: 'lasted',
+    unended: 'lasted at least',
+    ongoing: 'ongoing for',
+    leaderless: 'no leader for',
+    upTo: 'clients waited up to',
+    atLeast: 'some clients waited at least',
+  },
+  unwritable: 'so nobody could write',
+  harmless: 'no slow or failed calls recorded',
+  failed: (calls) => `${calls.toLocaleString('en')} ${calls === 1 ? 'call' : 'calls'} failed`,
+  duration,
+  thatLong: 'that long',
 };
 
 const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
@@ -104,5 +132,38 @@ export const causeWords = (cause: Cause, words = english): string =>
 export function sentence(incident: Incident, words = english): string {
   const what = words.what[incident.kind](incident as never, (cause) => causeWords(cause, words));
   const says = incident.cause.kind !== 'unknown' || !facts.has(incident.kind);
-  return says ? words.because(what, causeWords(incident.cause, words)) : what;
+  return says ? withoutRepeats(`${what}: ${causeWords(incident.cause, words)}`, words) : what;
+}
+
+/** Replaces each duration that repeats the previous one. `before` is the duration that precedes the text. */
+function withoutRepeats(text: string, words: Words, before = ''): string {
+  let last = before;
+  return text.replace(/\d+(?:[.,]\d)? (?:ms|s|min|h)\b/g, (time) => {
+    if (time === last) return words.thatLong;
+    last = time;
+    return time;
+  });
+}
+
+/** An outage's length and harm, to be shown after its cause. Only current data can tell that it is ongoing. */
+export function factsOf(outage: Outage, words = english, isCurrent = true): string {
+  const { from, to, goes_on, cause, harm, missing, severity } = outage;
+  const { leaderless_ms, longest_wait_ms, failed } = harm;
+  const inCause = 'ms' in cause ? words.duration(cause.ms) : '';
+  const fact = (phrase: keyof Words['phrases'], ms: number, ...more: string[]) =>
+    ms > 0 ? [{ time: words.duration(ms), texts: [`${words.phrases[phrase]} ${words.duration(ms)}`, ...more] }] : [];
+  // A node that is down measures no waits, and calls time out, so the longest wait may be far shorter than the outage.
+  const harms =
+    leaderless_ms - longest_wait_ms >= majorMs
+      ? fact('leaderless', leaderless_ms, words.unwritable)
+      : [...fact('leaderless', leaderless_ms), ...fact(missing.length > 0 ? 'atLeast' : 'upTo', longest_wait_ms)];
+  const isLengthGiven = !goes_on && [inCause, ...harms.map(({ time }) => time)].includes(words.duration(to - from));
+  const length = isLengthGiven ? [] : fact(goes_on ? (isCurrent ? 'ongoing' : 'unended') : 'lasted', to - from);
+  // Equal durations go next to each other, so that the second can refer to the first.
+  const all = [...length, ...harms];
+  const order = [inCause, ...all.map(({ time }) => time)];
+  const texts = all.sort((a, b) => order.indexOf(a.time) - order.indexOf(b.time)).flatMap((one) => one.texts);
+  if (failed > 0) texts.push(words.failed(failed));
+  if (severity === 'minor' && longest_wait_ms === 0) texts.push(words.harmless);
+  return withoutRepeats(texts.join(', '), words, inCause);
 }

@@ -2,8 +2,8 @@
 import { judge } from '../../http/incidents/judge.ts';
 import { byHarm } from '../../http/incidents/outages.ts';
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
-import type { IncidentsView, NodePast, Outage } from '../../http/incidents/view.ts';
-import { causeWords, duration, sentence } from '../../http/incidents/words.ts';
+import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
+import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
@@ -82,7 +82,7 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
     ...[...outages]
       .sort(byHarm)
       .flatMap((outage) => [
-        [timeOf(outage.from), outage.severity, summaryOf(outage)],
+        [timeOf(outage.from), outage.severity, `${causeWords(outage.cause)} (${factsOf(outage)})`],
         ...(hasDetails ? outage.details.map((one) => [timeOf(one.from), '', `  ${sentence(one)}`]) : []),
       ]),
     ...found.filter((one) => !grouped.has(one)).map((one) => [timeOf(one.from), 'change', sentence(one)]),
@@ -99,16 +99,6 @@ function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: bo
     shares === '' ? '' : `Leaders: ${shares}.\n`,
     ...silent.map((line) => `${line}\n`),
   ].join('');
-}
-
-function summaryOf({ from, to, goes_on, cause, harm }: Outage): string {
-  const facts = [
-    `${goes_on ? 'ongoing for' : 'lasted'} ${duration(to - from)}`,
-    harm.leaderless_ms > 0 && `no leader for ${duration(harm.leaderless_ms)}`,
-    harm.longest_wait_ms > 0 && `clients waited up to ${duration(harm.longest_wait_ms)}`,
-    harm.failed > 0 && `${harm.failed} ${harm.failed === 1 ? 'call' : 'calls'} failed`,
-  ];
-  return `${causeWords(cause)} (${facts.filter(Boolean).join(', ')})`;
 }
 
 /** Explains which part of a node's history is missing from the answer. */

@@ -190,7 +190,7 @@ const faults: Readonly<Record<string, (town: RecordedCluster, ms: number) => Cau
     town.kill(1, 2, 3);
     town.run(ms);
     town.start(1, 2, 3);
-    return { kind: 'no_majority', away: [1, 2, 3], state: 'died' };
+    return { kind: 'no_majority', away: [1, 2, 3], state: 'died', all: true };
   },
   'the leader is paused': (town, ms) => {
     town.pause(3);

@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { byHarm } from '../../http/incidents/outages.ts';
 import { investigate } from '../../http/incidents/route.ts';
-import { causeWords, duration, sentence } from '../../http/incidents/words.ts';
+import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
 import { RecordedCluster } from '../support/recordedCluster.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { SimulatedPage } from '../support/simulatedPage.ts';
@@ -105,10 +105,10 @@ async function record(strike: (typeof outages)[string]): Promise<string> {
     `leaders: ${view.leaders.map((term) => `${term.leader ?? 'none'} from ${time(term.from).trim()}`).join(', ')}`,
     ...view.outages
       .toSorted(byHarm)
-      .flatMap(({ severity, cause, harm, details, goes_on, ...span }, i) => [
-        `outage ${i + 1}, ${severity}${goes_on ? ', ongoing' : ''}: ${causeWords(cause)}`,
-        `${time(span.from)} lasted ${duration(span.to - span.from)}; ${JSON.stringify(harm).replace(/[{"}]/g, '').replace(/[:,]/g, '$& ')}`,
-        ...details.map((one) => `${time(one.from)} ${sentence(one)}`),
+      .flatMap((outage, i) => [
+        `outage ${i + 1}, ${outage.severity}: ${causeWords(outage.cause)} (${factsOf(outage)})`,
+        `${time(outage.from)} lasted ${duration(outage.to - outage.from)}; ${JSON.stringify(outage.harm).replace(/[{"}]/g, '').replace(/[:,]/g, '$& ')}`,
+        ...outage.details.map((one) => `${time(one.from)} ${sentence(one)}`),
       ]),
     ...view.incidents
       .filter((one) => !view.outages.some(({ details }) => details.includes(one)))

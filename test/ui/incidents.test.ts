@@ -1,7 +1,7 @@
 /** The Incidents page without a browser: its URL, its drawings and text, and opening saved files. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { causeWords, sentence } from '../../http/incidents/words.ts';
+import { causeWords, factsOf, sentence } from '../../http/incidents/words.ts';
 import { linkTo, longestMs, nameOfOutage, placeIn, textOf } from '../../ui/incidents/address.ts';
 import { answerFor, nameOf, selectionIn } from '../../ui/incidents/answer.ts';
 import {
@@ -17,7 +17,7 @@ import {
   untoldOf,
 } from '../../ui/incidents/drawing.ts';
 import { readSaved, type Unreadable } from '../../ui/incidents/reading.ts';
-import { merged, nextQuery } from '../../ui/incidents/recent.ts';
+import { highlightsOf, merged, nextQuery } from '../../ui/incidents/recent.ts';
 import { incidentWords } from '../../ui/incidents/words.ts';
 import { threeOClock, exampleIncidents as view } from '../support/incidents.ts';
 
@@ -158,6 +158,15 @@ Answers('exist in both languages', () => {
   }
   const cause = { kind: 'no_leader', ms: 2100, because: { kind: 'died', node: 8003 } } as const;
   assert.match(causeWords(cause, incidentWords.es.sentences), /^no hubo líder durante 2,1 s porque 8003 se cayó/);
+  const { sentences } = incidentWords.es;
+  assert.is(
+    causeWords({ kind: 'no_majority', away: [1, 2, 3], state: 'died', all: true }, sentences),
+    'todos los nodos se cayeron',
+  );
+  assert.is(
+    factsOf(view.outages[0]!, sentences),
+    'los clientes esperaron como máximo ese mismo tiempo, sin líder durante 263 ms',
+  );
 });
 
 const Recent = suite('the outages of the last hour');
@@ -182,6 +191,15 @@ Recent('are asked for again while a node that could explain them is unreachable'
 Recent("cover no more than the nodes' history", () => {
   const nodes = view.nodes.map((node) => ({ ...node, since: view.from }));
   assert.is(merged(null, { ...view, nodes }).since, view.from);
+});
+
+Recent('name a killed leader before later stalls, and each outage only once', () => {
+  const [freeze, blip] = [view.outages[0]!, view.outages[2]!];
+  const killed = { ...freeze, severity: 'minor', cause: { kind: 'died', node: 8003 } } as const;
+  const labels = (...outages: typeof view.outages) => highlightsOf(outages).map(({ label }) => label);
+  assert.equal(labels(killed, blip, blip), ['lastLoss', 'lastIncident']);
+  assert.equal(labels(freeze, killed), ['lastMajor', 'lastIncident']);
+  assert.equal(labels(killed, { ...blip, goes_on: true }), ['lastIncident', 'lastLoss']);
 });
 
 const Files = suite('a saved incident file');

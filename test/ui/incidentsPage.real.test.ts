@@ -10,7 +10,7 @@ import { exampleIncidents } from '../support/incidents.ts';
 const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
 const time = 'incidents/2026-12-20T03:00:00Z/2026-12-20T03:02:00Z';
-const why = /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s/;
+const why = /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2 s/;
 
 test('explains a peak in one sentence, by mouse, by keyboard and through a shared link', async () => {
   await onPage(
@@ -27,7 +27,7 @@ test('explains a peak in one sentence, by mouse, by keyboard and through a share
         .locator('.why')
         .getByText(/03:00:31: p50 1.3 ms/)
         .waitFor();
-      await page.getByRole('button', { name: /^Major 8003 stalled for 2.0 s/, expanded: false }).press('Enter');
+      await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).press('Enter');
       await page.getByRole('button', { name: /No leader .*8002 transferred leadership to 8003/ }).press('Enter');
       await see(page, 'As seen by 8001, 8003.');
       const sent = `${feed.url}?lang=en#${time}/writes-8001@2026-12-20T03:00:30.000Z`;
@@ -62,7 +62,7 @@ test('saves its data to a file, reopens it without the cluster, and says why it 
       await see(page, 'other.json was not saved by this page: its JSON has no valid “node”.');
       await choose('three.json', buffer);
       await see(page, /Showing the file three.json, saved from node 8001/);
-      await page.getByRole('button', { name: /^Major 8003 stalled for 2.0 s/, expanded: false }).click();
+      await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).click();
       await page.getByRole('button', { name: why }).click();
       await page.locator('.why').getByText(why).waitFor();
       assert.equal(await accessibilityViolations(page), []);
@@ -94,7 +94,7 @@ test('ranks a freeze above many later blips, and links each card with the chart'
     feed,
     async ({ page }) => {
       const cards = page.locator('.outage');
-      assert.match(await cards.first().innerText(), /^Major .*\s+.*03:00:\d\d .* clients waited up to 5.0 s$/);
+      assert.match(await cards.first().innerText(), /^Major .*\s+.*03:00:\d\d .* clients waited up to 5 s$/);
       assert.equal([await cards.count(), await page.locator('.outage.major').count()], [7, 2]);
       await cards.first().getByRole('button').click();
       await page.locator('.marked span').waitFor();
@@ -105,7 +105,7 @@ test('ranks a freeze above many later blips, and links each card with the chart'
       const { width = 0 } = (await lane.boundingBox()) ?? {};
       await lane.click({ position: { x: (width * 84.5) / 120, y: 10 } });
       await page.getByRole('button', { name: /03:01:24 .* up to 150 ms/, expanded: true }).waitFor();
-      await page.getByRole('button', { name: /^Show more/ }).click();
+      await page.getByRole('button', { name: 'Show more (8 of 13 shown)' }).click();
       await cards.nth(12).waitFor();
     },
     { hash: time, timezoneId: 'UTC' },

@@ -53,7 +53,7 @@ const silent = /Health unknown\s*Node 1 is not responding/;
 
 test(
   'both followers are paused',
-  outage(/no majority without 1 and 2, which had stalled/, async (cluster, first, third) => {
+  outage(/1 and 2 stalled, which left no majority/, async (cluster, first, third) => {
     for (const id of [1, 2]) cluster.pause(id);
     await says(third, '.health', /No majority\s*Node 3 lacks the votes of 1, 2 /);
     await says(first, '.health', silent);

@@ -3,13 +3,13 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { byHarm } from '../../http/incidents/outages.ts';
 import type { Incident, IncidentsView, Outage } from '../../http/incidents/view.ts';
-import { sentence } from '../../http/incidents/words.ts';
+import { factsOf, sentence } from '../../http/incidents/words.ts';
 import { format } from '../preferences.ts';
 import { nameOfOutage } from './address.ts';
 import { nameOf } from './answer.ts';
 import { isChange } from './drawing.ts';
 import { choose, isCurrent, selection } from './past.ts';
-import { capital, harmOf, headlineOf, lengthOf } from './summary.ts';
+import { capital, headlineOf } from './summary.ts';
 import { words } from './texts.ts';
 import { timeOf } from './times.ts';
 
@@ -38,21 +38,18 @@ export function Cards({ view }: { readonly view: IncidentsView }) {
           <Card key={keyOf(outage.details[0] as Incident)} outage={outage} view={view} />
         ))}
       </ol>
-      <More left={ranked.length - listed.length} limit={added} />
+      <More shown={listed.length} all={ranked.length} limit={added} />
       {changes.length > 0 && <h4>{w.adminChanges}</h4>}
       <Lines incidents={changes.slice(0, changeLimit.value)} view={view} />
-      <More left={changes.length - changeLimit.value} limit={changeLimit} />
+      <More shown={changeLimit.value} all={changes.length} limit={changeLimit} />
     </div>
   );
 }
 
-function More({ left, limit }: { readonly left: number; readonly limit: { value: number } }) {
-  const showMore = (): void => {
-    limit.value += many;
-  };
-  return left <= 0 ? null : (
-    <button type="button" onClick={showMore}>
-      {words.value.andMore(format.value.count(left))}
+function More({ shown, all, limit }: Readonly<{ shown: number; all: number; limit: { value: number } }>) {
+  return shown >= all ? null : (
+    <button type="button" onClick={() => (limit.value += many)}>
+      {words.value.andMore(format.value.count(shown), format.value.count(all))}
     </button>
   );
 }
@@ -74,7 +71,7 @@ function Card({ outage, view }: { readonly outage: Outage; readonly view: Incide
       <button type="button" aria-expanded={isOpen} onClick={() => choose(isOpen ? null : nameOfOutage(outage))}>
         {severity === 'major' && <span class="badge">{w.major}</span>} <strong>{headlineOf(outage)}</strong>{' '}
         <span class="facts">
-          {timeOf(outage.from)} · {lengthOf(outage, isCurrent.value)} · <span class="harm">{harmOf(outage)}</span>
+          {timeOf(outage.from)} · <span class="harm">{factsOf(outage, w.sentences, isCurrent.value)}</span>
         </span>
       </button>
       {isOpen && (

@@ -1,11 +1,12 @@
-/** One line for the overview: the most recent outage, with a link to its card. */
-import type { IncidentsView, Outage } from '../../http/incidents/view.ts';
+/** One line for the overview: the most recent outages that matter, with links to their cards. */
+import type { IncidentsView } from '../../http/incidents/view.ts';
+import { factsOf } from '../../http/incidents/words.ts';
 import { isLive } from '../live.ts';
 import { usePolled } from '../usePolled.ts';
 import { linkTo } from './address.ts';
 import { fetchIncidents, incidentPolling } from './fetching.ts';
-import { merged, nextQuery, type Recent } from './recent.ts';
-import { harmOf, headlineOf, lengthOf } from './summary.ts';
+import { highlightsOf, merged, nextQuery, type Recent } from './recent.ts';
+import { headlineOf } from './summary.ts';
 import { words } from './texts.ts';
 import { timeOf } from './times.ts';
 
@@ -24,28 +25,18 @@ export function LastIncident() {
   if (!recent) return <p class="last-incident faint">{error ? `${w.failure}.` : w.loading}</p>;
   const { outages, since, until } = recent;
   const isCurrent = isLive.value && !error;
-  const last = outages.findLast(({ goes_on }) => goes_on) ?? outages.at(-1);
-  const major = outages.findLast(({ severity }) => severity === 'major');
-  const link = (outage: Outage) => (
-    <a href={linkTo(outage)}>
-      {timeOf(outage.from)} · {headlineOf(outage)}
-    </a>
-  );
   return (
     <p class="last-incident">
-      {last === undefined ? (
-        <a href="#incidents/1h">{w.noneSince(timeOf(since))}</a>
-      ) : (
-        <>
-          {w.lastIncident}: {link(last)} · {lengthOf(last, isCurrent)} ·{' '}
-          <span class={last === major ? 'bad' : 'faint'}>{harmOf(last)}</span>
-        </>
-      )}
-      {major && major !== last && (
-        <>
-          . {w.lastMajor}: {link(major)}
-        </>
-      )}
+      {outages.length === 0 && <a href="#incidents/1h">{w.noneSince(timeOf(since))}</a>}
+      {highlightsOf(outages).map((one, i) => (
+        <span key={one.label}>
+          {i > 0 && '. '}
+          {w[one.label]}: <a href={linkTo(one)}>{`${timeOf(one.from)} · ${headlineOf(one)}`}</a>
+          {i === 0 && (
+            <span class={one.severity === 'major' ? 'bad' : 'faint'}> · {factsOf(one, w.sentences, isCurrent)}</span>
+          )}
+        </span>
+      ))}
       {!isCurrent && <span class="warn"> ({w.upTo(timeOf(until))})</span>}
     </p>
   );

@@ -3,7 +3,7 @@
  */
 import { useSignal } from '@preact/signals';
 import type { IncidentsView } from '../../http/incidents/view.ts';
-import { sentence } from '../../http/incidents/words.ts';
+import { factsOf, sentence } from '../../http/incidents/words.ts';
 import { useSubscription } from '../live.ts';
 import { format } from '../preferences.ts';
 import { Cards } from './cards.tsx';
@@ -13,6 +13,7 @@ import {
   closeFile,
   failure,
   file,
+  isCurrent,
   open,
   selection,
   shown,
@@ -22,7 +23,7 @@ import {
   useAnswers,
 } from './past.ts';
 import { momentText } from './strip.tsx';
-import { capital, harmOf, headlineOf } from './summary.ts';
+import { capital, headlineOf } from './summary.ts';
 import { words } from './texts.ts';
 import { TimeLine } from './timeLine.tsx';
 import { timeOf } from './times.ts';
@@ -106,7 +107,8 @@ function Why() {
   const w = words.value;
   if (shownPlace.value.chosen === null) return <p class="faint">{w.intro}</p>;
   const { answer, outage } = selection.value;
-  if (answer === null) return <p>{outage ? `${headlineOf(outage)}: ${harmOf(outage)}.` : w.noLonger}</p>;
+  if (answer === null)
+    return <p>{outage ? `${headlineOf(outage)}: ${factsOf(outage, w.sentences, isCurrent.value)}.` : w.noLonger}</p>;
   const { incident, slice } = answer;
   const { kind, seen_by } = incident;
   const counts = slice && isCall(kind) ? slice[kind] : null;

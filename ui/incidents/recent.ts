@@ -1,4 +1,5 @@
 /** Keeps the outages of the last hour up to date. After the first request, it asks only about what can still change. Pure. */
+import { byHarm, isNodeLoss } from '../../http/incidents/outages.ts';
 import type { IncidentsView, Outage } from '../../http/incidents/view.ts';
 
 export interface Recent {
@@ -34,4 +35,16 @@ export function merged(
   const provisional = outages.filter(({ missing }) => missing.some(isAwaited));
   const settledAt = Math.min(until, ...provisional.map(({ to }) => to)) - settlingMs;
   return { outages, since, until, settledAt };
+}
+
+/** The outages that the overview names, each once and with its label. An ongoing one comes first, and then the worst. */
+export function highlightsOf(outages: readonly Outage[]) {
+  const labels = new Map([
+    [outages.findLast(isNodeLoss), 'lastLoss'],
+    [outages.findLast(({ severity }) => severity === 'major'), 'lastMajor'],
+    [outages.findLast(({ goes_on }) => goes_on) ?? outages.at(-1), 'lastIncident'],
+  ] as const);
+  return [...labels]
+    .flatMap(([outage, label]) => (outage ? { ...outage, label } : []))
+    .sort((a, b) => Number(b.goes_on) - Number(a.goes_on) || byHarm(a, b));
 }

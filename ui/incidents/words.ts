@@ -1,23 +1,23 @@
 /** The texts of the incidents page. The English sentences about incidents come from http/incidents/words.ts. Pure. */
 
 import type { Incident } from '../../http/incidents/view.ts';
-import { duration, english, limitsOf, partsOf, period, type Words } from '../../http/incidents/words.ts';
+import { duration, english, limitsOf, listOf, partsOf, period, type Words } from '../../http/incidents/words.ts';
 import { formats } from '../format.ts';
 import { dictionary } from '../words.ts';
 
-const list = (all: readonly number[]): string =>
-  all.length < 2 ? `${all[0] ?? ''}` : `${all.slice(0, -1).join(', ')} y ${all.at(-1)}`;
+const list = (all: readonly number[]): string => listOf(all, 'y');
 const time = (ms: number): string => duration(ms, ',');
 const lasted = ({ from, to, goes_on }: Incident): string => `${time(to - from)}${goes_on ? ' hasta ahora' : ''}`;
 const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
   `tardaron hasta ${time(max_ms)}${goes_on ? ' por ahora' : ''}${failed > 0 ? `, y ${failed} fallaron` : ''}`;
 
 const states = { paused: 'un bloqueo', died: 'una caída', stopped: 'una parada ordenada' } as const;
+const allStates = { paused: 'se bloquearon', died: 'se cayeron', stopped: 'se detuvieron de forma ordenada' } as const;
 
 const spanish: Words = {
   what: {
     no_leader: (one) =>
-      `no hubo líder durante ${lasted(one)}${partsOf(one, ['de detección', 'sin mayoría', 'de elección'], ',')}`,
+      `no hubo líder durante ${lasted(one)}${partsOf(one, ['de detección', 'sin mayoría', 'de elección'], 'casi todo', ',')}`,
     writes: (one) => `las escrituras en ${one.node} ${waited(one)}`,
     reads: (one) => `las lecturas linealizables en ${one.node} ${waited(one)}`,
     node_away: (one) =>
@@ -52,14 +52,29 @@ const spanish: Words = {
     link_slow: ({ node, peer, ms }) => `las respuestas entre ${node} y ${peer} tardaron hasta ${time(ms)}`,
     disk_slow: ({ node, ms }) => `el disco de ${node} tardó hasta ${time(ms)} en una escritura`,
     disk_full: ({ nodes }) => `el disco de ${list(nodes)} estaba lleno`,
-    no_majority: ({ away, state }) => `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
+    no_majority: ({ away, state, all }) =>
+      all
+        ? `todos los nodos ${state ? allStates[state] : 'quedaron fuera de servicio'}`
+        : `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
     handed_over: ({ node, to }) => `${node} transfirió el liderazgo a ${to}, el líder preferido`,
     renewed: ({ node }) => `${node} renovó su liderazgo en una época posterior`,
     voters_changed: ({ voters }) => `los votantes pasaron a ser ${list(voters)}`,
     started: ({ node }) => `${node} acababa de arrancar`,
     no_leader: ({ ms, because }, say) => `no hubo líder durante ${time(ms)} porque ${say(because)}`,
   },
-  because: (what, why) => `${what}: ${why}`,
+  phrases: {
+    lasted: 'duró',
+    unended: 'duró al menos',
+    ongoing: 'en curso desde hace',
+    leaderless: 'sin líder durante',
+    upTo: 'los clientes esperaron como máximo',
+    atLeast: 'algunos clientes esperaron al menos',
+  },
+  unwritable: 'así que nadie pudo escribir',
+  harmless: 'no constan llamadas lentas ni fallidas',
+  failed: (calls) => (calls === 1 ? 'falló 1 llamada' : `fallaron ${formats('es').count(calls)} llamadas`),
+  duration: time,
+  thatLong: 'ese mismo tiempo',
 };
 
 export const incidentWords = dictionary(
@@ -105,23 +120,17 @@ export const incidentWords = dictionary(
     adminChanges: 'Administrative changes',
     major: 'Major',
     unexplained: 'A disruption with an unknown cause',
-    lasted: (ms: number) => `lasted ${duration(ms)}`,
-    lastedAtLeast: (ms: number) => `lasted at least ${duration(ms)}`,
-    goesOn: (ms: number) => `ongoing for ${duration(ms)}`,
-    leaderless: (ms: number) => `no leader for ${duration(ms)}`,
-    waitedUpTo: (ms: number) => `clients waited up to ${duration(ms)}`,
-    callsFailed: (calls: number) => `${formats('en').count(calls)} ${calls === 1 ? 'call' : 'calls'} failed`,
-    harmless: 'no slow or failed calls recorded',
     slowCalls: (calls: number) => `Calls that took more than 100 ms: ${formats('en').count(calls)}.`,
     uncounted: 'Calls that were sent to a node while it was down cannot be counted.',
     provisional: (nodes: string) =>
       `There is no data from ${nodes}, so the cause is provisional and the harm may be greater.`,
     lastIncident: 'Last incident',
     lastMajor: 'Last major outage',
+    lastLoss: 'Last loss of a node',
     noneSince: (at: string) => `No incidents since ${at}`,
     upTo: (at: string) => `old data, up to ${at}`,
     nothing: 'The nodes recorded no outage in this period.',
-    andMore: (count: string) => `Show more (${count})`,
+    andMore: (shown: string, all: string) => `Show more (${shown} of ${all} shown)`,
     asked: (node: number, at: string) => `Data from node ${node} and the nodes it could reach, up to ${at}.`,
     unreachable: (nodes: string) => `${nodes} did not answer: events recorded only there are missing for now.`,
     tooOld: (nodes: string) => `The release running on ${nodes} keeps no incident history.`,
@@ -181,24 +190,17 @@ export const incidentWords = dictionary(
     adminChanges: 'Cambios administrativos',
     major: 'Grave',
     unexplained: 'Un problema de causa desconocida',
-    lasted: (ms: number) => `duró ${time(ms)}`,
-    lastedAtLeast: (ms: number) => `duró al menos ${time(ms)}`,
-    goesOn: (ms: number) => `en curso desde hace ${time(ms)}`,
-    leaderless: (ms: number) => `${time(ms)} sin líder`,
-    waitedUpTo: (ms: number) => `los clientes esperaron hasta ${time(ms)}`,
-    callsFailed: (calls: number) =>
-      calls === 1 ? 'falló 1 llamada' : `fallaron ${formats('es').count(calls)} llamadas`,
-    harmless: 'no constan llamadas lentas ni fallidas',
     slowCalls: (calls: number) => `Llamadas que tardaron más de 100 ms: ${formats('es').count(calls)}.`,
     uncounted: 'No se pueden contar las llamadas enviadas a un nodo mientras estaba caído.',
     provisional: (nodes: string) =>
       `No hay datos de ${nodes}, así que la causa es provisional y el impacto puede ser mayor.`,
     lastIncident: 'Último incidente',
     lastMajor: 'Último incidente grave',
+    lastLoss: 'Última pérdida de un nodo',
     noneSince: (at: string) => `Sin incidentes desde las ${at}`,
     upTo: (at: string) => `datos antiguos, hasta las ${at}`,
     nothing: 'Los nodos no registraron ningún incidente en este intervalo.',
-    andMore: (count: string) => `Mostrar más (${count})`,
+    andMore: (shown: string, all: string) => `Mostrar más (se muestran ${shown} de ${all})`,
     asked: (node: number, at: string) => `Datos del nodo ${node} y de los nodos que pudo consultar, hasta las ${at}.`,
     unreachable: (nodes: string) =>
       `Sin respuesta de ${nodes}: por ahora faltan los eventos que solo se registraron allí.`,

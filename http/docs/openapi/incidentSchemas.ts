@@ -168,7 +168,7 @@ export const incidentSchemas = {
     'The kind of cause and its details. The kind is `unknown` if no node can explain the incident.',
     { kind: causeKinds },
     {
-      ...{ node: id, peer: id, to: id, ms, because: ref('Cause'), state: absenceKinds },
+      ...{ node: id, peer: id, to: id, ms, because: ref('Cause'), state: absenceKinds, all: { type: 'boolean' } },
       ...{ peers: ids, by: ids, nodes: ids, away: ids, voters: ids },
     },
   ),

@@ -7,7 +7,7 @@ import { votersAt } from '../../../http/incidents/leaderTerms.ts';
 import { byHarm } from '../../../http/incidents/outages.ts';
 import { linkFailures } from '../../../http/incidents/reach.ts';
 import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.ts';
-import { sentence } from '../../../http/incidents/words.ts';
+import { causeWords, duration, factsOf, sentence } from '../../../http/incidents/words.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
 
 const Judge = suite('incidents: analysis');
@@ -43,10 +43,10 @@ Judge('describes each incident in a sentence', () => {
   assert.equal(
     exampleIncidents.incidents.slice(0, 3).map((one) => sentence(one)),
     [
-      'no leader for 263 ms (252 ms to detect, 11 ms to elect): 8003 stalled for 2.0 s',
+      'no leader for 263 ms (252 ms to detect, 11 ms to elect): 8003 stalled for 2 s',
       ...[
-        'writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s',
-        'writes at 8002 took up to 260 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s',
+        'writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2 s',
+        'writes at 8002 took up to 260 ms: there was no leader for 263 ms because 8003 stalled for 2 s',
       ],
     ],
   );
@@ -313,7 +313,7 @@ Judge('blames a wait after a restart on the start, not on the shutdown', () => {
 });
 
 Judge('marks the duration of an ongoing wait as incomplete', () => {
-  assert.match(ofWrites(2000, [], 1)[0] ?? '', 'took up to 2.0 s so far');
+  assert.match(ofWrites(2000, [], 1)[0] ?? '', 'took up to 2 s so far');
 });
 
 Judge('blames a link from the start of a long cut, even if a node stalled briefly then', () => {
@@ -369,6 +369,56 @@ Judge("blames the leader's links rather than its brief stall, if they stayed dow
   };
   assert.equal(causeWithCutUntil(5000), { kind: 'cut_off', node: 3, peers: [1, 2] });
   assert.equal(causeWithCutUntil(2300), { kind: 'paused', node: 3, ms: 220 });
+});
+
+const summariesOf = (nodes: readonly NodePast[]): readonly string[] =>
+  judge(nodes, 1000, 600_000)
+    .outages.toSorted(byHarm)
+    .map((one) => `${causeWords(one.cause)}: ${factsOf(one)}`);
+const slowWrite = (from: number, max_ms: number) =>
+  ({ calls: 'writes', from, to: from + max_ms, max_ms, failed: 0, waiting: 0, is_usual: false }) as const;
+
+Judge('ranks a killed leader above brief stalls, however quick the failover was', () => {
+  const stalls = [30_000, 40_000, 50_000, 60_000].map((from): Absence => ({ from, to: from + 100, kind: 'paused' }));
+  const failover = (id: NodeId) => [led(id, 500, 1, 3), lost(3001, 1, 3, 'closed', 1), led(id, 3020, 2, 2)];
+  const nodes = [
+    { ...past(1, failover(1), stalls), delays: stalls.map(({ from }) => slowWrite(from, 100)) },
+    past(2, failover(2)),
+    past(3, [led(3, 500, 1, 3)], [{ from: 3000, to: 18_000, kind: 'died' }]),
+  ];
+  assert.equal(summariesOf(nodes), [
+    '3 crashed or was killed: lasted 15 s, no leader for 20 ms, no slow or failed calls recorded',
+    ...stalls.map(() => '1 stalled for 100 ms: clients waited up to that long'),
+  ]);
+});
+
+Judge('does not measure a total outage by the one call that waited at its end', () => {
+  const down = (id: NodeId, kind: Absence['kind'], from = 3000): NodePast => ({
+    ...past(
+      id,
+      [led(id, 500, 1, 3), lost(3000, 1, 3, 'closed'), { at: 483_000, kind: 'started' }, led(id, 484_800, 2, 3)],
+      [{ from, to: 483_000, kind }],
+    ),
+    delays: [slowWrite(483_000, 1800)],
+  });
+  for (const [first, others, cause] of [
+    [down(1, 'stopped'), 'stopped', 'all nodes were shut down'],
+    [down(1, 'stopped', 13_000), 'stopped', 'all nodes were shut down'],
+    [down(1, 'died'), 'died', 'all nodes crashed or were killed'],
+    [down(1, 'died'), 'stopped', 'all nodes were unavailable'],
+    [away(1), 'stopped', '1, 2 and 3 were unavailable, which left no majority'],
+  ] as const)
+    assert.equal(summariesOf([first, down(2, others), down(3, others)]), [
+      `${cause}: no leader for 8 min, so nobody could write`,
+    ]);
+  assert.match(summariesOf([down(1, 'died'), away(2), away(3)]).join(), 'some clients waited at least 1.8 s');
+});
+
+Judge('writes durations without needless digits', () => {
+  assert.equal(
+    [999.7, 1800, 2000, 15_200].map((ms) => duration(ms)),
+    ['1 s', '1.8 s', '2 s', '15 s'],
+  );
 });
 
 Judge.run();
