@@ -14,7 +14,7 @@ import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
 /** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
 const handBackMs = 40_000;
-/** A fault that began more than this long before the loss of the majority is an outage of its own. */
+/** A fault belongs to the loss of the majority if it began this close to it, or if it took another node down during it. */
 const togetherMs = 3000;
 /** Brief delays this soon after an outage count as part of the recovery. */
 const recoveryMs = 3000;
@@ -62,7 +62,8 @@ function culpritsOf(cause: Cause): readonly NodeId[] {
 function explains(fault: Incident, symptom: Incident): boolean {
   const [own, cause] = [rootOf(fault), rootOf(symptom)];
   if (!culpritsOf(own).some((id) => culpritsOf(cause).includes(id))) return false;
-  if (cause.kind === 'no_majority') return symptom.from - fault.from <= togetherMs;
+  const isNextDown = fault.kind === 'node_away' && symptom.kind === 'no_leader' && fault.from > symptom.from;
+  if (cause.kind === 'no_majority') return isNextDown || Math.abs(fault.from - symptom.from) <= togetherMs;
   return cause.kind === own.kind || (fault.kind === 'node_away' && cause.kind !== 'cut_off');
 }
 
