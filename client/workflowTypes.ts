@@ -50,3 +50,12 @@ export interface Workflows<M extends AnyStateMachine> {
   /** Runs the timers and tasks of all instances until it is stopped. Any number of processes may do that. */
   work(options?: WorkOptions): Consumer;
 }
+
+/** A message of `snapshots/NAME/ID`: the instance after the event at `offset`. Each task has the stream `tasks/NAME/ID/TASK_ID`. */
+export interface StateRecord {
+  readonly offset: string;
+  readonly state: unknown;
+  readonly status: string;
+  readonly tasks: readonly { readonly id: string; readonly name: string }[];
+  readonly error?: string;
+}

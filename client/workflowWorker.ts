@@ -4,12 +4,14 @@
  *   NAME/ID --the group NAME--> timers in NAME/ID, and a stream for each task --the group NAME.tasks--> its outcome in NAME/ID
  *
  * A task's message only names its effect. The worker gets the rest from the fold, which also says whether it is still wanted.
+ * The state after each event goes to `snapshots/NAME/ID`, for readers that have no machine, such as the dashboard.
  */
 import { type AnyStateMachine, createActor, toPromise } from 'xstate';
 import type { RetryLater } from './errors.ts';
+import { reasonOf } from './reasons.ts';
 import type { Append, Consumer, Delivery, Session } from './types.ts';
 import { type Effect, fold, type Instance, inProgress, isOver, startType, storedError } from './workflowFold.ts';
-import type { Task, WorkOptions } from './workflowTypes.ts';
+import type { StateRecord, Task, WorkOptions } from './workflowTypes.ts';
 
 export interface Workflow {
   readonly log: Session<unknown>;
@@ -75,7 +77,7 @@ export class WorkflowWorker {
   // ---------------------------------------------------------------------------------------------------------- events
 
   async #advance({ stream, offset, time, value, lease }: Delivery<unknown>): Promise<Append[]> {
-    const { log, machineOf, finishedTtlSeconds: ttlSeconds } = this.#workflow;
+    const { machineOf, finishedTtlSeconds: ttlSeconds } = this.#workflow;
     const known = this.#recent.get(stream);
     const from = known && known.offset < offset ? known : beginning;
     // Between two leases, another worker may have had the stream.
@@ -87,8 +89,15 @@ export class WorkflowWorker {
     if (now.some(({ kind }) => kind !== 'timer'))
       this.#recent.set(stream, { instance, offset, lease, at: performance.now() });
     if (this.#recent.size > maxRemembered) this.#recent.delete(this.#recent.keys().next().value as string);
-    if (ttlSeconds !== undefined && isOver(instance) && !isOver(before))
-      await log.stream(stream).configure({ ttlSeconds });
+    const expires = ttlSeconds !== undefined && isOver(instance);
+    const record = {
+      stream: `snapshots/${stream}`,
+      values: instance ? [recordOf(instance, offset)] : [],
+      keep: true,
+      // It must not expire before this lease's acknowledgement, which would create it again.
+      ...(expires && { ttlSeconds: Math.max(ttlSeconds, taskTtlSeconds) }),
+    };
+    if (expires && !isOver(before)) await this.#expire(stream, ttlSeconds, record);
 
     const timers: Record<string, NonNullable<Append['timers']>[string]> = {};
     const tasks: Append[] = [];
@@ -112,7 +121,17 @@ export class WorkflowWorker {
         tasks.push({ stream: `tasks/${stream}/${cause}`, values, keep: true, ttlSeconds: taskTtlSeconds });
       }
     }
-    return [{ stream, timers }, ...tasks];
+    return [{ stream, timers }, record, ...tasks];
+  }
+
+  /** If all events of the instance came in one lease, its records have no stream yet, and the first would create it to stay. */
+  async #expire(stream: string, ttlSeconds: number, record: Append): Promise<void> {
+    const { log } = this.#workflow;
+    await log
+      .stream(record.stream)
+      .configure({ ttlSeconds: record.ttlSeconds })
+      .catch((error) => (error.code === 'STREAM_NOT_FOUND' ? log.appendAll([record]) : Promise.reject(error)));
+    await log.stream(stream).configure({ ttlSeconds });
   }
 
   /** Folds the events after `from`, up to but not including the offset `end`. */
@@ -179,6 +198,13 @@ export class WorkflowWorker {
       signal.removeEventListener('abort', abort);
     }
   }
+}
+
+/** The context is left out, because it may be large, private or not JSON. */
+function recordOf(instance: Instance, offset: string): StateRecord {
+  const { value: state, status, error } = instance.snapshot;
+  const tasks = inProgress(instance).flatMap(({ kind, id, name }) => (kind === 'timer' ? [] : { id, name }));
+  return { offset, state, status, tasks, ...(status === 'error' && { error: reasonOf(error) }) };
 }
 
 async function run(effect: TaskEffect, task: Task): Promise<unknown> {

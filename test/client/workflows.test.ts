@@ -133,7 +133,28 @@ test('leaves no stream behind if finished instances have a time to live', async 
   await until('the last event', async () => (await log.describeGroup('brief')).lag === 0 || undefined);
   await pool.stop();
   await cluster.advance(80_000);
-  for (const prefix of ['brief/', 'tasks/brief/']) assert.equal(await log.listStreams({ prefix }), []);
+  for (const prefix of ['brief/', 'tasks/brief/', 'snapshots/brief/'])
+    assert.equal(await log.listStreams({ prefix }), []);
+});
+
+test('records each state, and lets the records expire even if all events came in one lease', async ({
+  log,
+  cluster,
+}) => {
+  const machine = createMachine({
+    initial: 'open',
+    states: { open: { on: { end: 'over' } }, over: { type: 'final' } },
+  });
+  const flow = workflows(log, 'quick', machine, { ...v1, finishedTtlSeconds: 0 });
+  await flow.start('a', undefined);
+  await flow.send('a', { type: 'end' });
+  const pool = flow.work();
+  await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/' }))[0]);
+  await pool.stop();
+  for await (const { value } of log.stream('snapshots/quick/a').read({ last: 1 }))
+    assert.equal({ ...Object(value), offset: '' }, { offset: '', state: 'over', status: 'done', tasks: [] });
+  await cluster.advance(80_000);
+  assert.equal(await log.listStreams({ prefix: 'snapshots/quick/' }), []);
 });
 
 test('gives a new instance nothing from the task of a deleted one that had its id', async ({ log }) => {
