@@ -5,7 +5,7 @@
  * Calls never reject. Errors are returned as values, and only a bug throws.
  */
 
-import type { ChartView, SeenView, Wanted } from './observation.ts';
+import type { ChartView, SeenView, TrafficView, Wanted } from './observation.ts';
 import type { Index, Lamport, NodeId } from './protocol/epoch.ts';
 import type { Batch } from './protocol/formats/batch.ts';
 import type { OrderAnswer } from './protocol/formats/frames.ts';
@@ -184,12 +184,14 @@ export interface MetricsReading {
   readonly p95LatencyMs: number;
   /** Averaged over the last 10 seconds. */
   readonly messagesPerSecond: number;
+  /** The same three figures for the messages of named streams. */
+  readonly streamMessages: TrafficView;
   readonly latencyMeasurements: readonly { readonly source: NodeId; readonly target: NodeId; readonly ms: number }[];
   /** Cumulative histograms in seconds: upper bounds and counts at or below each; the last bound is Infinity. */
   readonly histograms: Readonly<Record<'commit_latency' | 'fsync' | 'election', Histogram>>;
-  /** Monotonic counters by name without prefix or `_total`, for Prometheus. */
   /** The writes to named streams that this node took from clients, by what the leader decided. */
   readonly streamWrites: Readonly<Record<'written' | 'unchanged' | 'refused', number>>;
+  /** Monotonic counters by name without prefix or `_total`, for Prometheus. */
   readonly counters: Readonly<Record<string, number>>;
 }
 export interface Histogram {

@@ -86,13 +86,17 @@ export interface LinkView {
   /** Why the connection last failed, or null. */
   readonly error: string | null;
 }
-export interface MetricsView {
-  readonly sent: number;
-  readonly received: number;
+export interface MetricsView extends TrafficView {
   readonly violations: number;
   readonly elections: number;
   readonly averageMs: number;
   readonly p95Ms: number;
+  /** The messages of named streams. The view's own counts are of plain messages. Nodes before 0.9.0 omit this. */
+  readonly streams?: TrafficView;
+}
+export interface TrafficView {
+  readonly sent: number;
+  readonly received: number;
   readonly perSecond: number;
 }
 /** The values of `EventView.event`. For a value that it does not know, the dashboard shows the English text in `words`. */

@@ -72,11 +72,23 @@ export interface GroupSummary {
   readonly paused?: boolean;
   readonly replaying?: number;
   readonly paused_streams?: number;
+  /** Present if the group has had lag for 30 seconds without passing a message. */
+  readonly stalled?: GroupStall;
+}
+export interface GroupStall {
+  /** How long the answering node has seen no progress. */
+  readonly seconds: number;
+  /** The oldest waiting message is at least this old. */
+  readonly oldest_seconds: number;
+  /** With `leased`, workers hold leases but acknowledge nothing. With `unclaimed`, no worker asks for messages. */
+  readonly cause: 'paused' | 'leased' | 'unclaimed' | 'backing_off';
 }
 /** A group with the 20 streams that lag most, its 500 oldest leases, the 500 back-offs with the most failures, and 500 pauses. */
 export type GroupStatus = GroupSummary &
   Readonly<Record<'behind' | 'leases' | 'backoffs', readonly GroupPosition[]>> & {
     readonly pauses?: readonly GroupPosition[];
+    /** The number of all streams with lag. */
+    readonly lagging_streams?: number;
   };
 /** A group's progress in one stream. `failures` and `error` are about its first unacknowledged message. */
 export interface GroupPosition {

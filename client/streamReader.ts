@@ -89,9 +89,9 @@ function read<V, Item>(
     let found: Envelope<V>[] = [];
     try {
       do {
-        const { messages } = await fetchPage(`&last=${Math.min(count - found.length, maxLast)}`);
+        const { messages, headers } = await fetchPage(`&last=${Math.min(count - found.length, maxLast)}`);
         found = [...messages, ...found];
-        before = messages[0]?.offset;
+        before = headers.get('stream-previous-offset') ?? messages[0]?.offset;
       } while (before && found.length < count);
     } catch (error) {
       if (found.length === 0 || (error as LogError).code !== 'OFFSET_GONE') throw error;

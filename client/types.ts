@@ -301,7 +301,7 @@ export interface StreamReadOptions extends CallOptions {
   readonly since?: Date | string | undefined;
   /** Stop before the first message from this time on. Cannot be combined with `last`. */
   readonly until?: Date | string | undefined;
-  /** Read only the newest messages, at most this many (1 or more). Cannot be combined with `after` or a prefix. */
+  /** Read only the newest messages, at most this many (1 or more). Cannot be combined with `after`. */
   readonly last?: number | undefined;
   /** With `last`, read the messages before this offset instead of the newest. An empty result means that there are no older ones. */
   readonly before?: string | undefined;

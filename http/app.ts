@@ -192,11 +192,14 @@ function createRequestWrapper(edge: Edge): RequestWrapper {
   };
 }
 
+/** Claims, and calls about many streams or letters, may take long even if the cluster is fast. */
+const timedWrites =
+  /^\/(?:v1\/stream\/|(?:messages|v1\/(?:append|truncate|groups\/[^/]+\/(?:ack|fail|renew)))?(?:\?|$))/;
+
 /** The incident history tracks waits for the calls that matter when the cluster is slow: writes and linearizable reads. */
 function waitsFor({ waits }: IncidentHistory, { method, url = '' }: IncomingMessage): ClientWaits | undefined {
-  if (method === 'POST')
-    return /^\/(?:v1\/stream\/|(?:messages|v1\/append)?(?:\?|$))/.test(url) ? waits.writes : undefined;
-  return method === 'GET' && url.includes('consistency=linearizable') ? waits.reads : undefined;
+  if (method === 'GET') return url.includes('consistency=linearizable') ? waits.reads : undefined;
+  return method !== 'HEAD' && method !== 'OPTIONS' && timedWrites.test(url) ? waits.writes : undefined;
 }
 /** Returns null for client errors, which count as neither success nor failure. */
 const isDone = (status: number): boolean | null => (status < 400 ? true : status >= 499 ? false : null);

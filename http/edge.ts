@@ -11,6 +11,7 @@ import type { Validity } from './connections/certificate.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
 import type { ClaimQueue } from './groups/claimQueue.ts';
+import type { GroupMonitor } from './groups/monitor.ts';
 import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Feed } from './live/feed.ts';
@@ -41,6 +42,7 @@ export interface Edge {
   readonly tailBlocks: TailBlocks;
   readonly touches: Touches;
   readonly claims: ClaimQueue;
+  readonly groupMonitor: GroupMonitor;
   readonly liveReaders: LiveReaders;
   readonly bodyRoom: BodyBudget;
   readonly turns: Turns;

@@ -32,6 +32,7 @@ import { ClientRequest, createWebSockets, serveUpgrades } from './connections/up
 import { version } from './docs/openapi/document.ts';
 import type { Edge } from './edge.ts';
 import { ClaimQueue } from './groups/claimQueue.ts';
+import { GroupMonitor } from './groups/monitor.ts';
 import { IncidentHistory } from './incidents/incidentHistory.ts';
 import { defaultLimits, type HttpLimits } from './limits.ts';
 import { Feed } from './live/feed.ts';
@@ -103,6 +104,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     options.incidentHistory ??
     new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
   const access = new Access(options);
+  const groupMonitor = new GroupMonitor(options.node.streams);
   const longTurns = new Turns();
   const longReads = new LimitedReads(maxLongReads, (begin) => longTurns.run(begin));
   const admission: AdmissionControl = new AdmissionControl({
@@ -128,6 +130,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     chaos,
     tailBlocks: new TailBlocks(options.node, longReads),
     claims: new ClaimQueue(options.node.streams),
+    groupMonitor,
     touches: new Touches(options.node.streams),
     liveReaders: new LiveReaders(limits),
     bodyRoom: new BodyBudget(limits.maxBodyBytes),
@@ -144,6 +147,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       node: options.node,
       release: version,
       takeRecentWrites: () => incidentHistory.takeRecentWrites(),
+      groupMonitor,
       chaos,
       showsActors: options.showsActors ?? false,
       needsToken: access.isNeeded,
@@ -241,6 +245,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
         server.removeListener('error', reject);
         edge.eventLoop.watch((ms) => incidentHistory.paused(ms));
         incidentHistory.start();
+        groupMonitor.start();
         edge.feed.start();
         resolve(server.address() as AddressInfo);
       });
@@ -275,6 +280,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     new Promise((resolve) => {
       edge.eventLoop.stop();
       incidentHistory.stop();
+      groupMonitor.stop();
       connections.leave();
       endLongLivedRequests();
       connections.closeSilent();

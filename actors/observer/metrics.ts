@@ -18,6 +18,7 @@ import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.
 import { Wake } from '../runtime/wake.ts';
 import { ChangeLines } from './changeLines.ts';
 import { SlowDisk } from './slowDisk.ts';
+import { Traffic } from './traffic.ts';
 
 export interface MetricsInput {
   readonly self: NodeId;
@@ -72,8 +73,6 @@ const noStreamWrites: MetricsReading['streamWrites'] = { written: 0, unchanged: 
 
 const samplesMax = 2048;
 const latencyWindowMs = 60_000;
-const throughputWindowMs = 10_000;
-const bucketMs = 250;
 const linesEveryMs = 100;
 
 export class Metrics {
@@ -82,17 +81,14 @@ export class Metrics {
   readonly #lines: Wake;
   readonly #changes: ChangeLines;
   readonly #slowDisk: SlowDisk;
-  #sent = 0;
-  #committed = 0;
+  #plain = new Traffic();
+  #streams = new Traffic();
   #violations = 0;
   #elections = 0;
   /** The epoch of the last leader that was counted. */
   #epoch: Epoch = 0;
   readonly #samples: Sample[] = [];
   #nextSample = 0;
-  /** A ring of committed message counts, one per quarter second. */
-  readonly #buckets = new Float64Array(throughputWindowMs / bucketMs);
-  #bucket = 0;
   /** The entries up to this index are catch-up, so they do not count as throughput. */
   #backlogEnd: Index = 0;
   #commitLatency = new LatencyHistogram();
@@ -140,7 +136,7 @@ export class Metrics {
       case 'batch.acknowledged':
         return this.#sample(event.peer, event.ms);
       case 'messages.taken':
-        this.#sent += event.count;
+        this.#plain.sent += event.count;
         return;
       case 'fsync.measured':
         this.#count('fsyncs');
@@ -205,15 +201,29 @@ export class Metrics {
     else if (head.kind !== 'touch') this.#streamWrites.written++;
   }
 
-  #commit({ batches, lastId, streamWrites }: CommitAdvanced): void {
-    if (streamWrites) for (const write of streamWrites) this.#countStreamWrite(write);
+  /** The leader appends the messages of timers, so they count as sent by it. */
+  #countStreamMessages({ tag, steps }: LoggedWrite, now: number, isCatchUp: boolean): void {
+    let count = 0;
+    for (const { head, messages } of steps) if (head.kind === 'append') count += messages.length;
+    this.#streams.add(count, now, isCatchUp);
+    if (tag.origin === this.#input.self || (tag.origin === 0 && this.#led)) this.#streams.sent += count;
+  }
+
+  #commit({ batches, lastId, streamWrites = [] }: CommitAdvanced): void {
+    const now = this.#input.clock.now();
     let messages = 0;
-    for (const batch of batches) messages += batch.messageCount;
+    let catchUpEnd: Lamport = 0;
+    for (const { endIndex, endLamport, messageCount } of batches) {
+      const isCatchUp = endIndex <= this.#backlogEnd;
+      if (isCatchUp) catchUpEnd = endLamport;
+      this.#plain.add(messageCount, now, isCatchUp);
+      messages += messageCount;
+    }
+    for (const write of streamWrites) {
+      this.#countStreamWrite(write);
+      this.#countStreamMessages(write, now, write.firstAt <= catchUpEnd);
+    }
     if (messages === 0) return;
-    this.#committed += messages;
-    const bucket = this.#turnBuckets();
-    for (const { endIndex, messageCount } of batches)
-      if (endIndex > this.#backlogEnd) this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + messageCount;
     if (this.#input.log.wantsDebug) this.#logEachMessage(batches);
     this.#logRange(lastId - messages + 1, lastId, messages);
   }
@@ -258,31 +268,22 @@ export class Metrics {
     this.#samples[this.#nextSample++ % samplesMax] = { at: this.#input.clock.now(), target, ms };
   }
 
-  /** Clears the buckets that have expired since the last call, and returns the index of the current one. */
-  #turnBuckets(): number {
-    const current = Math.floor(this.#input.clock.now() / bucketMs);
-    const { length } = this.#buckets;
-    for (let b = Math.max(this.#bucket + 1, current - length + 1); b <= current; b++) this.#buckets[b % length] = 0;
-    this.#bucket = current;
-    return current % length;
-  }
-
   read(): MetricsReading {
     const { clock, self } = this.#input;
     const now = clock.now();
-    this.#turnBuckets();
     const samples = this.#samples.filter(({ at }) => now - at <= latencyWindowMs);
     const sorted = new Float64Array(samples.map(({ ms }) => ms)).sort();
-    const windowMs = Math.min(throughputWindowMs, Math.max(1000, now - this.#startedAt));
+    const plain = this.#plain.read(now, now - this.#startedAt);
     return {
       uptimeSeconds: (now - this.#startedAt) / 1000,
-      messagesSent: this.#sent,
-      messagesReceived: Math.max(0, this.#committed - this.#sent),
+      messagesSent: plain.sent,
+      messagesReceived: plain.received,
       causalityViolations: this.#violations,
       leaderElections: this.#elections,
       averageLatencyMs: sorted.length === 0 ? 0 : sorted.reduce((sum, ms) => sum + ms, 0) / sorted.length,
       p95LatencyMs: sorted[Math.ceil(sorted.length * 0.95) - 1] ?? 0,
-      messagesPerSecond: (this.#buckets.reduce((sum, count) => sum + count, 0) * 1000) / windowMs,
+      messagesPerSecond: plain.perSecond,
+      streamMessages: this.#streams.read(now, now - this.#startedAt),
       latencyMeasurements: samples.map(({ target, ms }) => ({ source: self, target, ms })),
       histograms: {
         commit_latency: this.#commitLatency.read(),
@@ -295,13 +296,12 @@ export class Metrics {
   }
   /** Resets the counters and samples, but not the uptime. Tests use this through `POST /metrics/reset`. */
   #reset(): void {
-    this.#sent = 0;
-    this.#committed = 0;
+    this.#plain = new Traffic();
+    this.#streams = new Traffic();
     this.#violations = 0;
     this.#elections = 0;
     this.#samples.length = 0;
     this.#nextSample = 0;
-    this.#buckets.fill(0);
     this.#commitLatency = new LatencyHistogram();
     this.#fsync = new LatencyHistogram();
     this.#election = new LatencyHistogram();

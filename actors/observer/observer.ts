@@ -285,6 +285,7 @@ export class Observer {
       averageMs: reading.averageLatencyMs,
       p95Ms: reading.p95LatencyMs,
       perSecond: reading.messagesPerSecond,
+      streams: reading.streamMessages,
     };
     return this.#lastMetrics;
   }

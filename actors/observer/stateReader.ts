@@ -93,6 +93,7 @@ const noMetrics: MetricsReading = {
   averageLatencyMs: 0,
   p95LatencyMs: 0,
   messagesPerSecond: 0,
+  streamMessages: { sent: 0, received: 0, perSecond: 0 },
   latencyMeasurements: [],
   histograms: {
     commit_latency: { boundsSeconds: [], counts: [], sumSeconds: 0 },

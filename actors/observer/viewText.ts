@@ -163,6 +163,7 @@ const nodeView = record({
     averageMs: number,
     p95Ms: number,
     perSecond: number,
+    streams: maybe(record({ sent: whole, received: whole, perSecond: number })),
   }),
   story: list(maxNodeEvents, eventView),
   messages: record({

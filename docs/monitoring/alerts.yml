@@ -66,6 +66,15 @@ groups:
         annotations:
           summary: 'the consumer group {{ $labels.group }} is {{ $value }} messages behind'
 
+      # Raise `for` above the time that your longest job takes. A group that was paused on purpose does not alert.
+      - alert: ConsumerGroupStalled
+        expr: quantile by (cluster, group) (0.5, dlog_group_stalled_age_seconds unless dlog_group_paused == 1) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the consumer group {{ $labels.group }} makes no progress, and its oldest message has waited {{ $value | humanizeDuration }}'
+
       - alert: FrequentElections
         expr: max by (cluster) (increase(dlog_leader_elections_total[10m])) > 4
         labels:

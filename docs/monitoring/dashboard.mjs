@@ -187,10 +187,12 @@ const panels = [
   row('Messages'),
   lines('Throughput', 'Committed messages that each node accepted from clients.', 'cps', [
     [rate('dlog_messages_sent_total{%}', 'instance'), node],
-    ['sum(rate(dlog_messages_sent_total{%}[$__rate_interval]))', 'all'],
+    ['sum(rate(dlog_messages_sent_total{%}[$__rate_interval]))', 'all plain'],
+    ['sum(rate(dlog_stream_messages_sent_total{%}[$__rate_interval]))', 'named streams'],
   ]),
   lines('From other nodes', 'Committed messages that a node received from other nodes.', 'cps', [
     [rate('dlog_messages_received_total{%}', 'instance'), node],
+    [rate('dlog_stream_messages_received_total{%}', 'instance'), `${node} named streams`],
   ]),
   lines('Messages per batch', 'How many messages the leader writes and replicates at once.', 'short', [
     [
@@ -293,6 +295,12 @@ const panels = [
 
   row('Consumer groups'),
   lines('Group lag', 'Messages that each group has not acknowledged.', 'short', [byGroup('dlog_group_lag')]),
+  lines('Group rate', 'Messages that each group passes.', 'cps', [
+    ['quantile by (group) (0.5, rate(dlog_group_handled_total{%}[$__rate_interval]))', '{{group}}'],
+  ]),
+  lines('Stalled groups', 'The age of the oldest waiting message, while a group makes no progress.', 's', [
+    byGroup('dlog_group_stalled_age_seconds'),
+  ]),
   lines(
     'Leases',
     'Streams that workers hold. If a group with lag has none and nothing waits, no worker runs.',

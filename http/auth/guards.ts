@@ -132,7 +132,7 @@ const allowedHeaders = [
 const exposedHeaders = [
   'ETag, Lamport-Time, Log-Id, Last-Id, Retry-After, Location',
   'Producer-Epoch, Producer-Expected-Seq, Producer-Received-Seq, Producer-Seq, Stream-Closed, Stream-Cursor, Stream-Expires-At',
-  'Stream-Id, Stream-Keep, Stream-Next-Offset, Stream-SSE-Data-Encoding, Stream-Time-Range, Stream-TTL, Stream-Up-To-Date',
+  'Stream-Id, Stream-Keep, Stream-Next-Offset, Stream-Previous-Offset, Stream-SSE-Data-Encoding, Stream-Time-Range, Stream-TTL, Stream-Up-To-Date',
 ].join(', ');
 
 /** CORS: lets a page from an allowed origin read the response, and makes its preflight request succeed. */

@@ -4,7 +4,7 @@ import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
-import type { Exchange, LiveExchange } from '../answer/exchange.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { oneLine } from '../request/json.ts';
 import { offsetText, parseOffset } from '../request/offsets.ts';
@@ -30,8 +30,8 @@ function lineOf({ message, members }: Letter): string {
 }
 
 /** A page ends at `limit`, or at about a megabyte. Only an empty one means that there are no more. */
-export async function listLetters(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['stream', 'after', 'limit', 'consistency', 'timeout']);
+export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: string): Promise<void> {
+  const query = parametersOf(ctx.req.url ?? '', ['stream', 'contains', 'after', 'limit', 'consistency', 'timeout']);
   if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: maxListedLetters, otherwise: maxListedLetters });
   if (limit instanceof HttpError) return refuse(ctx, limit);
@@ -46,10 +46,16 @@ export async function listLetters(edge: WriteNeeds, ctx: Exchange, name: string)
   if (denial) return refuse(ctx, denial);
   const streams = patient(edge);
   const open = new OpenLetters(streams, view, group, { stream: query.get('stream') ?? null, letter: null }, after);
+  const text = query.get('contains')?.toLowerCase() ?? '';
+  // Inside a JSON string, quotes and backslashes are escaped.
+  const matches = (json: string): boolean => json.includes(text) || json.includes(JSON.stringify(text).slice(1, -1));
+  const isWanted = ({ members }: Letter): boolean =>
+    ['stream', 'error', 'value'].some((member) => matches(members.get(member)?.toLowerCase() ?? ''));
   let lines: string[] = [];
-  for (let bytes = 0; !open.isDone && lines.length < limit && bytes < pieceBytes; ) {
-    const letters = await readWith(streams, open.next());
-    if (letters instanceof HttpError) return refuse(ctx, letters);
+  for (let bytes = 0; !open.isDone && lines.length < limit && bytes < pieceBytes && !ctx.res.closed; ) {
+    const read = await readWith(streams, open.next());
+    if (read instanceof HttpError) return refuse(ctx, read);
+    const letters = read.filter(isWanted);
     lines = lines.concat(letters.slice(0, limit - lines.length).map(lineOf));
     for (const { message } of letters) bytes += message.value.length;
   }

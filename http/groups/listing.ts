@@ -2,18 +2,18 @@
 
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
+import { covers, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
-import { parametersOf } from '../request/query.ts';
+import { booleanOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';
 
-type Needs = Pick<Edge, 'node' | 'access'>;
+type Needs = Pick<Edge, 'node' | 'access' | 'groupMonitor'>;
 
 export const shownStreams = 20;
 /** The limit for each of the lists of leases, back-offs and pauses. */
@@ -29,7 +29,7 @@ export const settingsOf = ({ name, streams, leaseMs, backoffMs, maxBackoffMs, tr
   paused: isPaused,
 });
 
-const summaryOf = (view: StreamsView, group: Group): object => ({
+const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): object => ({
   ...settingsOf(group.row),
   lag: group.lag,
   leased: group.leased,
@@ -37,7 +37,23 @@ const summaryOf = (view: StreamsView, group: Group): object => ({
   dead: openCountOf(view, group),
   replaying: group.letters.replaying,
   paused_streams: group.pausedStreams,
+  stalled: groupMonitor.stallOf(view, group),
 });
+
+function positionOf(table: StreamsView['table'], group: Group, position: Position) {
+  const { lease, failures, error, isBackingOff, backoff, isPaused } = position;
+  const stream = table.streams.get(position.stream);
+  return {
+    stream: stream?.row.name,
+    lag: stream ? group.lagOf(stream) : 0,
+    worker: lease?.worker ?? null,
+    failures,
+    ...(error !== null && { error }),
+    ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
+    ...(isBackingOff && backoff && { retry_at: timeText(backoff.until) }),
+    ...(isPaused && { paused: true }),
+  };
+}
 
 /** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
 export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
@@ -61,16 +77,7 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
     if (position.isBackingOff) waiting.push(position);
     if (position.isPaused) paused.push(position);
   }
-  const shown = ({ stream, lease, failures, error, isBackingOff, backoff, isPaused }: Position) => ({
-    stream: table.get(stream)?.name,
-    lag: group.lags.get(stream) ?? 0,
-    worker: lease?.worker ?? null,
-    failures,
-    ...(error !== null && { error }),
-    ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
-    ...(isBackingOff && backoff && { retry_at: timeText(backoff.until) }),
-    ...(isPaused && { paused: true }),
-  });
+  const shown = (position: Position) => positionOf(table, group, position);
   const behind = firstOf(group.lags, shownStreams, (a, b) => b[1] - a[1] || a[0] - b[0]);
   return {
     behind: behind.map(([id]) => shown(group.positionIn(id))),
@@ -80,28 +87,38 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
   };
 }
 
-async function viewOf({ node }: Needs, ctx: Exchange): Promise<StreamsView | HttpError> {
-  const query = parametersOf(ctx.req.url ?? '', ['consistency', 'timeout']);
-  return query instanceof HttpError ? query : viewFor(node, ctx, query);
-}
-
-/** Lists the groups whose streams the caller may read. */
+/** Lists the groups whose streams the caller may read. With `stream`, it lists those that read it, with their positions there. */
 export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
-  const view = await viewOf(edge, ctx);
+  const query = parametersOf(ctx.req.url ?? '', ['stream', 'history', 'consistency', 'timeout']);
+  if (query instanceof HttpError) return refuse(ctx, query);
+  const withHistory = booleanOf(query, 'history', false);
+  if (withHistory instanceof HttpError) return refuse(ctx, withHistory);
+  const view = await viewFor(edge.node, ctx, query);
   if (view instanceof HttpError) return refuse(ctx, view);
-  const lines = view.table.groups.all
-    .filter(({ row }) => !denialToLook(edge, ctx, row))
+  const name = query.get('stream');
+  const stream = name === undefined ? undefined : view.table.named(name);
+  const groups = view.table.groups.all
+    .filter(({ row }) => (name === undefined || covers(row.streams, name)) && !denialToLook(edge, ctx, row))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))
-    .map((group) => `${JSON.stringify(summaryOf(view, group))}\n`);
-  send(ctx, 200, 'application/x-ndjson', lines.join(''));
+    .map((group) => ({
+      ...summaryOf(edge, view, group),
+      ...(withHistory && { history: edge.groupMonitor.historyOf(view, group) }),
+      ...(stream?.isDeleted === false && { position: positionOf(view.table, group, group.positionIn(stream.id)) }),
+    }));
+  send(ctx, 200, 'application/x-ndjson', groups.map((group) => `${JSON.stringify(group)}\n`).join(''));
 }
 
 export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promise<void> {
-  const view = await viewOf(edge, ctx);
+  const query = parametersOf(ctx.req.url ?? '', ['consistency', 'timeout']);
+  const view = query instanceof HttpError ? query : await viewFor(edge.node, ctx, query);
   if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
   const denial = denialToLook(edge, ctx, group.row);
   if (denial) return refuse(ctx, denial);
-  sendJson(ctx, 200, { ...summaryOf(view, group), ...streamListsOf(view, group) });
+  sendJson(ctx, 200, {
+    ...summaryOf(edge, view, group),
+    lagging_streams: group.laggingStreams,
+    ...streamListsOf(view, group),
+  });
 }

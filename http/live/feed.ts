@@ -11,9 +11,10 @@ import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
+import type { GroupMonitor } from '../groups/monitor.ts';
 import type { Waits } from '../incidents/view.ts';
 import { History } from './history.ts';
-import { type Hello, liveVersion, type Want } from './protocol.ts';
+import { type Hello, liveVersion, type Tick, type Want } from './protocol.ts';
 import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './viewers.ts';
 
 const tickMs = 100;
@@ -25,6 +26,7 @@ export interface FeedSettings {
   readonly node: NodeFacade;
   readonly release: string;
   readonly takeRecentWrites: () => Waits;
+  readonly groupMonitor: GroupMonitor;
   readonly chaos: Chaos | undefined;
   readonly showsActors: boolean;
   readonly needsToken: boolean;
@@ -69,9 +71,16 @@ export class Feed {
 
   start(): void {
     this.#pointing ??= setInterval(() => {
-      const { messagesPerSecond } = this.#settings.node.metrics();
+      const { messagesPerSecond, streamMessages } = this.#settings.node.metrics();
       const { p50_ms, max_ms } = this.#settings.takeRecentWrites();
-      this.#history.addPoint([Date.now(), messagesPerSecond, ...this.#latency(), p50_ms, max_ms]);
+      this.#history.addPoint([
+        Date.now(),
+        messagesPerSecond,
+        ...this.#latency(),
+        p50_ms,
+        max_ms,
+        streamMessages.perSecond,
+      ]);
     }, pointMs).unref();
   }
 
@@ -165,11 +174,18 @@ export class Feed {
     const now = nowMs();
     const { node, chaos, maxUnreadBytes } = this.#settings;
     const { eventCount, newestPoints: points } = this.#history;
-    const cluster = () => node.cluster();
-    const owed = { cluster, points, faults: chaos?.active(), events: () => this.#history.events, eventCount };
+    const everySecond = () => ({ cluster: node.cluster(), points, ...this.#application() });
+    const owed = { everySecond, faults: chaos?.active(), events: () => this.#history.events, eventCount };
     for (const group of this.#groups.all) {
       if (group.isDue(now)) this.skipped += group.tick(now, owed, maxUnreadBytes);
     }
+  }
+
+  #application(): Pick<Tick, 'application'> {
+    const view = this.#settings.node.streams.view();
+    if (view.kind !== 'view') return {};
+    const { size, groups } = view.table;
+    return { application: { streams: size, groups: groups.all.length, stalls: this.#settings.groupMonitor.stalls() } };
   }
 
   /** Caches the hello for one tick, so that a flood of viewers costs little. */

@@ -1,7 +1,7 @@
 /**
  * A bounded history for pages that open later, built from what the node reports anyway.
  *
- * The chart points (six numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
+ * The chart points (seven numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
  * recorded while there are viewers.
  */
 import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';

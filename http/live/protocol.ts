@@ -68,6 +68,7 @@ export type PackedPoint = readonly [
   replicationP95Ms: number | null,
   writeMedianMs?: number | null,
   writeMaxMs?: number | null,
+  streamMessagesPerSecond?: number,
 ];
 
 /** The newest events of each node: at most 200, oldest first. */
@@ -87,6 +88,27 @@ export interface Tick {
   readonly cluster?: ClusterStatus;
   /** The newest chart points, sent together with `cluster`. */
   readonly points?: readonly PackedPoint[];
+  /** Sent together with `cluster`, unless the node does not know all streams yet. */
+  readonly application?: Application;
+}
+
+/** The numbers of named streams and consumer groups, and the groups that have stalled. */
+export interface Application {
+  readonly streams: number;
+  readonly groups: number;
+  readonly stalls: readonly (GroupStall & { readonly group: string })[];
+}
+/** These two are also fields of `GET /v1/groups`, which /docs describes. */
+export interface GroupStall {
+  readonly seconds: number;
+  readonly oldest_seconds: number;
+  readonly cause: 'paused' | 'leased' | 'unclaimed' | 'backing_off';
+}
+export interface GroupHistory {
+  readonly per_second: number;
+  /** The lags are `step_ms` apart, and the last one is the present. One is null if the node did not run then. */
+  readonly step_ms: number;
+  readonly lags: readonly (number | null)[];
 }
 
 /** A view, encoded for the dashboard. */

@@ -7,11 +7,10 @@
  */
 import type { NodeView, Wanted } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { ClusterStatus } from '../../actors/status.ts';
 import { mergeViews } from './mergeViews.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';
-import type { ActiveFault, EventsByNode, LiveView, PackedPoint, SeenView, Want } from './protocol.ts';
+import type { ActiveFault, EventsByNode, LiveView, SeenView, Tick, Want } from './protocol.ts';
 import { paceOf } from './want.ts';
 
 /** The part of a WebSocket that a viewer needs. */
@@ -60,8 +59,7 @@ export type { Arrived };
 
 /** Data that a viewer gets only occasionally, or only when it is out of date. */
 export interface Owed {
-  readonly cluster: () => ClusterStatus;
-  readonly points: readonly PackedPoint[];
+  readonly everySecond: () => Pick<Tick, 'cluster' | 'points' | 'application'>;
   readonly faults: readonly ActiveFault[] | undefined;
   readonly events: () => EventsByNode;
   /** The total number of events recorded. */
@@ -104,14 +102,12 @@ export class Group {
   }
 
   /** Sends a tick even if nothing is new, to show that the node is alive. Returns how many viewers were skipped. */
-  tick(now: number, { cluster, points, faults, events, eventCount }: Owed, maxUnreadBytes: number): number {
+  tick(now: number, { everySecond, faults, events, eventCount }: Owed, maxUnreadBytes: number): number {
     this.#sentAt = now;
     const views = JSON.stringify([...this.#pending.values()].map((arrived) => asSeen(arrived, now)));
     this.#pending = new Map();
     const frames = new Map<string, Buffer>();
-    const known = this.#isClusterDue(now)
-      ? `,"cluster":${JSON.stringify(cluster())},"points":${JSON.stringify(points)}`
-      : '';
+    const known = this.#isClusterDue(now) ? `,${JSON.stringify(everySecond()).slice(1, -1)}` : '';
     const head = `{"type":"tick","wallMs":${Date.now()}${known}`;
     let allEvents: string | undefined;
     let passedOver = 0;

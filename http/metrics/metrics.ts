@@ -16,7 +16,15 @@ import { streamFamilies } from './streamMetrics.ts';
 
 type Needs = Pick<
   Edge,
-  'node' | 'metrics' | 'eventLoop' | 'liveCalls' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'
+  | 'node'
+  | 'metrics'
+  | 'eventLoop'
+  | 'liveCalls'
+  | 'streams'
+  | 'feed'
+  | 'groupMonitor'
+  | 'openConnections'
+  | 'certificateValidity'
 >;
 
 const types = ['application/json', 'text/plain', 'application/openmetrics-text'] as const;
@@ -37,7 +45,7 @@ function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void
     ...voterFamilies(node.cluster(), status),
     ...archiveFamilies(node.cluster(), status),
     ...readingFamilies(reading),
-    ...streamFamilies(node.streams, reading),
+    ...streamFamilies(node.streams, edge.groupMonitor, reading),
     gauge(
       'erasure_age_seconds',
       "How long ago the oldest data that is still in this node's log was deleted; 0 if there is none.",
@@ -61,6 +69,9 @@ const planOf = (reading: MetricsReading): object => ({
   avg_latency_ms: reading.averageLatencyMs,
   p95_latency_ms: reading.p95LatencyMs,
   throughput_msg_per_sec: reading.messagesPerSecond,
+  stream_messages_sent: reading.streamMessages.sent,
+  stream_messages_received: reading.streamMessages.received,
+  stream_throughput_msg_per_sec: reading.streamMessages.perSecond,
   latency_measurements: reading.latencyMeasurements,
 });
 
@@ -214,8 +225,8 @@ export const counterHelps: Readonly<Record<string, string>> = {
 const noEvents = Object.fromEntries(Object.keys(counterHelps).map((name) => [name, 0]));
 
 const readingFamilies = (reading: MetricsReading): Family[] => [
-  counter('messages_sent', 'Committed messages that this node accepted from clients.', reading.messagesSent),
-  counter('messages_received', 'Committed messages that other nodes accepted.', reading.messagesReceived),
+  counter('messages_sent', 'Committed plain messages that this node accepted from clients.', reading.messagesSent),
+  counter('messages_received', 'Committed plain messages that other nodes accepted.', reading.messagesReceived),
   counter(
     'causality_violations',
     'Batches stored out of causal order; should always be 0.',

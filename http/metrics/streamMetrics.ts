@@ -3,14 +3,19 @@ import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/fa
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type LimitUse, limitUses } from '../cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
-import { type Family, gauge } from './prometheus.ts';
+import type { GroupMonitor } from '../groups/monitor.ts';
+import { counter, type Family, gauge } from './prometheus.ts';
 
 /** The gauges have no value while this node does not know all streams. */
-export function streamFamilies(streams: StreamsFacade, { streamWrites }: MetricsReading): Family[] {
+export function streamFamilies(
+  streams: StreamsFacade,
+  monitor: GroupMonitor,
+  { streamWrites, streamMessages }: MetricsReading,
+): Family[] {
   const view = streams.view();
   const table = view.kind === 'view' ? view.table : undefined;
-  const byGroup = (name: string, help: string, countOf: (group: Group, view: StreamsView) => number): Family => ({
-    type: 'gauge',
+  const byGroup = (name: string, help: string, countOf: (group: Group, view: StreamsView) => number) => ({
+    type: 'gauge' as const,
     name,
     help,
     samples:
@@ -39,6 +44,21 @@ export function streamFamilies(streams: StreamsFacade, { streamWrites }: Metrics
       help: 'Stream writes that this node accepted and the leader decided, by result: written, unchanged or refused.',
       samples: Object.entries(streamWrites).map(([result, value]) => ({ labels: { result }, value })),
     },
+    counter('stream_messages_sent', 'Committed stream messages that this node accepted.', streamMessages.sent),
+    counter(
+      'stream_messages_received',
+      'Committed stream messages that other nodes accepted.',
+      streamMessages.received,
+    ),
+    {
+      ...byGroup('group_handled', 'Messages that the consumer group has passed.', ({ handled }) => handled),
+      type: 'counter',
+    },
+    byGroup(
+      'group_stalled_age_seconds',
+      'Age of the oldest waiting message if the group has had lag but no progress for 30 seconds, and 0 otherwise.',
+      (group, view) => monitor.stallOf(view, group)?.oldest_seconds ?? 0,
+    ),
     byGroup('group_lag', 'Messages that the consumer group has not acknowledged.', ({ lag }) => lag),
     byGroup('group_leases', 'Streams that a worker of the consumer group holds.', ({ leased }) => leased),
     byGroup(

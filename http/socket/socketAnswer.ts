@@ -12,6 +12,7 @@ const sentHeaders: ReadonlyMap<string, string> = new Map(
     'Stream-Next-Offset',
     'Stream-Up-To-Date',
     'Stream-Closed',
+    'Stream-Previous-Offset',
     'Stream-Time-Range',
   ].map((name) => [name, name.toLowerCase()]),
 );

@@ -12,7 +12,7 @@ import type { Edge } from '../edge.ts';
 import { offsetText } from '../request/offsets.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
-import { type Folder, type PageRequest, pageOf } from './listingPage.ts';
+import { type Folder, matchesOf, pageOf } from './listingPage.ts';
 import { timerLineOf } from './timers.ts';
 import { viewFor } from './views.ts';
 
@@ -25,13 +25,25 @@ const ndjson = 'application/x-ndjson';
 type Needs = Pick<Edge, 'node' | 'limits' | 'access'>;
 
 export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
-  const query = parametersOf(ctx.url, ['prefix', 'delimiter', 'after', 'limit', 'timers', 'consistency', 'timeout']);
+  const query = parametersOf(ctx.url, [
+    'prefix',
+    'contains',
+    'delimiter',
+    'after',
+    'limit',
+    'timers',
+    'consistency',
+    'timeout',
+  ]);
   if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: maxListedStreams, otherwise: pageRows });
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const delimiter = query.get('delimiter');
   if (delimiter !== undefined && delimiter !== '/')
     return refuse(ctx, new HttpError('PARAMETER_INVALID', 'the only delimiter is "/"'));
+  const contains = query.get('contains');
+  if (contains !== undefined && delimiter !== undefined)
+    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'contains excludes delimiter'));
   const withTimers = booleanOf(query, 'timers', false);
   if (withTimers instanceof HttpError) return refuse(ctx, withTimers);
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
@@ -43,18 +55,20 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
     return source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
   };
   const request = { prefix, after, limit, hasFolders: delimiter === '/' };
-  await sendLines(edge, ctx, linesOf(snapshot, request, withTimers, sourceOf)).finally(snapshot.release);
+  const entries = contains ? matchesOf(snapshot.streams, request, contains) : pageOf(snapshot.streams, request);
+  await sendLines(edge, ctx, linesOf(snapshot, entries, withTimers, sourceOf)).finally(snapshot.release);
 }
 
+/** An empty text stands for work that has found nothing. */
 function* linesOf(
-  { streams, timers }: TableSnapshot,
-  request: PageRequest,
+  { timers }: TableSnapshot,
+  entries: Iterable<StreamRow | Folder | null>,
   withTimers: boolean,
   sourceOf: (fork: StreamRow) => StreamRow | undefined,
 ): Iterable<string> {
-  for (const entry of pageOf(streams, request)) {
-    if (!('id' in entry)) {
-      yield folderLineOf(entry);
+  for (const entry of entries) {
+    if (!entry || !('id' in entry)) {
+      yield entry ? folderLineOf(entry) : '';
       continue;
     }
     yield lineOf(entry, sourceOf(entry), timerCountOf(timers, entry.id));
@@ -74,9 +88,10 @@ async function sendLines(edge: Needs, ctx: Context, lines: Iterable<string>): Pr
       if (response.closed) return;
       piece = [];
     }
-    piece.push(line);
+    if (line !== '') piece.push(line);
     if (performance.now() < turnEndsAt) continue;
     await nextTurn();
+    if (ctx.res.closed) return;
     turnEndsAt = performance.now() + turnMs;
   }
   if (response) response.end(piece.join(''));

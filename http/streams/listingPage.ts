@@ -1,4 +1,4 @@
-/** Selects the entries of a listing. Its cost depends on their number, and hardly on that of all streams. Pure. */
+/** Selects the entries of a listing. Pure. */
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow, type StreamMap, type Totals } from '../../actors/protocol/streams/streamMap.ts';
 
@@ -15,6 +15,7 @@ export interface Folder extends Totals {
   readonly name: string;
 }
 
+/** The cost depends on the number of entries, and hardly on that of all streams. */
 export function* pageOf(
   streams: Pick<StreamMap, 'within' | 'totalsOf'>,
   { prefix, after, limit, hasFolders }: PageRequest,
@@ -36,5 +37,21 @@ export function* pageOf(
       next = rangeBelow(name).high;
       break;
     }
+  }
+}
+
+/** The streams whose names contain a text, in any case. This may read millions, so it yields null now and then, to allow a pause. */
+export function* matchesOf(
+  streams: Pick<StreamMap, 'within' | 'totalsOf'>,
+  request: PageRequest,
+  text: string,
+): Iterable<StreamRow | Folder | null> {
+  const wanted = text.toLowerCase();
+  let [read, left] = [0, request.limit];
+  for (const row of pageOf(streams, { ...request, limit: Number.POSITIVE_INFINITY })) {
+    if (++read % 1_000 === 0) yield null;
+    if (!row.name.toLowerCase().includes(wanted)) continue;
+    yield row;
+    if (--left === 0) return;
   }
 }

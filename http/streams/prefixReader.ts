@@ -9,7 +9,7 @@ import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { streamWritesOf } from '../../actors/protocol/streams/logged.ts';
-import { hasGapBefore, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
+import { hasGapBefore, messagesIn, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
@@ -68,13 +68,13 @@ export class PrefixReader implements Reader {
       if (refusal) return refusal;
       if (this.#index === null && this.offset + 1 < this.#view.localStart) await this.#skipToOldestStream();
       if (this.isUpToDate) break;
-      const index = this.#index ?? (await this.#search());
+      const index = this.#index ?? (await indexAt(this.#streams, this.#view, this.offset));
       if (index instanceof HttpError) return index;
       const batches = await this.#streams.scan(index, pieceBytes);
       if ('kind' in batches) return refusalOf(batches);
       const last = batches.at(-1);
       if (!last) return this.refresh() ?? (this.offset + 1 < this.#view.start ? this.next() : unreadable);
-      const all = batches.flatMap((batch) => this.#messagesIn(batch));
+      const all = messagesBelow(this.#view, this.#prefix, batches, this.offset, this.#upTo);
       const messages = firstPiece(all);
       this.offset =
         messages.length < all.length ? (messages.at(-1)?.offset ?? 0) : Math.min(last.endLamport, this.#upTo);
@@ -127,44 +127,47 @@ export class PrefixReader implements Reader {
     this.#index = null;
     return undefined;
   }
+}
 
-  /** A binary search. Every entry takes at least one Lamport time, which narrows it down if the offset is recent. */
-  async #search(): Promise<Index | HttpError> {
-    const { commit, commitIndex, startIndex, localStart, localStartIndex } = this.#view;
-    const firstIndex = this.offset + 1 >= localStart ? localStartIndex : startIndex;
-    let low = Math.max(firstIndex - 1, commitIndex - (commit - this.offset));
-    for (let high = commitIndex; low < high; ) {
-      const batches = await this.#streams.scan(Math.floor((low + high) / 2), 1);
-      if ('kind' in batches) return refusalOf(batches);
-      const [batch] = batches;
-      if (!batch) break;
-      if (batch.endLamport <= this.offset) low = batch.endIndex;
-      else high = batch.baseIndex - 1;
-    }
-    return low;
+/**
+ * The end of the batches that lie at or before an offset, by a binary search. Every entry takes at least one Lamport time, which narrows
+ * it down if the offset is recent.
+ */
+export async function indexAt(streams: StreamsFacade, view: StreamsView, offset: Lamport): Promise<Index | HttpError> {
+  const { commit, commitIndex, startIndex, localStart, localStartIndex } = view;
+  const firstIndex = offset + 1 >= localStart ? localStartIndex : startIndex;
+  let low = Math.max(firstIndex - 1, commitIndex - (commit - offset));
+  for (let high = commitIndex; low < high; ) {
+    const batches = await streams.scan(Math.floor((low + high) / 2), 1);
+    if ('kind' in batches) return refusalOf(batches);
+    const [batch] = batches;
+    if (!batch) break;
+    if (batch.endLamport <= offset) low = batch.endIndex;
+    else high = batch.baseIndex - 1;
   }
+  return low;
+}
 
-  #messagesIn(batch: Batch): StreamMessage[] {
-    const { table } = this.#view;
-    const found: StreamMessage[] = [];
-    for (const { steps, firstAt } of streamWritesOf(batch)) {
-      let offset = firstAt - 1;
-      for (const { head, messages } of steps) {
-        const isWanted = head.kind === 'append' && head.name.startsWith(this.#prefix);
-        const row = isWanted ? table.named(head.name) : undefined;
-        offset++;
-        for (const [i, value] of messages.entries())
-          if (
-            ++offset > this.offset &&
-            offset <= this.#upTo &&
-            isWanted &&
-            row?.id === head.id &&
-            !row.isDeleted &&
-            offset > row.cut.offset
-          )
-            found.push({ row, offset, value, time: head.time, count: head.earlier + 1 + i });
-      }
+/** The messages of a prefix that these batches hold between two offsets. */
+export function messagesBelow(
+  { table }: StreamsView,
+  prefix: string,
+  batches: readonly Batch[],
+  after: Lamport,
+  upTo: Lamport,
+): StreamMessage[] {
+  const found: StreamMessage[] = [];
+  for (const { steps, firstAt } of batches.flatMap(streamWritesOf)) {
+    let next = firstAt;
+    for (const { head, messages } of steps) {
+      const at = next;
+      next += 1 + messages.length;
+      if (head.kind !== 'append' || !head.name.startsWith(prefix)) continue;
+      const row = table.named(head.name);
+      if (row?.id !== head.id || row.isDeleted) continue;
+      const chunk = { at, previous: head.previous, earlier: head.earlier, time: head.time, messages };
+      found.push(...messagesIn(row, [chunk], Math.max(after, row.cut.offset), upTo));
     }
-    return found;
   }
+  return found;
 }

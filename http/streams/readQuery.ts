@@ -48,9 +48,10 @@ export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpEr
   const before = query.has('before') ? parseOffset(query.get('before') ?? '') : Number.POSITIVE_INFINITY;
   if (before === undefined || (query.has('before') && count === 0))
     return invalid('before must be an offset from an earlier response, and needs last');
-  if (isPrefix && (count > 0 || offset === 'last')) return invalid('only a single stream can be read from its end');
+  if (isPrefix && offset === 'last') return invalid('offset=last needs a single stream; for a prefix, use last=1');
   if (isPrefix && query.get('touch') === 'true') return invalid('a prefix read cannot restart a time to live');
-  if (count > 0 && (!hasEnvelopes || query.has('offset'))) return invalid('last needs envelope=true, and no offset');
+  if (count > 0 && (!(hasEnvelopes || isPrefix) || query.has('offset')))
+    return invalid('last needs envelope=true, and no offset');
   return {
     offset,
     live,

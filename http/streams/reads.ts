@@ -2,7 +2,7 @@
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { cutOf } from '../../actors/protocol/streams/reading.ts';
+import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
@@ -25,7 +25,7 @@ import { type LiveNeeds, longPoll, sendEvents } from './live.ts';
 import { PrefixReader } from './prefixReader.ts';
 import { type Reader, StreamReader } from './reader.ts';
 import { type ReadQuery, readQueryOf } from './readQuery.ts';
-import { messagesBefore } from './scrollback.ts';
+import { messagesBefore, prefixMessagesBefore } from './scrollback.ts';
 import { offsetBefore } from './timeSearch.ts';
 import { bodyOf, envelopes, type Form } from './values.ts';
 import { rowIn, viewFor } from './views.ts';
@@ -53,6 +53,12 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
   const { offset: start = offset, upTo } = range;
   // Nodes of 0.8.0 ignore `since` and `until`, so a client needs a sign that they were applied.
   if ((wanted.since ?? wanted.until) !== undefined) setHeaders(ctx, { 'Stream-Time-Range': 'true' });
+  if (!row && wanted.last !== undefined) {
+    const found = await prefixMessagesBefore(streams, view, name.slice(0, -1), wanted.before, wanted.last);
+    if (found instanceof HttpError) return refuse(ctx, found);
+    setHeaders(ctx, { 'Stream-Previous-Offset': found.previous && offsetText(found.previous) });
+    return sendLast(ctx, null, found.messages, Math.min(view.commit, wanted.before - 1));
+  }
   if (!row) {
     const after = start === 'first' ? firstIn(view) : typeof start === 'number' ? start : view.commit;
     return read(edge, ctx, new PrefixReader(streams, view, name.slice(0, -1), after, upTo), envelopes, wanted);
@@ -61,15 +67,18 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
   if (wanted.last !== undefined) {
     const messages = await messagesBefore(streams, view, row, wanted.before, wanted.last);
     if (messages instanceof HttpError) return refuse(ctx, messages);
-    const next = Math.min(row.tail, wanted.before - 1);
-    const headers = { ...streamHeaders(row, envelopes), ...positionHeaders(Math.max(0, next), false) };
-    return answer(ctx, 200, headers, bodyOf(envelopes, messages));
+    return sendLast(ctx, row, messages, Math.min(row.tail, wanted.before - 1));
   }
   const after = await startOf(streams, view, row, start);
   if (after instanceof HttpError) return refuse(ctx, after);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
   return read(edge, ctx, new StreamReader(streams, view, part, after), form, wanted);
+}
+
+function sendLast(ctx: LiveExchange, row: StreamRow | null, messages: readonly StreamMessage[], next: Lamport): void {
+  const headers = { ...streamHeaders(row, envelopes), ...positionHeaders(Math.max(0, next), false) };
+  answer(ctx, 200, headers, bodyOf(envelopes, messages));
 }
 
 /** The offsets that `since` and `until` stand for. */

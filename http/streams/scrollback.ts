@@ -1,10 +1,13 @@
-/** Reads a stream backwards, for a client that wants its newest messages. */
+/** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { type HttpError, refusalOf } from '../answer/errors.ts';
+import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { failureOf } from './answers.ts';
+import { indexAt, messagesBelow } from './prefixReader.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
 
 /**
@@ -54,4 +57,52 @@ export async function messagesBefore(
   if (found.length === 0 && stream.first > 0 && stream.first < before)
     return offsetGone(stream.name, 0, stream.cut.count > 0 ? 'truncated' : 'trimmed');
   return firstPiece(found.slice(-count).reverse()).reverse();
+}
+
+const windowBytes = 128 * 1024;
+const maxWindows = 64;
+
+/**
+ * The same for a prefix. It has no index, so this scans the log backwards, and gives up after some megabytes. Unless it has reached the
+ * beginning, `previous` is the offset to continue before.
+ */
+export async function prefixMessagesBefore(
+  streams: StreamsFacade,
+  view: StreamsView,
+  prefix: string,
+  before: Lamport,
+  count: number,
+): Promise<{ readonly messages: readonly StreamMessage[]; readonly previous: Lamport | null } | HttpError> {
+  // If the prefix has few streams, their rows say which part of the log can have messages.
+  const { streams: some, rest } = view.table.streams.step(rangeBelow(prefix), streamSizes.sweepRows);
+  const rows = some.flatMap(({ row }) =>
+    !row.isDeleted && row.count > row.cut.count && row.first < before ? row : [],
+  );
+  const first = rest ? 1 : Math.min(...rows.map((row) => Math.max(row.id, row.first)));
+  let previous = Math.min(before, 1 + (rest ? view.commit : Math.max(0, ...rows.map(({ tail }) => tail))));
+  if (previous <= first) return { messages: [], previous: null };
+  if (previous <= view.start) return offsetGone(`${prefix}*`, 0);
+  const index = await indexAt(streams, view, previous - 1);
+  if (index instanceof HttpError) return index;
+
+  const floor = Math.max(0, view.startIndex - 1);
+  let found: StreamMessage[] = [];
+  let [high, span] = [Math.min(index + 1, view.commitIndex), count];
+  for (let i = 0; i < maxWindows && high > floor && previous > first && found.length < count; i++) {
+    const read = await streams.scan(Math.max(floor, high - span), windowBytes);
+    if ('kind' in read) return refusalOf(read);
+    const batches = read.filter(({ baseIndex }) => baseIndex <= high);
+    if (!batches[0]) return unreadable;
+    // A window that falls short of `high` would leave a hole, so it is read again, with fewer entries.
+    const isShort = (batches.at(-1)?.endIndex ?? 0) < high;
+    span = Math.ceil(isShort ? span / 4 : span * 1.5);
+    if (isShort) continue;
+    found = [...messagesBelow(view, prefix, batches, 0, previous - 1), ...found];
+    high = batches[0].baseIndex - 1;
+    previous = Math.min(previous, high > floor ? batches[0].baseLamport : view.start);
+    if (firstPiece(found).length < found.length) break;
+  }
+  const messages = firstPiece(found.slice(-count).reverse()).reverse();
+  if (messages.length < found.length) previous = messages[0]?.offset ?? previous;
+  return { messages, previous: previous > first ? previous : null };
 }

@@ -1,10 +1,14 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import type { GroupSummary } from '../../client/node.ts';
+import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { type GroupSummary, LogError } from '../../client/node.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
 import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
+import type { Seen } from './clusterCalls.ts';
+import { spanOf } from './span.ts';
 import { StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { staleCallsTo } from './streams.ts';
 import { aligned } from './table.ts';
 import { visible } from './visible.ts';
 
@@ -47,6 +51,7 @@ async function show(name: string, context: CommandContext): Promise<void> {
   const group = await context.log.describeGroup(name, { signal: context.signal });
   if (context.isJson) return context.out.say(`${JSON.stringify(group)}\n`);
   await context.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
+  for (const line of wordsOfStall(group)) await context.out.say(`${line}\n`);
   for (const { stream } of group.pauses ?? []) await context.out.say(`${stream} is paused.\n`);
   for (const { stream, retry_at } of group.behind)
     if (retry_at) await context.out.say(`${stream} backs off until ${retry_at}.\n`);
@@ -59,6 +64,8 @@ async function show(name: string, context: CommandContext): Promise<void> {
   ]);
   if (rows.length > 0)
     await context.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
+  if (rows.length < (group.lagging_streams ?? 0))
+    await context.out.say(`These are ${rows.length} of ${group.lagging_streams} streams with lag.\n`);
 }
 
 async function listLetters(name: string, context: CommandContext): Promise<void> {
@@ -92,4 +99,28 @@ export function wordsOfSettings({ group, lease_ms, backoff_ms, tries }: GroupSet
       ? 'A message is tried until it succeeds.'
       : `After ${tries} failures, a message goes to ${deadLettersOf(group)}.`;
   return `A lease lasts ${lease_ms} ms, and the first back-off ${backoff_ms} ms. ${end}`;
+}
+
+function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
+  if (!stalled) return [];
+  const advice = {
+    paused: 'The group or its streams are paused.',
+    leased: 'Its workers hold leases, but acknowledge nothing. Check whether they hang.',
+    unclaimed: 'No worker is claiming its messages. Start one.',
+    backing_off: `Its messages have failed. To see why: distributed-log groups ${group}`,
+  }[stalled.cause];
+  return [
+    `The group ${group} makes no progress: its lag is ${lag}, and its oldest waiting message is ${spanOf(stalled.oldest_seconds)} old. ${advice}`,
+  ];
+}
+
+/** What `status` says about the groups that the token may see. */
+export async function stalledGroups({ url, view }: Seen, context: CommandContext): Promise<string[]> {
+  if (view.format.agreed < formatOfStreams) return [];
+  try {
+    return (await staleCallsTo(url, context).listGroups()).flatMap(wordsOfStall);
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error;
+    return [`Cannot check the consumer groups: ${error.message}`];
+  }
 }

@@ -3,9 +3,11 @@ import type { ArchiveProgressView, ArchiveView, RescueView } from '../../http/cl
 import { clientCommand } from './clientCommand.ts';
 import { clusterSeenBy, type Seen } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
+import { stalledGroups } from './groups.ts';
 import { ageLimit, bothLimits } from './limits.ts';
 import { callNode } from './nodeCall.ts';
 import { adviceFor, askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, stateOf } from './nodes.ts';
+import { spanOf } from './span.ts';
 import { nameBlockingStream } from './streams.ts';
 import { aligned } from './table.ts';
 import type { Target } from './target.ts';
@@ -31,7 +33,13 @@ for example without the right token.
     const fault = unseen && !unseen.isTooOld ? [unseen.words] : [];
     // Before a cluster is formed, a node knows only itself.
     const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
-    const advice = [...adviceFor(nodes, formed?.view), ...(await nameBlockingStream(nodes, context)), ...fault];
+    const stalls = formed && hasLeader(nodes) ? await stalledGroups(formed, context) : [];
+    const advice = [
+      ...adviceFor(nodes, formed?.view),
+      ...(await nameBlockingStream(nodes, context)),
+      ...stalls,
+      ...fault,
+    ];
     const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
     const archive = formed?.view.archive && (await archiveProgress(formed, target));
     const members = formed ? `\n${membersOf(formed, archive)}` : '';
@@ -102,15 +110,4 @@ function membersOf({ view, nodeId, isLeader }: Seen, progress: ArchiveProgressVi
     ...(isLeader ? [] : [`as seen by node ${nodeId}, which is not the leader`]),
   ];
   return `${aligned([['node', 'role', '', 'release', 'behind'], ...rows])}${facts.join('\n')}\n`;
-}
-
-const units = [
-  [86_400, 'd'],
-  [3_600, 'h'],
-  [60, 'min'],
-  [1, 's'],
-] as const;
-function spanOf(seconds: number): string {
-  const [length, unit] = units.find(([each]) => seconds >= each) ?? [1, 's'];
-  return `${Math.floor(seconds / length)} ${unit}`;
 }

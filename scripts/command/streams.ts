@@ -68,7 +68,7 @@ function cellsOf(row: ListedStream): readonly string[] {
   return [row.stream, `${row.messages}`, `${row.bytes}`, row.content_type, notes.filter(Boolean).join(', ')];
 }
 
-const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
+export const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
   new StreamCalls({ ...context, target: { ...context.target, urls: [url] } }, { isStale: true });
 
 /** Tells the user of `keep` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */

@@ -29,7 +29,7 @@ test('it creates the group, works on streams in parallel, and acknowledges each 
   await untilTrue('both streams to be leased', () => seen.length === 2);
   const { lease_ms, backoff_ms, tries, behind } = await status('billing');
   assert.equal([lease_ms, backoff_ms, tries, behind[0]?.worker], [60_000, 7, 3, `${hostname()}:${process.pid}`]);
-  const { leases, backoffs, pauses, behind: _, ...summary } = await log.describeGroup('billing');
+  const { leases, backoffs, pauses, lagging_streams, behind: _, ...summary } = await log.describeGroup('billing');
   assert.equal([leases.map(({ stream }) => stream), backoffs, pauses], [['orders/a', 'orders/b'], [], []]);
   assert.equal([await log.listGroups(), summary.lag], [[summary], 6]);
   assert.is(await log.describeGroup('missing').catch(({ code }) => code), 'GROUP_NOT_FOUND');

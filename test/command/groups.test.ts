@@ -30,6 +30,16 @@ Groups('backup and restore name the groups that are not saved, even if there is 
   assert.is((await user.exits(0, ['backup', join(user.folder, 'backup')])).err, '');
 });
 
+Groups('status names a group that makes no progress, and still succeeds', async (user) => {
+  await aGroup(user, ['a']);
+  assert.is((await user.exits(0, 'status')).err, '');
+  await user.node.cluster.advance(31_000);
+  assert.match(
+    (await user.exits(0, 'status')).err,
+    /group jobs makes no progress: its lag is 1, .* is \d+ \w+ old. No worker/,
+  );
+});
+
 Groups('group creates, changes and deletes a group, and groups, keep and the metrics show its lag', async (user) => {
   assert.match(
     (await user.exits(1, 'group billing --tries 2')).err,
@@ -71,6 +81,8 @@ orders/1    2         1  w1      no\\x1bgood
 `,
   );
   assert.equal(String(await user.call('GET', '/metrics', { Accept: 'text/plain' })).match(/^dlog_group_.*/gm), [
+    'dlog_group_handled_total{group="billing"} 1',
+    'dlog_group_stalled_age_seconds{group="billing"} 0',
     'dlog_group_lag{group="billing"} 2',
     'dlog_group_leases{group="billing"} 1',
     'dlog_group_dead_letters{group="billing"} 1',

@@ -10,7 +10,7 @@ import type { StreamId } from '../streams/rows.ts';
 import { type NameRange, nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { Letters, type LettersRow } from './letters.ts';
 import { ReadyQueue } from './readyQueue.ts';
-import { deadLettersOf, type GroupRow, type Position, startOf } from './rows.ts';
+import { deadLettersOf, type GroupRow, type Point, type Position, startOf } from './rows.ts';
 
 const nothingReady = new ReadyQueue();
 
@@ -27,6 +27,7 @@ export class Group {
   readonly #ready: ReadyQueue;
   readonly #counts = { lag: 0, untracked: 0, leased: 0, backingOff: 0, postponed: 0, paused: 0 };
   #unswept: NameRange | null = null;
+  #handled = 0;
 
   /** With `source`, this is a copy of that group. */
   constructor(row: GroupRow, streams: StreamMap, sizes: StreamSizes, source?: Group) {
@@ -46,6 +47,14 @@ export class Group {
   /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
   get lag(): number {
     return this.#counts.lag + this.letters.replaying;
+  }
+  /** The number of streams that have lag. */
+  get laggingStreams(): number {
+    return this.#lags.size + this.#counts.untracked;
+  }
+  /** How many messages this node has seen the group pass. It differs between nodes, so only its changes mean something. */
+  get handled(): number {
+    return this.#handled;
   }
   get leased(): number {
     return this.#counts.leased;
@@ -155,6 +164,12 @@ export class Group {
     if (position?.isBackingOff) this.#counts.backingOff += sign;
     if (position?.isBackingOff === 'forArchive') this.#counts.postponed += sign;
     if (position?.isPaused) this.#counts.paused += sign;
+  }
+
+  /** Call this before the group's position in a stream is replaced. `finished` is a replayed letter that it has handled. */
+  move(stream: Stream | undefined, { count }: Position, finished: Point | undefined): void {
+    if (finished) this.letters.finish(finished);
+    if (stream) this.#handled += finished ? 1 : count - (this.positionOf(stream)?.count ?? 0);
   }
 
   take(letters: LettersRow): void {

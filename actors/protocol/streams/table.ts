@@ -215,7 +215,7 @@ export class StreamTable {
 
   #place({ position, finished }: PositionOperation): void {
     const [group, before] = [this.groups.get(position.group), this.streams.get(position.stream)];
-    if (finished) group?.letters.finish(finished);
+    group?.move(before, position, finished);
     if (group && before)
       this.#replace(before, { row: before.row, positions: this.groups.positionsIn(before, position) });
   }

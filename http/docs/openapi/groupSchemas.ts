@@ -60,6 +60,16 @@ const summary = {
   replaying: whole('The number of dead letters that wait to be handled again. They count as lag.'),
   paused_streams: whole('The number of streams that are paused one by one.'),
 };
+const stalled = object('The group has had lag for 30 seconds without passing a message.', {
+  seconds: whole('How long this node has seen no progress.'),
+  oldest_seconds: whole('The oldest waiting message is at least this old.'),
+  cause: { type: 'string', enum: ['paused', 'leased', 'unclaimed', 'backing_off'], description: 'What it waits for.' },
+});
+const history = object('The last ten minutes, as far as this node has seen them.', {
+  per_second: { type: 'number', description: 'The messages passed per second, over the last ten seconds.' },
+  step_ms: whole('The time between two lags.'),
+  lags: { type: 'array', items: { type: ['integer', 'null'] }, description: 'The last one is the present lag.' },
+});
 const granted = whole('The time that was granted, in milliseconds. Renew the lease after a third of it.');
 const failures = whole('How often the first unacknowledged message has failed.');
 const appends: Schema = {
@@ -92,14 +102,23 @@ export const groupSchemas = {
     },
   ),
   GroupSettings: object('The settings of a consumer group.', settings),
-  GroupSummary: object('A consumer group and its progress.', summary),
-  Group: object('A consumer group, with its leases and the streams that hold it up.', {
-    ...summary,
-    behind: positions(shownStreams, 'The streams with lag. The most lag comes first.'),
-    leases: positions(shownPositions, 'The streams that a worker holds. The oldest lease comes first.'),
-    backoffs: positions(shownPositions, 'The streams that are backing off. The most failures come first.'),
-    pauses: positions(shownPositions, 'The streams that are paused.'),
+  GroupSummary: object('A consumer group and its progress.', summary, {
+    stalled,
+    history,
+    position: ref('GroupPosition'),
   }),
+  Group: object(
+    'A consumer group, with its leases and the streams that hold it up.',
+    {
+      ...summary,
+      lagging_streams: whole('The number of streams with lag.'),
+      behind: positions(shownStreams, 'The streams with lag. The most lag comes first.'),
+      leases: positions(shownPositions, 'The streams that a worker holds. The oldest lease comes first.'),
+      backoffs: positions(shownPositions, 'The streams that are backing off. The most failures come first.'),
+      pauses: positions(shownPositions, 'The streams that are paused.'),
+    },
+    { stalled },
+  ),
   GroupPosition: object(
     "A group's progress in one stream.",
     {

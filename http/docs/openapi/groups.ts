@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { offsetText } from '../../request/offsets.ts';
 import { groupName } from './groupSchemas.ts';
-import { keyParameters, lamportTime, timeout } from './parameters.ts';
+import { keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';
 import { appendErrors, exampleTime, readErrors, readParameters, writeErrors, writeParameters } from './streams.ts';
 import {
@@ -194,7 +194,11 @@ const get: Operation = {
   answers: [answerOf(200, 'The group.', 'Group')],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND'],
   examples: [
-    { path: audit, status: 200, answer: { ...summary, behind: [failed], leases: [], backoffs: [failed], pauses: [] } },
+    {
+      path: audit,
+      status: 200,
+      answer: { ...summary, lagging_streams: 1, behind: [failed], leases: [], backoffs: [failed], pauses: [] },
+    },
   ],
 };
 
@@ -204,7 +208,11 @@ const list: Operation = {
   path: '/v1/groups',
   summary: { en: 'List groups', es: 'Listar los grupos' },
   description: 'Returns the groups whose streams you may read, sorted by name.',
-  parameters: readParameters,
+  parameters: [
+    query('stream', { type: 'string' }, 'Return only the groups that read this stream, with their `position` in it.'),
+    query('history', { type: 'boolean' }, 'Add the `history` of each group.'),
+    ...readParameters,
+  ],
   answers: [
     {
       status: 200,

@@ -50,6 +50,7 @@ const listLetters: Operation = {
   parameters: [
     groupParameter,
     query('stream', streamName, 'Return only the letters from this stream.'),
+    query('contains', { type: 'string' }, 'Return only the letters whose stream, error or value contains this text.'),
     query('after', offsetOr(), 'Return only the letters after this one.'),
     query(
       'limit',

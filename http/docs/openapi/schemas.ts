@@ -317,6 +317,9 @@ export const schemas = {
     ),
     p95_latency_ms: amount('The 95th percentile of the same latency.'),
     throughput_msg_per_sec: amount('Committed messages per second, over the last 10 seconds. Catch-up does not count.'),
+    stream_messages_sent: whole('Like `messages_sent`, which counts only plain messages, but for named streams.'),
+    stream_messages_received: whole('Like `messages_received`, for named streams.'),
+    stream_throughput_msg_per_sec: amount('Like `throughput_msg_per_sec`, for named streams.'),
     latency_measurements: {
       type: 'array',
       items: fields({ source: nodeId, target: nodeId, ms: amount('Milliseconds.') }),

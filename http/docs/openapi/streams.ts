@@ -206,7 +206,7 @@ const read: Operation = {
     query(
       'last',
       { type: 'integer', minimum: 1, maximum: 1_000 },
-      'Returns this many of the newest messages of one stream, oldest first. It needs `envelope`, and excludes `offset`.',
+      'Returns this many of the newest messages, oldest first. It needs `envelope`, and excludes `offset`. A prefix may return fewer, or none: continue before its `Stream-Previous-Offset`, until that header is absent.',
     ),
     query('before', offsetOr(), 'Makes `last` count back from this offset.'),
     query('since', string, 'Starts at the first message from this time (RFC 3339), in place of `offset`.'),
@@ -264,6 +264,7 @@ const list: Operation = {
     'Returns one JSON object per line: the streams as they are at the `Lamport-Time` of the response, sorted by name.',
   parameters: [
     query('prefix', string, 'Return only names that begin with this text.'),
+    query('contains', string, 'Return only names that contain this text, in any case. It excludes `delimiter`.'),
     query(
       'delimiter',
       { type: 'string', enum: ['/'] },

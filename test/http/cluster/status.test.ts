@@ -242,6 +242,7 @@ const readings: MetricsReading = {
   averageLatencyMs: 1.5,
   p95LatencyMs: 2.5,
   messagesPerSecond: 10,
+  streamMessages: { sent: 7, received: 8, perSecond: 1.5 },
   latencyMeasurements: [{ source: 1, target: 2, ms: 1.25 }],
   histograms: {
     commit_latency: { boundsSeconds: [0.001, 0.01, Number.POSITIVE_INFINITY], counts: [1, 3, 4], sumSeconds: 0.5 },
@@ -280,6 +281,9 @@ Metrics(
       avg_latency_ms: 1.5,
       p95_latency_ms: 2.5,
       throughput_msg_per_sec: 10,
+      stream_messages_sent: 7,
+      stream_messages_received: 8,
+      stream_throughput_msg_per_sec: 1.5,
       latency_measurements: [{ source: 1, target: 2, ms: 1.25 }],
     });
   }),

@@ -69,7 +69,7 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   assert.equal([valuesIn(lease), lease.messages[0]?.stream, lease.failures], [[{ total: 30 }, 2], 'orders/17', 0]);
   assert.ok(await isIdle(two, 'billing'));
   const behind = [{ stream: 'orders/17', lag: 3, worker: 'w1', failures: 0 }];
-  const lists = { behind, leases: behind, backoffs: [], pauses: [] };
+  const lists = { lagging_streams: 1, behind, leases: behind, backoffs: [], pauses: [] };
   const counts = { lag: 3, leased: 1, backing_off: 0, paused_streams: 0, replaying: 0, dead: 0 };
   assert.equal(await look(two, 'billing'), { ...settings, ...counts, ...lists });
   assert.equal((await post(three, 'billing/renew', { receipt: lease.receipt })).json, {

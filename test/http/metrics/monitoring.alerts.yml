@@ -195,6 +195,22 @@ tests:
           - exp_labels: { severity: warning, cluster: c, group: stuck }
             exp_annotations: { summary: the consumer group stuck is 1001 messages behind }
 
+  - name: one group has stalled, and another is paused
+    interval: 1m
+    input_series:
+      - { series: 'dlog_group_stalled_age_seconds{cluster="c", instance="a", group="stuck"}', values: '30+60x4' }
+      - { series: 'dlog_group_paused{cluster="c", instance="a", group="stuck"}', values: '0x4' }
+      - { series: 'dlog_group_stalled_age_seconds{cluster="c", instance="a", group="paused"}', values: '30+60x4' }
+      - { series: 'dlog_group_paused{cluster="c", instance="a", group="paused"}', values: '1x4' }
+    alert_rule_test:
+      - { alertname: ConsumerGroupStalled, eval_time: 1m, exp_alerts: [] }
+      - alertname: ConsumerGroupStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: stuck }
+            exp_annotations:
+              summary: the consumer group stuck makes no progress, and its oldest message has waited 2m 30s
+
   - name: a bucket stays down while the leader changes, and another is down for only two minutes
     interval: 1m
     input_series:

@@ -1,0 +1,123 @@
+/**
+ * Watches the consumer groups: their lag over the last ten minutes, their rate, and whether they have stalled. A group is *stalled*
+ * if it has had lag for 30 seconds without passing a message. All of this is in memory, so it starts again with the node.
+ */
+import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { rangeFor } from '../../actors/protocol/streams/reading.ts';
+import type { GroupHistory, GroupStall } from '../live/protocol.ts';
+
+const stallMs = 30_000;
+const sampleMs = 2_000;
+const maxSamples = 300;
+const rateSamples = 5;
+/** To find the oldest waiting message, we read this many of the streams that have had lag longest, and of those that are held. */
+const probedStreams = 20;
+
+interface Sample {
+  readonly at: number;
+  readonly lag: number;
+  readonly handled: number;
+}
+interface Watched {
+  readonly samples: Sample[];
+  /** The first sample of the present time without progress. */
+  still: Sample;
+  oldestAt: number;
+  probedAt: number;
+}
+
+const slotOf = (at: number): number => Math.floor(at / sampleMs);
+
+export class GroupMonitor {
+  readonly #streams: StreamsFacade;
+  readonly #watched = new WeakMap<Group, Watched>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(streams: StreamsFacade) {
+    this.#streams = streams;
+  }
+
+  start(): void {
+    this.#timer ??= setInterval(() => this.stalls(), sampleMs / 2).unref();
+  }
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Samples all groups, and returns those that have stalled. */
+  stalls(): (GroupStall & { readonly group: string })[] {
+    const view = this.#streams.view();
+    if (view.kind !== 'view') return [];
+    return view.table.groups.all.flatMap((group) => {
+      const stall = this.stallOf(view, group);
+      return stall ? { group: group.row.name, ...stall } : [];
+    });
+  }
+
+  stallOf(view: StreamsView, group: Group): GroupStall | undefined {
+    const { still, oldestAt } = this.#sample(view, group);
+    const now = view.wallClock.now();
+    if (now - still.at < stallMs) return undefined;
+    const secondsSince = (at: number): number => Math.floor((now - at) / 1000);
+    return {
+      seconds: secondsSince(still.at),
+      oldest_seconds: secondsSince(Math.min(oldestAt, still.at)),
+      cause: causeOf(group),
+    };
+  }
+
+  historyOf(view: StreamsView, group: Group): GroupHistory {
+    const { samples } = this.#sample(view, group);
+    const last = samples.at(-1) as Sample;
+    const first = samples[0] as Sample;
+    const base = samples.at(-1 - rateSamples) ?? first;
+    const lags = Array<number | null>(slotOf(last.at) - slotOf(first.at) + 1).fill(null);
+    for (const { at, lag } of samples) lags[slotOf(at) - slotOf(first.at)] = lag;
+    const perSecond = ((last.handled - base.handled) * 1000) / Math.max(1000, last.at - base.at);
+    return { per_second: Math.round(perSecond * 10) / 10, step_ms: sampleMs, lags };
+  }
+
+  #sample(view: StreamsView, group: Group): Watched {
+    const at = view.wallClock.now();
+    const sample = { at, lag: group.lag, handled: group.handled };
+    const watched = this.#watched.get(group) ?? { samples: [], still: sample, oldestAt: at, probedAt: at };
+    this.#watched.set(group, watched);
+    const { samples, still } = watched;
+    while (slotOf(samples.at(-1)?.at ?? -1) >= slotOf(at)) samples.pop();
+    samples.push(sample);
+    while (slotOf((samples[0] as Sample).at) <= slotOf(at) - maxSamples) samples.shift();
+    if (sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
+      Object.assign(watched, { still: sample, oldestAt: at, probedAt: at });
+    // Probing starts early, so that the age is known when the stall is reported.
+    if (at - watched.probedAt >= stallMs / 2) {
+      watched.probedAt = at;
+      void this.#oldestIn(view, group).then((oldestAt) => {
+        if (watched.still === still) watched.oldestAt = oldestAt;
+      });
+    }
+    return watched;
+  }
+
+  /** Messages that are only in the archive are not fetched, so the time of a later one may stand in for them. */
+  async #oldestIn({ table, localStart }: StreamsView, group: Group): Promise<number> {
+    const ids = [group.lags, group.held].flatMap((streams) => [...streams.keys()].slice(0, probedStreams));
+    let oldestAt = Number.POSITIVE_INFINITY;
+    for (const id of new Set(ids)) {
+      const [row, { offset, count }] = [table.get(id), group.positionIn(id)];
+      if (!row || row.count === count) continue;
+      const range = rangeFor(row, offset, localStart, 1);
+      const chunks = range.after < range.tail ? await this.#streams.read(range) : [];
+      const next =
+        'kind' in chunks ? undefined : chunks.find(({ earlier, messages }) => earlier + messages.length > count);
+      oldestAt = Math.min(oldestAt, next?.time || row.time || oldestAt);
+    }
+    return oldestAt;
+  }
+}
+
+function causeOf({ row, leased, readyCount, backingOff }: Group): GroupStall['cause'] {
+  if (row.isPaused) return 'paused';
+  if (leased > 0) return 'leased';
+  return readyCount > 0 ? 'unclaimed' : backingOff > 0 ? 'backing_off' : 'paused';
+}
