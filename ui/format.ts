@@ -1,5 +1,5 @@
 /**
- * Formats numbers, times and durations for the user's language. Pure. Formatters are slow to create, so each is created lazily,
+ * Formats numbers, times and durations for the user's language. Formatters are slow to create, so each is created lazily,
  * once per language.
  */
 import type { Language } from './words.ts';
@@ -14,6 +14,8 @@ export interface Formats {
   span(ms: number): string;
   clock(wallMs: number): string;
   clockMs(wallMs: number): string;
+  /** The time with its date, unless that is today's. */
+  moment(wallMs: number): string;
   share(part: number): string;
   /** The N in "1 of N", with one decimal place below 10. */
   ratio(value: number): string;
@@ -33,8 +35,10 @@ function when(make: () => { format(value: number): string }): Format {
 
 function formatsOf(language: Language): Formats {
   const number = (options: Intl.NumberFormatOptions): Format => when(() => new Intl.NumberFormat(language, options));
-  const unit = (name: string, digits: number): Format =>
-    number({ style: 'unit', unit: name, unitDisplay: 'short', maximumFractionDigits: digits });
+  const unit =
+    (symbol: string, digits: Format): Format =>
+    (value) =>
+      `${digits(value)} ${symbol}`;
   const time = (options: Intl.DateTimeFormatOptions): Format =>
     when(
       () =>
@@ -49,14 +53,15 @@ function formatsOf(language: Language): Formats {
   // Spanish does not group four-digit numbers by default, which looks like a mistake in a column.
   const count = number({ maximumFractionDigits: 0, useGrouping: 'always' });
   const tenths = number({ maximumFractionDigits: 1 });
-  const fine = unit('millisecond', 2);
-  const medium = unit('millisecond', 1);
-  const coarse = unit('millisecond', 0);
-  const seconds = unit('second', 1);
-  const wholeSeconds = unit('second', 0);
-  const minutes = unit('minute', 0);
-  const hours = unit('hour', 1);
-  const days = unit('day', 1);
+  const fine = unit('ms', number({ maximumFractionDigits: 2 }));
+  const medium = unit('ms', tenths);
+  const coarse = unit('ms', count);
+  const seconds = unit('s', tenths);
+  const wholeSeconds = unit('s', count);
+  const minutes = unit('min', count);
+  const hours = unit('h', tenths);
+  const days = number({ style: 'unit', unit: 'day', maximumFractionDigits: 1 });
+  const [clock, dated] = [time({}), time({ year: '2-digit', month: 'numeric', day: 'numeric' })];
   return {
     count,
     short: number({ notation: 'compact', maximumSignificantDigits: 3 }),
@@ -72,7 +77,8 @@ function formatsOf(language: Language): Formats {
       if (s < 7200) return minutes(s / 60);
       return s < 172_800 ? hours(s / 3600) : days(s / 86_400);
     },
-    clock: time({}),
+    clock,
+    moment: (ms) => (new Date(ms).toDateString() === new Date().toDateString() ? clock : dated)(ms),
     clockMs: time({ fractionalSecondDigits: 3 }),
     share: number({ style: 'percent', maximumFractionDigits: 0 }),
     ratio: (value) => (value < 10 ? tenths(value) : count(value)),

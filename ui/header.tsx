@@ -113,6 +113,21 @@ function Switches() {
   );
 }
 
+function Find() {
+  const find = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = event.currentTarget as HTMLFormElement;
+    const hash = `#messages/find/${encodeURIComponent((form.elements[0] as HTMLInputElement).value.trim())}`;
+    location.hash = hash === location.hash ? `${hash}?` : hash; // The same address would not search again.
+    form.reset();
+  };
+  return (
+    <form class="find" onSubmit={find}>
+      <input aria-label={words.value.find} placeholder={words.value.find} enterKeyHint="search" maxLength={255} />
+    </form>
+  );
+}
+
 export function Navigation() {
   const w = words.value;
   return (
@@ -172,6 +187,7 @@ export function Header() {
         <h1>{words.value.title}</h1>
         {may('read') && <ConnectionState />}
         <Faults />
+        {!needsSignIn.value && <Find />}
         {Account.value && <Account.value />}
         <Switches />
       </div>

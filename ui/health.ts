@@ -1,6 +1,7 @@
 /** The cluster's health in one statement: a verdict and its reasons, as far as the serving node can know them. Pure. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
+import type { Application } from '../http/live/protocol.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
 import type { Formats } from './format.ts';
 import type { Words } from './words.ts';
@@ -11,6 +12,7 @@ export interface Evidence {
   readonly cluster: ClusterStatus | null;
   /** The nodes' opinions, if they have disagreed about the leader for a while. */
   readonly split: readonly Opinion[];
+  readonly stalls?: Application['stalls'];
   readonly leaderlessMs: number;
   readonly heardAtMs: number;
   /** How long the feed has run without a gap, or null if it is down. */
@@ -40,10 +42,10 @@ export function healthOf(evidence: Evidence): Health {
   if (split.length > 0) return { kind: 'split', reasons: [...split.map(opinion), ...problems] };
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
-  if (leader !== null && !shortfall)
-    return problems.length > 0
-      ? { kind: 'degraded', reasons: problems }
-      : { kind: 'healthy', reasons: [(w) => w.allWell] };
+  if (leader !== null && !shortfall) {
+    const reasons = [...problems, ...stallsOf(evidence)];
+    return reasons.length > 0 ? { kind: 'degraded', reasons } : { kind: 'healthy', reasons: [(w) => w.allWell] };
+  }
 
   const leaderless: Reason = (w, f) => {
     const but = other?.leader && leaderlessMs >= settleMs ? `, ${w.saysAnother(other.node, other.leader)}` : '';
@@ -55,6 +57,12 @@ export function healthOf(evidence: Evidence): Health {
   if (!shortfall) return { kind: 'electing', reasons: [leaderless, ...problems] };
   const others = members.filter(({ node }) => reaches(own, node)).flatMap((member) => problemsOf(member, evidence));
   return { kind: 'noMajority', reasons: [shortfall, (w) => w.noMajorityLong, ...others] };
+}
+
+/** Names the group that has waited longest. */
+function stallsOf({ stalls = [] }: Evidence): Reason[] {
+  const [worst] = stalls.toSorted((a, b) => b.oldest_seconds - a.oldest_seconds);
+  return worst ? [(w, f) => w.stalled(worst.group, f.span(worst.oldest_seconds * 1000), stalls.length - 1)] : [];
 }
 
 const opinion =

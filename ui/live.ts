@@ -16,7 +16,8 @@ import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
 import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
 import { breakMs, LiveState } from './state.ts';
-// These two imports keep the shell in one chunk, which compresses better.
+// These imports keep the shell in one chunk, which compresses better.
+import './pagesStyle.ts';
 import './standing.tsx';
 import './usePolled.ts';
 
@@ -43,6 +44,9 @@ export const leader = computed(() => leaderOf(members.value, facts.value.self));
 /** The leader according to another node, if the serving node knows none. */
 const otherWord = computed(() => (leader.value === null ? leaderByOthers(members.value, facts.value.self) : undefined));
 export const knownLeader = computed(() => leader.value ?? otherWord.value?.leader ?? null);
+export const hasStreams = computed(() => state.application.value.streams > 0);
+/** The log has named streams, and has never had a plain message. */
+export const hasOnlyStreams = computed(() => hasStreams.value && own.value?.view?.status.lastId === 0);
 export const isLive = computed(() => state.connection.value.kind === 'live');
 /** The time at which the displayed data was valid: now or, if the feed is down, when it last delivered. */
 export const asOfMs = computed(() => (isLive.value ? state.now.value : state.heardAtMs.value));
@@ -88,6 +92,7 @@ export const health = computed(() =>
     members: members.value,
     cluster: state.cluster.value,
     split: split.value,
+    stalls: state.application.value.stalls,
     leaderlessMs: leaderlessMs.value ?? 0,
     heardAtMs: state.heardAtMs.value,
     listenedMs: isLive.value ? state.heardAtMs.value - state.heardSinceMs.value : null,

@@ -3,6 +3,7 @@ import { computed, effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { needsSignIn, wantsSignIn } from './access.ts';
 import { type Route, route } from './address.ts';
+import { styled } from './pagesStyle.ts';
 import { words } from './preferences.ts';
 import { usePolled } from './usePolled.ts';
 
@@ -21,19 +22,6 @@ const loaders: Readonly<Record<Shown, Load>> = {
   network: async () => (await import('./network/page.tsx')).NetworkPage,
   cluster: async () => (await import('./membership/page.tsx')).ClusterPage,
 };
-
-/** The style sheet for all pages except the overview. The browser does not fetch it until it is enabled. */
-let style: Promise<unknown> | undefined;
-function styled(): Promise<unknown> {
-  style ??= new Promise((done, fail) => {
-    const link = document.querySelector<HTMLLinkElement>('#pages-style');
-    if (link === null) return done(null);
-    link.onload = done;
-    link.onerror = fail;
-    link.disabled = false;
-  });
-  return style;
-}
 
 type Loaded = { readonly page: ComponentType } | { readonly failed: true };
 const loaded = signal<Partial<Record<Shown, Loaded>>>({});

@@ -10,7 +10,16 @@ import type { EventView, MessageView } from '../actors/observation.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
 import { unpackedMessages } from '../http/live/packedMessages.ts';
-import type { ActiveFault, Hello, LiveView, PackedPoint, SeenView, Tick, ToClient } from '../http/live/protocol.ts';
+import type {
+  ActiveFault,
+  Application,
+  Hello,
+  LiveView,
+  PackedPoint,
+  SeenView,
+  Tick,
+  ToClient,
+} from '../http/live/protocol.ts';
 import type { Connection } from './feed.ts';
 import { MessageRing, type Point, PointRing } from './rings.ts';
 
@@ -41,6 +50,7 @@ export class LiveState {
   readonly faults = signal<readonly ActiveFault[]>([]);
   /** The cluster's membership as the serving node sees it, or null until it has reported. */
   readonly cluster = signal<ClusterStatus | null>(null);
+  readonly application = signal<Application>({ streams: 0, groups: 0, stalls: [] });
   /** Increments with every change of `messages`. */
   readonly messagesVersion = signal(0);
   readonly messages = new MessageRing(maxRows);
@@ -98,6 +108,7 @@ export class LiveState {
     for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
     for (const point of tick.points ?? []) if (this.points.add(pointOf(point))) this.pointsVersion.value++;
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
+    if (tick.application !== undefined) this.application.value = tick.application;
     if (tick.cluster === undefined) return;
     this.cluster.value = tick.cluster;
     if (this.messages.startAt(firstReadableId(tick.cluster))) this.messagesVersion.value++;
@@ -153,9 +164,9 @@ export const firstReadableId = ({ firstId, archive }: ClusterStatus): number =>
 const isNewer = (view: LiveView, before: LiveView): boolean =>
   view.boot > before.boot || (view.boot === before.boot && view.seq > before.seq);
 const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;
-const pointOf = ([wallMs, perSecond, replicationMs, , medianMs = null, maxMs = null]: PackedPoint): Point => ({
+const pointOf = ([wallMs, plain, replicationMs, , medianMs = null, maxMs = null, streams = 0]: PackedPoint): Point => ({
   wallMs,
-  perSecond,
+  perSecond: plain + streams,
   replicationMs,
   medianMs,
   maxMs,

@@ -79,6 +79,8 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Node ${node} lacks the votes of ${missing} (there are ${all} voters).`,
     lagging: (node: number, time: string) => `Node ${node} is ${time} behind the leader`,
+    stalled: (group: string, age: string, more: number) =>
+      `The group ${group} makes no progress${more ? ` (1 of ${more + 1} such groups)` : ''}: its oldest waiting message is ${age} old.`,
     archiveFails: 'Uploads to the archive are failing: see Cluster',
     split: 'The nodes disagree about the leader',
     opinion: (node: number, leader: string, epoch: string) => `Node ${node} reports ${leader}, epoch ${epoch}`,
@@ -153,6 +155,10 @@ export const words = dictionary(
     olderMessages: 'Older messages',
     logBegins: 'The log begins here.',
     trimmed: 'Earlier messages were trimmed.',
+    stream: 'Stream',
+    find: 'Find a stream or message',
+    plainMessages: 'Plain messages',
+    someOf: (some: string, all: string) => `${some} of ${all}`,
     offset: 'Offset',
     size: 'Size',
     id: 'Id',
@@ -252,6 +258,8 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Al nodo ${node} le faltan los votos de ${missing} (hay ${all} votantes).`,
     lagging: (node: number, time: string) => `El nodo ${node} lleva ${time} de retraso respecto al líder`,
+    stalled: (group: string, age: string, more: number) =>
+      `El grupo ${group} no avanza${more ? ` (1 de ${more + 1} grupos así)` : ''}: su mensaje más antiguo espera desde hace ${age}.`,
     archiveFails: 'Las subidas al archivo están fallando: consulta Clúster',
     split: 'Los nodos no coinciden en quién es el líder',
     opinion: (node: number, leader: string, epoch: string) => `El nodo ${node} indica ${leader}, época ${epoch}`,
@@ -326,6 +334,10 @@ export const words = dictionary(
     olderMessages: 'Mensajes anteriores',
     logBegins: 'Aquí empieza el registro.',
     trimmed: 'Los mensajes anteriores se recortaron.',
+    stream: 'Flujo',
+    find: 'Buscar flujo o mensaje',
+    plainMessages: 'Mensajes simples',
+    someOf: (some: string, all: string) => `${some} de ${all}`,
     offset: 'Offset',
     size: 'Tamaño',
     id: 'Id',

@@ -50,3 +50,10 @@ export async function showsRows(page: Page, rows: readonly string[]): Promise<vo
   await until('the rows', areShown, 30_000, 50).catch(() => {});
   assert.equal(await rowsOf(page), rows);
 }
+
+/** The rows of a titled table, as text. */
+export const rowsIn = async (page: Page, title: string): Promise<string[]> => {
+  const rows = page.getByRole('region', { name: `${title}: table` }).locator('tbody tr');
+  await rows.first().waitFor();
+  return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' ').trim());
+};

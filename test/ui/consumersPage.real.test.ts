@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import type { TestNode } from '../../testing/cluster.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
-import { see } from '../support/dashboardPage.ts';
+import { rowsIn, see } from '../support/dashboardPage.ts';
 import { call as callPort } from '../support/httpCall.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { judge } from './looks.ts';
@@ -48,12 +48,6 @@ async function addGroups(node: TestNode): Promise<void> {
   await call('POST', '/v1/stream/dead/billing', [{ stream: 'orders/old', lost: 1200 }, { stream: [] }]);
 }
 
-const rowsIn = async (page: Page, title: string): Promise<string[]> => {
-  const rows = page.getByRole('region', { name: `${title}: table` }).locator('tbody tr');
-  await rows.first().waitFor();
-  return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' ').trim());
-};
-
 test('shows groups, leases, back-offs and dead letters, as far as the token allows, and outlasts an outage', () =>
   withTestCluster(
     { nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(limited.line) } },
@@ -75,34 +69,50 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         await addGroups(node);
         await see(page, '1,554');
         await page.getByRole('row', { name: /^billing.* 3$/ }).waitFor();
-        assert.equal(await rowsIn(page, 'Consumer groups'), ['billing orders/* 1,554 1 1 3', 'secret payroll 0 0 0 0']);
+        assert.match(
+          `${await rowsIn(page, 'Consumer groups')}`,
+          /^billing orders\/\* 1,554 \S+ 1 1 3,secret payroll 0 0\/s 0 0 0$/,
+        );
         await judge(page, 'consumers list');
         await page.getByRole('link', { name: 'billing' }).press('Enter');
         const behind = await rowsIn(page, 'Streams furthest behind');
-        assert.equal([behind.length, behind[0]], [20, 'orders/24 74 0']);
-        assert.equal(await rowsIn(page, 'Leases'), ['orders/small worker-7 1 0']);
-        assert.equal(await rowsIn(page, 'Backing off'), ['orders/declined card declined 3 1']);
-        assert.equal(await rowsIn(page, 'Dead letters'), [
-          'This message is not a dead letter. Open',
-          'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
-          `orders/poison failed 2 times ${markup} Open`,
-        ]);
+        assert.equal([behind.length, behind[0]], [20, 'orders/24 Waiting for a worker 74 Pause']);
+        await see(page, '20 of 27');
+        await see(page, 'A lease lasts 10 min');
+        assert.equal(await rowsIn(page, 'Leases'), ['orders/small Leased by worker-7 1 Pause']);
+        assert.match(
+          `${await rowsIn(page, 'Backing off')}`,
+          /^orders\/declined Waiting until .+ Failed once: card declined 3 Retry now Pause$/,
+        );
         await judge(page, 'consumers group');
+        await page.getByRole('link', { name: 'Dead letters (3)' }).click();
+        const letters = await rowsIn(page, 'Dead letters (billing)');
         assert.equal(
-          reads.map((url) => new URL(url).searchParams.getAll('touch')),
-          [['false']],
-          'dead letters are read once, without restarting a TTL',
+          letters.map((row) => row.replace(/ [\d/, ]*\d\d:\d\d:\d\d/, '')),
+          [
+            `orders/poison ${markup} Failed 2 times · Details Replay Discard`,
+            'orders/old Messages that were removed before the group acknowledged them: 1,200 Details Discard',
+            'This message is not a dead letter. Details Discard',
+          ],
         );
 
         await page.getByRole('link', { name: 'orders/poison' }).click();
         await page.getByRole('dialog').getByText('666001').waitFor();
+        assert.equal(
+          [...new Set(reads.map((url) => new URL(url).searchParams.get('touch')))],
+          ['false'],
+          'looking restarts no TTL',
+        );
+        await page.goBack();
         await page.goBack();
 
         await page.getByRole('link', { name: 'Cluster' }).click();
         await see(page, 'There is no limit, so messages stay');
+        await cluster.advance(2_000);
         await callsTo(node).call('DELETE', '/v1/stream/orders/24');
         await page.goBack();
-        await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The history has survived.
+        await page.reload();
+        await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The node has the history.
 
         await node.kill();
         await see(page, /cannot be read right now; retrying\. What you see is from/);
@@ -116,9 +126,15 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         assert.is(await phone.locator('.consumers tbody tr').count(), 1);
         await judge(phone, 'consumers list-limited');
         await phone.getByRole('link', { name: 'billing' }).click();
-        await see(phone, 'Necesita el permiso read:dead/billing.');
         await see(phone, 'worker-7');
         await judge(phone, 'consumers group-limited');
+        assert.is(await phone.locator('.consumers button:enabled', { hasText: /Pausar|Reintentar/ }).count(), 0);
+        await phone.getByRole('link', { name: /Mensajes fallidos/ }).click();
+        await see(phone, 'Necesita el permiso read:dead/billing.');
+        await phone.getByLabel('Buscar flujo o mensaje').fill('poison');
+        await phone.keyboard.press('Enter');
+        await phone.getByRole('link', { name: 'orders/poison' }).click();
+        await see(phone, 'Terminado o fallido');
       });
     },
   ));

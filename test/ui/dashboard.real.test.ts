@@ -223,7 +223,7 @@ test('offers fault injection only if the node allows it, and asks for confirmati
       feed.tick({ chaos: [fault] });
       await page
         .locator('header')
-        .getByText(/8003 ✕ 8001, heals in \d+ sec/)
+        .getByText(/8003 ✕ 8001, heals in \d+ s/)
         .waitFor();
       feed.onPost = () => ({ status: 409, body: { error: 'Chaos refused', detail: 'it is dead already' } });
       await page.getByRole('button', { name: 'Freeze' }).click();
@@ -311,12 +311,12 @@ test('shows voters, learners and their progress, and the command that an operato
     const status = { archive: uploads, blockedTrim: { cause: 'noRoom', streamId: 7 } } as const;
     feed.tick({ views: [seen(aView(8001)), seen(aView(8003, { status }))] });
     for (const text of [
-      'older than 30 sec or fall outside the newest 125 GB',
+      'older than 30 s or fall outside the newest 125 GB',
       'begins at id 2,001. It takes up to 2 GB',
       'Trimming is blocked',
       'the leader is not uploading',
       'The archive begins at id 1, and keeps at least the last 90 days.',
-      'a-b is 75 sec behind',
+      'a-b is 75 s behind',
       'The leader cannot upload: no bucket',
       'ARCHIVE_URL is missing on 8001',
     ])

@@ -71,7 +71,7 @@ Health('is healthy only with a leader and no problem at any node', () => {
   assert.is(after({ 8001: { links: down(8002) } }), 'degraded: Node 8001 cannot reach 8002.');
   assert.is(after({ 8002: { links: down(8003) } }), 'degraded: Node 8002 cannot reach 8003.');
   assert.match(after({ 8002: { status: { diskFull: true } } }), /^degraded: The disk on node 8002 is full/);
-  assert.match(after({ 8003: { links: [{ peer: 8002, lag: 9, lagMs: 4000 }] } }), /^degraded: Node 8002 is 4 sec/);
+  assert.match(after({ 8003: { links: [{ peer: 8002, lag: 9, lagMs: 4000 }] } }), /^degraded: Node 8002 is 4 s/);
   const archive = { lagSeconds: 90, error: { kind: 'unavailable', message: '' } } as const;
   assert.match(after({ 8003: { status: { archive } } }), /^degraded: Uploads to the archive are failing/);
 });
@@ -94,16 +94,13 @@ Health('needs a majority of both the old and the new voters during a change', ()
   };
   const lost = { status: leaderless, links: down(8003) };
   const page = new Page().gets(2000, { 8001: lost, 8002: lost });
-  assert.match(page.health(), /^electing: Node 8001 has had no leader for 2 sec/);
+  assert.match(page.health(), /^electing: Node 8001 has had no leader for 2 s/);
   assert.match(page.health({ cluster }), /^noMajority: /);
 });
 
 Health('does not claim an election while another node has a leader', () => {
   const page = new Page().gets(2000, { 8001: { status: leaderless, links: down(8003) }, 8002: {} });
-  assert.match(
-    page.health(),
-    /^degraded: Node 8001 has had no leader for 2 sec.*, but 8002 reports 8003 as the leader/,
-  );
+  assert.match(page.health(), /^degraded: Node 8001 has had no leader for 2 s.*, but 8002 reports 8003 as the leader/);
 });
 
 Health('is unknown while the node is silent, and just after it was started or resumed', () => {

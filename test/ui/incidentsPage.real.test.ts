@@ -122,7 +122,7 @@ test('loads by itself once its node is back, and marks data that it cannot refre
     await page.unrouteAll();
     await page.locator('.time-line').waitFor();
     const levels = await page.locator('.strip').first().locator('.level').allInnerTexts();
-    assert.equal(levels, ['1 ms', '10 ms', '100 ms', '1 sec', '10 sec']);
+    assert.equal(levels, ['1 ms', '10 ms', '100 ms', '1 s', '10 s']);
 
     await loseNode();
     await see(page, /This is old data, up to .*The page keeps trying/);

@@ -58,7 +58,7 @@ test(
     await says(third, '.health', /No majority\s*Node 3 lacks the votes of 1, 2 /);
     await says(first, '.health', silent);
     // No write has ended, so this can only be the one that is still waiting.
-    await says(third, '[aria-labelledby=latency] .legend', /maximum [\d.]+ sec/);
+    await says(third, '[aria-labelledby=latency] .legend', /maximum [\d.]+ s/);
     for (const id of [1, 2]) cluster.resume(id);
   }),
 );

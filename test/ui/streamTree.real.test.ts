@@ -46,6 +46,8 @@ test('shows streams as they come and go, and finds any of them', () =>
       await page.getByLabel('Filter by prefix').focus();
       await press('Tab', 'End', 'ArrowRight');
       await showsNames(page, ['many/', 'odd', 'odd/', ...odd]);
+      await press('ArrowDown', 'Enter');
+      await page.getByRole('heading', { name: 'odd/*' }).waitFor();
       for (const name of odd) {
         await press('ArrowDown', 'Enter');
         await itemOf(page, name).and(page.locator('[aria-selected=true]')).waitFor();

@@ -43,8 +43,8 @@ Formats('write numbers as each language does', () => {
 
 Formats('show durations with a useful precision', () => {
   const { duration, span } = formats('en');
-  assert.equal([0.4234, 4.26, 42.6, 4260].map(duration), ['0.42 ms', '4.3 ms', '43 ms', '4.3 sec']);
-  assert.equal([1234, 42_000, 600_000, 10_800_000].map(span), ['1.2 sec', '42 sec', '10 min', '3 hr']);
+  assert.equal([0.4234, 4.26, 42.6, 4260].map(duration), ['0.42 ms', '4.3 ms', '43 ms', '4.3 s']);
+  assert.equal([1234, 42_000, 600_000, 10_800_000].map(span), ['1.2 s', '42 s', '10 min', '3 h']);
 });
 
 Formats('are created on first use, because creating all of them delays the first paint', () => {

@@ -3,12 +3,12 @@
  */
 
 import { signal, useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { checkSession, may } from '../access.ts';
+import { may } from '../access.ts';
 import { MissingRight } from '../account.tsx';
-import { basePath } from '../basePath.ts';
+import { post } from '../api.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
+import { Confirm } from '../confirm.tsx';
 import { knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
@@ -27,52 +27,12 @@ const durationsSeconds = [5, 15, 30, 60, 300] as const;
 
 async function order({ path, body }: Pick<Question, 'path' | 'body'>): Promise<void> {
   failure.value = null;
-  try {
-    const response = await fetch(basePath + path, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(body),
-    });
-    if (response.ok) return;
-    void checkSession(); // The token may have been withdrawn.
-    const said = (await response.json().catch(() => ({}))) as { readonly error?: string; readonly detail?: string };
-    failure.value = [said.error ?? `HTTP ${response.status}`, said.detail].filter(Boolean).join(': ');
-  } catch (error) {
-    failure.value = error instanceof Error ? error.message : String(error);
-  }
+  await post(path, body).catch((error: Error) => (failure.value = error.message));
 }
 
-function Confirm({ asked }: { readonly asked: Question }) {
-  const w = words.value;
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
-  const close = (): void => {
-    dialog.current?.close(); // This returns the focus to the button that opened it.
-    question.value = null;
-  };
-  return (
-    <dialog ref={dialog} aria-labelledby="ask" onClose={close}>
-      <h3 id="ask">{asked.ask}</h3>
-      {asked.will.map((line) => (
-        <p key={line}>{line}</p>
-      ))}
-      <div class="actions">
-        <button type="button" onClick={close}>
-          {w.cancel}
-        </button>
-        <button
-          type="button"
-          class="danger"
-          onClick={() => {
-            close();
-            void order(asked);
-          }}
-        >
-          {w.confirm}
-        </button>
-      </div>
-    </dialog>
-  );
+function Asking() {
+  const asked = question.value;
+  return asked && <Confirm {...asked} onConfirm={() => order(asked)} onClose={() => (question.value = null)} />;
 }
 
 /** Warnings about what losing this node would cause right now. */
@@ -275,7 +235,7 @@ function Offered({
           </p>
         )}
       </div>
-      {question.value !== null && <Confirm asked={question.value} />}
+      <Asking />
     </section>
   );
 }

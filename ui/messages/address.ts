@@ -10,20 +10,29 @@ export function idIn(text: string): number | null {
   return id < Number.MAX_SAFE_INTEGER ? id : null;
 }
 
+export const pathOf = (stream: string): string => stream.split('/').map(encodeURIComponent).join('/');
+export const isPrefix = (stream: string | null): boolean => stream?.endsWith('*') === true;
+
 /** The link to the whole log (`stream` is null), to a stream, or to one of their messages. */
 export function linkTo(stream: string | null, id?: number): string {
   if (stream === null) return id === undefined ? '#messages' : `#messages/${id}`;
-  const path = stream.split('/').map(encodeURIComponent).join('/');
-  return `#messages/stream/${path}${id === undefined ? '' : `?offset=${offsetOf(id)}`}`;
+  return `#messages/stream/${pathOf(stream)}${id === undefined ? '' : `?offset=${offsetOf(id)}`}`;
 }
 
 /** The inverse of `linkTo`, for the part after `#messages/`. */
 export function placeIn(place: string): { readonly stream: string | null; readonly id: number | null } {
   const [, path, offset = ''] = /^stream\/([^?]+)(?:\?offset=(.*))?/.exec(place) ?? [];
   if (path === undefined) return { stream: null, id: idIn(place) };
+  return { stream: decoded(path), id: idIn(offset) };
+}
+
+/** The text of `#messages/find/TEXT`. */
+export const soughtIn = (place: string): string => decoded(/^find\/([^?]*)/.exec(place)?.[1] ?? '');
+
+function decoded(text: string): string {
   try {
-    return { stream: decodeURIComponent(path), id: idIn(offset) };
+    return decodeURIComponent(text);
   } catch {
-    return { stream: path, id: idIn(offset) }; // The name was typed by hand, with a bare percent sign.
+    return text; // It was typed by hand, with a bare percent sign.
   }
 }

@@ -2,6 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { StreamLink } from '../consumers/parts.tsx';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, words, wordsOf } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
@@ -99,17 +100,23 @@ function Facts({ message }: { readonly message: Row }) {
   const at = new Date(physicalSeconds * 1000);
   const day = new Intl.DateTimeFormat(language.value, { dateStyle: 'medium' });
   const size = [w.size, w.bytes(f.count(bytes))] as const;
+  const written = [
+    w.written,
+    <time key="" dateTime={at.toISOString()}>{`${day.format(at)}, ${f.clockMs(at.getTime())}`}</time>,
+  ] as const;
   const facts: readonly (readonly [string, ComponentChildren])[] =
     origin === undefined
-      ? [size, [w.offset, <code key="">{offsetOf(id)}</code>]]
+      ? [
+          ...(message.stream ? [[w.stream, <StreamLink key="" name={message.stream} />] as const] : []),
+          ...(physicalSeconds ? [written] : []),
+          size,
+          [w.offset, <code key="">{offsetOf(id)}</code>],
+        ]
       : [
           [w.id, f.count(id)],
           [w.lamport, f.count(lamport)],
           [w.takenBy, <NodeName key="" node={origin} />],
-          [
-            w.written,
-            <time key="" dateTime={at.toISOString()}>{`${day.format(at)}, ${f.clockMs(at.getTime())}`}</time>,
-          ],
+          written,
           [w.seen, seen > 0 ? w.seenUpTo(f.count(seen)) : w.seenNone],
           size,
           [w.status, violation ? `⚠ ${w.violation}` : w.ok],

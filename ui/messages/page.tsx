@@ -1,20 +1,25 @@
-/** The Messages page: the tree of streams, and the messages of the whole log or of one stream. It does not need the feed. */
+/** The Messages page: the tree of streams, and the messages of the log, a prefix or one stream. It works without the feed. */
 import { computed } from '@preact/signals';
 import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { connect, type ListedStream } from '../../client/index.ts';
-import { may } from '../access.ts';
+import { grantFor } from '../../http/auth/covers.ts';
+import { may, readablePrefixes } from '../access.ts';
 import { place } from '../address.ts';
-import { own, state } from '../live.ts';
-import { fetchInSession, log, nodeUrl } from '../log.ts';
+import { call, fetchInSession, nodeUrl } from '../api.ts';
+import { hasOnlyStreams, hasStreams, own, state } from '../live.ts';
+import { log } from '../log.ts';
 import { SendBox, type Target } from '../overview/sendBox.tsx';
 import { format, words, wordsOf } from '../preferences.ts';
 import { firstReadableId } from '../state.ts';
-import { usePolled } from '../usePolled.ts';
-import { linkTo, placeIn } from './address.ts';
+import { isPrefix, linkTo, pathOf, placeIn, soughtIn } from './address.ts';
 import { Browser } from './browser.ts';
 import { isJson } from './content.ts';
+import { Details, useStream } from './details.tsx';
+import { FoundInStreams, FoundNames } from './found.tsx';
+import { rootsOf } from './levels.ts';
 import { MessageDialog } from './message.tsx';
-import { logSource, streamSource, verbatim } from './source.ts';
+import { prefixSource } from './prefixSource.ts';
+import { logSource, type Source, streamSource, verbatim } from './source.ts';
 import { Table, withGaps } from './table.tsx';
 import { Progress, Tools } from './tools.tsx';
 import { StreamTree } from './tree.tsx';
@@ -28,15 +33,17 @@ const reported = computed(() => {
   state.messagesVersion.value; // Subscribes to changes of the messages.
   return new Set(state.messages.rows.flatMap(({ id, violation }) => (violation ? id : [])));
 });
-const sourceOf = (stream: string | null) =>
-  stream === null ? logSource(log.session(), (id) => reported.peek().has(id)) : streamSource(streams.session(), stream);
+function sourceOf(stream: string | null): Source {
+  if (stream === null) return logSource(log.session(), (id) => reported.peek().has(id));
+  return isPrefix(stream) ? prefixSource(call, stream) : streamSource(streams.session(), stream);
+}
 
 /** A stream that does not exist yet is created as a JSON stream. */
 function targetOf(stream: string, listed: ListedStream | undefined): Target {
   const w = wordsOf(messageWords);
   const type = listed?.content_type ?? 'application/json';
   const holdsJson = /^application\/json\s*(;|$)/i.test(type);
-  const url = `${nodeUrl}/v1/${linkTo(stream).slice('#messages/'.length)}`;
+  const url = `${nodeUrl}/v1/stream/${pathOf(stream)}`;
   return {
     stream,
     title: w.append,
@@ -60,7 +67,7 @@ function List({ browser, stream }: ListProps) {
   const w = { ...words.value, ...wordsOf(messageWords) };
   const f = format.value;
   const page = browser.window.value;
-  const notes = { first: stream === null ? w.logBegins : w.streamBegins, trimmed: w.trimmed };
+  const notes = { first: stream === null || isPrefix(stream) ? w.logBegins : w.streamBegins, trimmed: w.trimmed };
   const end = page?.start ? notes[page.start] : w.loading;
   const lines = useMemo(() => {
     if (page === null) return [];
@@ -106,6 +113,12 @@ function logLength(): number | undefined {
   return lastId + 1 - firstId - (rescue && rescue.firstId > firstId ? rescue.nextId - rescue.firstId : 0);
 }
 
+function titleOf(stream: string | null) {
+  const w = wordsOf(messageWords);
+  if (stream === null) return hasStreams.value ? words.value.plainMessages : w.wholeLog;
+  return stream === '*' ? w.allStreams : <bdi>{stream}</bdi>;
+}
+
 function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   const w = wordsOf(messageWords);
   const browser = useMemo(() => new Browser(() => sourceOf(stream)), []);
@@ -119,19 +132,20 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   }, []);
   const [found, error, isFollowing] = [browser.search.found.value, browser.error.value, browser.isFollowing.value];
   const isMissing = error?.code === 'STREAM_NOT_FOUND';
-  const listed = usePolled(
-    async (signal) => (stream === null ? [] : log.session().listStreams({ prefix: stream, limit: 1, signal })),
-    { inputs: [isMissing, found === null, browser.removals.value] },
-  ).value?.find((entry) => entry.stream === stream);
+  const listed = useStream(isPrefix(stream) ? null : stream);
+  const sought = found?.query.onlyViolations ? '' : found?.query.text.trim();
   const close = (): void => {
     location.replace(linkTo(stream));
     if (id !== null) browser.jumpTo(id); // This returns the focus to the message's row.
   };
   return (
     <div class="side">
+      {sought && (isPrefix(stream) || (stream === null && hasStreams.value)) && (
+        <FoundNames key={`names ${sought}`} text={sought} prefixes={[stream?.slice(0, -1) ?? '']} />
+      )}
       <section class="panel messages" aria-labelledby="messages">
         <div class="panel-head">
-          <h3 id="messages">{stream === null ? w.wholeLog : <bdi>{stream}</bdi>}</h3>
+          <h3 id="messages">{titleOf(stream)}</h3>
           {listed && <code class="faint">{listed.content_type}</code>}
           {found === null && (
             <button
@@ -143,6 +157,7 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
             </button>
           )}
         </div>
+        {listed && <Details {...listed} />}
         <Tools browser={browser} isStream={stream !== null} />
         {found === null ? (
           <Status browser={browser} stream={stream} />
@@ -160,7 +175,8 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
           <Table lines={found.rows} stream={stream} target={browser.target.value} />
         )}
       </section>
-      {stream === null ? <SendBox /> : <SendBox target={targetOf(stream, listed)} />}
+      {sought && stream === null && hasStreams.value && <FoundInStreams key={sought} text={sought} />}
+      {stream === null ? <SendBox /> : !isPrefix(stream) && <SendBox target={targetOf(stream, listed)} />}
       {id !== null && <MessageDialog key={id} browser={browser} stream={stream} id={id} onClose={close} />}
     </div>
   );
@@ -168,22 +184,25 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
 
 export function MessagesPage() {
   const w = wordsOf(messageWords);
-  const { stream, id } = placeIn(place.value);
+  const { stream: named, id } = placeIn(place.value);
+  const sought = soughtIn(place.value);
+  const stream = named ?? (hasOnlyStreams.value && (sought || !place.value) ? '*' : null);
+  const roots = [...(hasOnlyStreams.value ? [] : [null]), ...(hasStreams.value ? ['*'] : [])];
+  const mayRead = may(stream === null ? 'read' : grantFor('read', stream));
   return (
-    <div class="browse">
+    <div class={place.value ? 'browse chosen' : 'browse'}>
       <nav class="panel" aria-label={w.streams}>
-        {may('read') && (
-          <a class="whole-log" href="#messages" aria-current={stream === null}>
-            {w.wholeLog}
-          </a>
-        )}
+        {may('read') &&
+          roots.map((root) => (
+            <a key={root} class="whole-log" href={linkTo(root)} aria-current={stream === root}>
+              {titleOf(root)}
+            </a>
+          ))}
         <StreamTree selected={stream} />
       </nav>
-      {!may(stream === null ? 'read' : `read=${stream}`) ? (
-        <p class="panel empty">{stream === null ? w.chooseStream : w.notReadable}</p>
-      ) : (
-        <Messages key={stream ?? ''} stream={stream} id={id} />
-      )}
+      {mayRead && <Messages key={stream ?? ''} stream={stream} id={id} />}
+      {!mayRead && sought && <FoundNames key={sought} text={sought} prefixes={rootsOf(readablePrefixes.value, '')} />}
+      {!mayRead && !sought && <p class="panel empty">{stream === null ? w.chooseStream : w.notReadable}</p>}
     </div>
   );
 }

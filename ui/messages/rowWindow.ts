@@ -1,8 +1,9 @@
 /** The rows of the message table: which of a long list are rendered, and how their content is shown. Pure. */
 import type { MessageView } from '../../actors/observation.ts';
 
-/** A message of the log or of a stream. A stream's message has its offset as `id`, and neither a node nor a time. */
+/** A message of the log or of a stream. A stream's message has its offset as `id`, and no node. */
 export interface Row extends Omit<MessageView, LogOnly>, Partial<Pick<MessageView, LogOnly>> {
+  readonly stream?: string;
   /** The bytes of a message that is not text. Its `content` is their hexadecimal form. */
   readonly data?: Uint8Array | undefined;
 }

@@ -13,6 +13,7 @@ export interface Query {
   readonly onlyViolations: boolean;
 }
 export interface Found {
+  readonly query: Query;
   /** Shortened to the text around the match, and oldest first. */
   readonly rows: readonly Row[];
   /** How many messages have been searched, and their lowest and highest id. */
@@ -24,7 +25,7 @@ export interface Found {
   readonly error?: string;
 }
 
-/** The rows whose content, id or node matches. Binary content matches in hexadecimal and as text. */
+/** The rows whose content, id, stream or node matches. Binary content matches in hexadecimal and as text. */
 export function matching(rows: readonly Row[], { text, onlyViolations }: Query): readonly Row[] {
   const wanted = text.trim();
   const pattern = new RegExp(wanted.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'i');
@@ -32,7 +33,10 @@ export function matching(rows: readonly Row[], { text, onlyViolations }: Query):
   return rows.flatMap((row) => {
     if (onlyViolations && !row.violation) return [];
     const at = row.content.search(pattern);
-    const isNamed = row.id === id || (row.origin !== undefined && String(row.origin) === wanted);
+    const isNamed =
+      row.id === id ||
+      (row.stream && pattern.test(row.stream)) ||
+      (row.origin !== undefined && String(row.origin) === wanted);
     return at >= 0 || isNamed || (row.data && pattern.test(new TextDecoder().decode(row.data)))
       ? shortened(row, at)
       : [];
@@ -65,7 +69,7 @@ export class Search {
     this.#running.abort();
     this.#running = new AbortController();
     const { signal } = this.#running;
-    this.found.value = { rows: [], count: 0, from: Infinity, to: 0, state: 'searching' };
+    this.found.value = { query, rows: [], count: 0, from: Infinity, to: 0, state: 'searching' };
     const update = (change: (found: Found) => Partial<Found>): void => {
       const found = this.found.peek();
       if (found !== null && !signal.aborted) this.found.value = { ...found, ...change(found) };

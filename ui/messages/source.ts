@@ -1,5 +1,5 @@
 /** Reads the whole log or one named stream through the client library, a page at a time and in either direction. */
-import type { LogError, Message, Session, StreamReadOptions } from '../../client/index.ts';
+import type { Envelope, LogError, Message, Session, StreamReadOptions } from '../../client/index.ts';
 import { judged } from '../rings.ts';
 import { offsetOf } from './address.ts';
 import { hexOf, textIn, withQuotedValues } from './content.ts';
@@ -18,13 +18,15 @@ export interface Source {
   after(id: number, count: number, signal: AbortSignal): Promise<readonly Row[]>;
   /** Returns undefined if the message does not exist, or no longer does. */
   get(id: number, signal: AbortSignal): Promise<Row | undefined>;
+  /** The first message from this time on. Only streams and prefixes can be read by time. */
+  since?(time: Date, signal: AbortSignal): Promise<Row | undefined>;
 }
 
 /** After this long, the page says that the node does not answer. It keeps trying. */
-const timeoutMs = 5000;
+export const timeoutMs = 5000;
 
 /** Returns the error if it has this code, and throws it otherwise. */
-function only(code: string, error: unknown): LogError {
+export function only(code: string, error: unknown): LogError {
   if ((error as LogError).code !== code) throw error;
   return error as LogError;
 }
@@ -85,18 +87,22 @@ export function logSource(log: Session<string>, isReported: (id: number) => bool
   return { before, after, get };
 }
 
+export function streamRowOf({ offset, time, value }: Envelope<string | Uint8Array>): Row {
+  const id = Number.parseInt(offset, 10);
+  const text = typeof value === 'string' ? value : (textIn(value) ?? value);
+  const content =
+    typeof text === 'string'
+      ? { content: text, bytes: bytesIn(text) }
+      : { content: hexOf(text), bytes: text.length, data: text };
+  return { id, lamport: id, violation: false, ...content, ...(time && { physicalSeconds: +time / 1000 }) };
+}
+
 /** `log` must use `verbatim`, so that the values of a JSON stream arrive as text. */
 export function streamSource(log: Session<string>, name: string): Source {
   async function read(options: StreamReadOptions, count: number): Promise<Row[]> {
     const rows: Row[] = [];
-    for await (const { offset, value } of log.stream<string | Uint8Array>(name).read({ ...options, timeoutMs })) {
-      const id = Number.parseInt(offset, 10);
-      const text = typeof value === 'string' ? value : (textIn(value) ?? value);
-      const content =
-        typeof text === 'string'
-          ? { content: text, bytes: bytesIn(text) }
-          : { content: hexOf(text), bytes: text.length, data: text };
-      rows.push({ id, lamport: id, violation: false, ...content });
+    for await (const message of log.stream<string | Uint8Array>(name).read({ ...options, timeoutMs })) {
+      rows.push(streamRowOf(message));
       if (rows.length === count) break;
     }
     return rows;
@@ -111,7 +117,9 @@ export function streamSource(log: Session<string>, name: string): Source {
       (error) => only('OFFSET_GONE', error) && read({ after: 'first', signal }, count),
     );
   const get: Source['get'] = async (id, signal) => (await before(id + 1, 1, signal)).rows.find((row) => row.id === id);
-  return { before, after, get };
+  const since: Source['since'] = async (time, signal) =>
+    (await read({ since: time, signal }, 1).catch((error) => only('OFFSET_GONE', error) && after(0, 1, signal)))[0];
+  return { before, after, get, since };
 }
 
 /** A `fetch` for a client whose JSON stream values are JSON texts, so that they are read and appended exactly as they are written. */

@@ -6,7 +6,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { format, words } from '../preferences.ts';
-import { linkTo } from './address.ts';
+import { isPrefix, linkTo } from './address.ts';
 import { isCut, nextRow, oneLine, type Row, rowWindow } from './rowWindow.ts';
 
 /** These sizes, in rem, must match the style sheet. In a narrow list, the content gets its own line. */
@@ -61,26 +61,37 @@ function Cells({ row, stream }: { readonly row: Row; readonly stream: string | n
         </>
       ) : (
         <>
+          <td class="at">{row.physicalSeconds && f.moment(row.physicalSeconds * 1000)}</td>
           {content}
-          <td class="number size">{f.count(row.bytes)} B</td>
+          {row.stream === undefined ? (
+            <td class="number size">{f.count(row.bytes)} B</td>
+          ) : (
+            <td class="size name">
+              <a href={linkTo(row.stream)} tabIndex={-1} title={row.stream}>
+                {oneLine(row.stream)}
+              </a>
+            </td>
+          )}
         </>
       )}
     </>
   );
 }
 
-function Head({ isStream }: { readonly isStream: boolean }) {
+function Head({ stream }: { readonly stream: string | null }) {
   const w = words.value;
-  const columns = isStream
-    ? { 'number id': `${w.offset} ↓`, content: w.content, 'number size': w.size }
-    : {
-        'number id': `${w.id} ↓`,
-        'number lamport': w.lamport,
-        'number origin': w.node,
-        at: w.at,
-        content: w.content,
-        state: w.status,
-      };
+  const last = isPrefix(stream) ? { size: w.stream } : { 'number size': w.size };
+  const columns =
+    stream !== null
+      ? { 'number id': `${w.offset} ↓`, at: w.at, content: w.content, ...last }
+      : {
+          'number id': `${w.id} ↓`,
+          'number lamport': w.lamport,
+          'number origin': w.node,
+          at: w.at,
+          content: w.content,
+          state: w.status,
+        };
   return (
     <thead>
       <tr aria-rowindex={1}>
@@ -178,12 +189,12 @@ export function Table({ lines, stream, isPaused = false, target, onRead, onAppro
       ref={box}
       // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
       tabIndex={0}
-      aria-label={`${words.value.messages}: ${words.value.jumpTop}`}
+      aria-label={`${isPrefix(stream) ? stream : words.value.messages}: ${words.value.jumpTop}`}
       onKeyDown={walk}
       onScroll={scrolled}
     >
       <table aria-rowcount={list.length + 1}>
-        <Head isStream={stream !== null} />
+        <Head stream={stream} />
         <tbody style={{ height: `${list.length * rowPixels}px` }}>
           {shown.map((index) => {
             const line = list[index] as Row | Mark;
@@ -196,7 +207,7 @@ export function Table({ lines, stream, isPaused = false, target, onRead, onAppro
                 style={{ transform: `translateY(${index * rowPixels}px)` }}
               >
                 {'note' in line ? (
-                  <td class="note" colSpan={stream === null ? 6 : 3} tabIndex={-1}>
+                  <td class="note" colSpan={stream === null ? 6 : 4} tabIndex={-1}>
                     {line.note}
                   </td>
                 ) : (

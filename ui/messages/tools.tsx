@@ -1,8 +1,8 @@
-/** The controls above the table: searching, with its progress, and jumping to a message. */
+/** The controls above the table: searching, with its progress, and jumping to a message or a time. */
 import { useEffect, useState } from 'preact/hooks';
 import { place } from '../address.ts';
 import { format, wordsOf } from '../preferences.ts';
-import { idIn } from './address.ts';
+import { idIn, soughtIn } from './address.ts';
 import type { Browser } from './browser.ts';
 import type { Found, Query, Search } from './search.ts';
 import { messageWords } from './words.ts';
@@ -19,6 +19,7 @@ export function Tools({ browser, isStream }: { readonly browser: Browser; readon
   };
   useEffect(() => {
     if (place.value === 'violations') search({ text: '', onlyViolations: true });
+    if (soughtIn(place.value)) search({ text: soughtIn(place.value), onlyViolations: false });
   }, [place.value]);
   const hasSearch = browser.search.found.value !== null;
   useEffect(() => () => void (hasSearch && setQuery(everything)), [hasSearch]);
@@ -31,6 +32,22 @@ export function Tools({ browser, isStream }: { readonly browser: Browser; readon
     browser.search.clear();
     browser.jumpTo(id);
   };
+  const jumpToTime = async (event: SubmitEvent): Promise<void> => {
+    event.preventDefault();
+    const input = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement;
+    try {
+      if (input.value === '') throw new Error(w.notATime);
+      const row = await browser.source.since?.(new Date(input.value), AbortSignal.timeout(60_000));
+      if (!row) throw new Error(w.nothingSince);
+      input.setCustomValidity('');
+      browser.search.clear();
+      browser.jumpTo(row.id);
+    } catch (error) {
+      input.setCustomValidity((error as Error).message);
+      input.reportValidity();
+    }
+  };
+  const [thisMinute] = useState(() => new Date().toLocaleString('sv').slice(0, 16).replace(' ', 'T')); // Swedish dates are ISO dates.
   const where = isStream ? w.goToOffset : w.goToId;
   return (
     <div class="tools">
@@ -65,6 +82,12 @@ export function Tools({ browser, isStream }: { readonly browser: Browser; readon
         <input aria-label={where} placeholder={where} inputMode="numeric" />
         <button type="submit">{w.go}</button>
       </form>
+      {isStream && (
+        <form onSubmit={jumpToTime} noValidate>
+          <input type="datetime-local" step={1} aria-label={w.goToTime} defaultValue={thisMinute} />
+          <button type="submit">{w.goToTime}</button>
+        </form>
+      )}
     </div>
   );
 }

@@ -1,7 +1,7 @@
 /** The streams as a tree by prefix. It is one tab stop, and the arrow keys move within it, as in the ARIA tree pattern. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { readablePrefixes } from '../access.ts';
-import { nodeUrl } from '../log.ts';
+import { nodeUrl } from '../api.ts';
 import { format, words, wordsOf } from '../preferences.ts';
 import { linkTo } from './address.ts';
 import { nameOf, rootsOf, stepTowards } from './levels.ts';
@@ -65,12 +65,25 @@ function Rows({ prefix, depth, selected }: Place & { readonly prefix: string }) 
     ((currentTarget as Element).previousElementSibling as HTMLElement).focus({ preventScroll: true });
     setLimit(limit + pageRows);
   };
+  if (depth > 1)
+    items.unshift(
+      <a
+        key="/all"
+        class="more"
+        href={linkTo(`${prefix}*`)}
+        role="treeitem"
+        aria-selected={selected === `${prefix}*`}
+        {...itemAt(depth)}
+      >
+        {w.allMessages}
+      </a>,
+    );
   if (moreAt !== undefined)
     items.splice(
-      moreAt,
+      moreAt + Number(depth > 1),
       0,
       <button key="/more" type="button" class="more" role="treeitem" {...itemAt(depth)} onClick={showMore}>
-        {w.more}
+        {w.more(format.value.count(moreAt))}
       </button>,
     );
   return (

@@ -5,6 +5,7 @@ import { NodeName } from '../nodeName.tsx';
 import { Behind } from '../overview/nodes.tsx';
 import { format } from '../preferences.ts';
 import { StandingMark } from '../standing.tsx';
+import { Table } from '../table.tsx';
 import { type Cell, cellOf, pairsOf, warmthOf } from './links.ts';
 import { words } from './texts.ts';
 
@@ -16,52 +17,40 @@ export function NodesTable() {
       <div class="panel-head">
         <h3 id="nodes-table">{w.nodesTable}</h3>
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard. */}
-      <section class="sideways" tabIndex={0} aria-label={`${w.nodesTable}: ${w.state}`}>
-        <table>
-          <thead>
-            <tr>
-              <th scope="col">{w.node}</th>
-              <th scope="col">{w.state}</th>
-              {[w.lamport, w.last, w.durable, w.committed, w.lag, w.uptime, w.disk].map((name) => (
-                <th key={name} scope="col" class="number">
-                  {name}
-                </th>
+      <Table
+        label={`${w.nodesTable}: ${w.state}`}
+        texts={[w.node, w.state]}
+        numbers={[w.lamport, w.last, w.durable, w.committed, w.lag, w.uptime, w.disk]}
+      >
+        {members.value.map((member) => {
+          const status = member.view?.status;
+          return (
+            <tr key={member.node} class={isHeard(member) ? '' : 'faint'}>
+              <th scope="row">
+                <NodeName node={member.node} />
+              </th>
+              <td>
+                <StandingMark standing={member.standing} />
+                {!isHeard(member) && member.madeAtMs !== null && (
+                  <span class="faint"> {w.lastHeard(f.clock(member.madeAtMs))}</span>
+                )}
+              </td>
+              {[status?.lamport, status?.lastIndex, status?.durableIndex, status?.commitIndex].map((value, i) => (
+                <td key={i} class="number">
+                  {value === undefined ? '–' : f.count(value)}
+                </td>
               ))}
+              <td class="number behind">
+                <Behind node={member.node} />
+              </td>
+              <td class="number">{status === undefined ? '–' : f.span(status.uptimeSeconds * 1000)}</td>
+              <td class={status?.diskFull ? 'number bad' : 'number'}>
+                {status?.diskFull ? `⚠ ${w.full}` : status?.diskUsed == null ? '–' : f.share(status.diskUsed)}
+              </td>
             </tr>
-          </thead>
-          <tbody>
-            {members.value.map((member) => {
-              const status = member.view?.status;
-              return (
-                <tr key={member.node} class={isHeard(member) ? '' : 'faint'}>
-                  <th scope="row">
-                    <NodeName node={member.node} />
-                  </th>
-                  <td>
-                    <StandingMark standing={member.standing} />
-                    {!isHeard(member) && member.madeAtMs !== null && (
-                      <span class="faint"> {w.lastHeard(f.clock(member.madeAtMs))}</span>
-                    )}
-                  </td>
-                  {[status?.lamport, status?.lastIndex, status?.durableIndex, status?.commitIndex].map((value, i) => (
-                    <td key={i} class="number">
-                      {value === undefined ? '–' : f.count(value)}
-                    </td>
-                  ))}
-                  <td class="number behind">
-                    <Behind node={member.node} />
-                  </td>
-                  <td class="number">{status === undefined ? '–' : f.span(status.uptimeSeconds * 1000)}</td>
-                  <td class={status?.diskFull ? 'number bad' : 'number'}>
-                    {status?.diskFull ? `⚠ ${w.full}` : status?.diskUsed == null ? '–' : f.share(status.diskUsed)}
-                  </td>
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
-      </section>
+          );
+        })}
+      </Table>
     </section>
   );
 }

@@ -15,6 +15,13 @@ interface CardProps {
   readonly others: (metrics: MetricsView, node: NodeId) => string;
 }
 
+const withStreams = ({ streams, ...plain }: MetricsView): MetricsView => ({
+  ...plain,
+  sent: plain.sent + (streams?.sent ?? 0),
+  received: plain.received + (streams?.received ?? 0),
+  perSecond: plain.perSecond + (streams?.perSecond ?? 0),
+});
+
 function Card({ name, figure, hint, alarm = false, others }: CardProps) {
   const self = state.hello.value?.node;
   return (
@@ -28,7 +35,7 @@ function Card({ name, figure, hint, alarm = false, others }: CardProps) {
           if (node === self || view === null) return null;
           return (
             <span key={node}>
-              {node}: {isHeard(member) ? others(view.metrics, node) : '?'}
+              {node}: {isHeard(member) ? others(withStreams(view.metrics), node) : '?'}
             </span>
           );
         })}
@@ -43,7 +50,8 @@ export function Cards() {
   const w = words.value;
   const f = format.value;
   const metrics = own.value?.view?.metrics;
-  const say = (figure: (metrics: MetricsView) => string): string => (metrics === undefined ? '–' : figure(metrics));
+  const say = (figure: (metrics: MetricsView) => string): string =>
+    metrics === undefined ? '–' : figure(withStreams(metrics));
   const waits = useWriteWaits();
   const waitAt = (node: NodeId | undefined, which: 'p50_ms' | 'max_ms' = 'p50_ms'): string => {
     const known = waits.get(node ?? 0);
@@ -82,7 +90,7 @@ export function Cards() {
         />
         <Card
           name={w.throughput}
-          figure={say(({ perSecond }) => w.perSecond(f.count(perSecond)))}
+          figure={say(({ perSecond }) => w.perSecond(f.ratio(perSecond)))}
           hint={w.lastTenSeconds}
           others={({ perSecond }) => w.perSecond(f.short(perSecond))}
         />

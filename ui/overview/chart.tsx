@@ -10,6 +10,7 @@ import type uPlot from 'uplot';
 import type { Formats } from '../format.ts';
 import { coloursVersion, format, language, words } from '../preferences.ts';
 import { columnsOf, type Point, type Timed } from '../rings.ts';
+import { Table } from '../table.tsx';
 
 export interface Line<P = Point> {
   readonly word: 'messagesPerSecond' | 'medianMs' | 'maxMs' | 'replicationMs' | 'lag';
@@ -133,33 +134,18 @@ function ChartTable<P extends Timed>({
   const step = Math.max(1, Math.ceil(points.length / tableRows));
   const rows = points.filter((_, i) => (points.length - 1 - i) % step === 0).reverse();
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
-    <section class="twin" tabIndex={0} aria-label={`${title}, ${w.asTable}`}>
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">{w.time}</th>
-            {lines.map(({ word }) => (
-              <th key={word} scope="col" class="number">
-                {w[word]}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map((point) => (
-            <tr key={point.wallMs}>
-              <td>{format.value.clock(point.wallMs)}</td>
-              {lines.map(({ word, value }) => (
-                <td key={word} class="number">
-                  {sayOr(say, value(point))}
-                </td>
-              ))}
-            </tr>
+    <Table kind="twin" label={`${title}, ${w.asTable}`} texts={[w.time]} numbers={lines.map(({ word }) => w[word])}>
+      {rows.map((point) => (
+        <tr key={point.wallMs}>
+          <td>{format.value.clock(point.wallMs)}</td>
+          {lines.map(({ word, value }) => (
+            <td key={word} class="number">
+              {sayOr(say, value(point))}
+            </td>
           ))}
-        </tbody>
-      </table>
-    </section>
+        </tr>
+      ))}
+    </Table>
   );
 }
 

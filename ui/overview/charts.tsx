@@ -44,7 +44,7 @@ export function Charts() {
         title={w.throughputOverTime}
         lines={throughput}
         points={points}
-        say={(value) => w.perSecond(f.count(value))}
+        say={(value) => w.perSecond(f.ratio(value))}
         choice={choice}
       />
       <Chart

@@ -1,6 +1,6 @@
 /** The newest messages, as the feed delivers them. Under load that is a sample, so a mark stands for each range that is left out. */
 import { useMemo } from 'preact/hooks';
-import { own, state } from '../live.ts';
+import { hasStreams, own, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
 import { Table, withGaps } from '../messages/table.tsx';
 import { format, words } from '../preferences.ts';
@@ -30,7 +30,7 @@ export function Messages() {
   return (
     <section class="panel messages" aria-labelledby="messages">
       <div class="panel-head">
-        <h3 id="messages">{w.messages}</h3>
+        <h3 id="messages">{hasStreams.value ? w.plainMessages : w.messages}</h3>
         <a href="#messages">{w.browse}</a>
       </div>
       {lines.length > 0 && <Table lines={lines} stream={null} />}

@@ -1,36 +1,40 @@
-/** The overview page: the nodes, the last incident, metrics, charts, messages, and a form to send one. */
-import { computed, signal } from '@preact/signals';
-import type { ComponentType } from 'preact';
-import { useEffect } from 'preact/hooks';
-import { state } from '../live.ts';
+/** The overview page: the nodes, the last incident, metrics, consumer groups, charts, messages, and a form to send one. */
+import { computed } from '@preact/signals';
+import { hasOnlyStreams, hasStreams, state } from '../live.ts';
+import { styled } from '../pagesStyle.ts';
+import { usePolled } from '../usePolled.ts';
 import { Cards } from './cards.tsx';
 import { Charts } from './charts.tsx';
 import { Messages } from './messages.tsx';
 import { Nodes } from './nodes.tsx';
-import { SendBox } from './sendBox.tsx';
 
-/** The last incident needs the Incidents page's texts, so it loads after the first view. If that fails, its place stays empty. */
-const lastIncident = signal<ComponentType>(() => <p class="last-incident" />);
 /** The cluster's status comes with the first tick, by which time the newest messages have been requested. */
 const hasTicked = computed(() => state.cluster.value !== null);
-function loadLastIncident(): void {
-  import('../incidents/last.tsx').then(({ LastIncident }) => (lastIncident.value = LastIncident)).catch(() => {});
-}
+const hasGroups = computed(() => state.application.value.groups > 0);
+
+/** What the first view can do without loads after it. If that fails, their places stay empty. */
+const useLoaded = <T,>(isNeeded: boolean, load: () => Promise<T>): T | undefined =>
+  usePolled(async () => (isNeeded ? load() : undefined), { inputs: [isNeeded], retryMs: Infinity }).value;
 
 export function OverviewPage() {
-  useEffect(() => void (hasTicked.value && loadLastIncident()), [hasTicked.value]);
-  const LastIncident = lastIncident.value;
+  const incidents = useLoaded(hasTicked.value, () => import('../incidents/last.tsx'));
+  const form = useLoaded(true, () => import('./sendBox.tsx'));
+  const application = useLoaded(hasGroups.value || hasStreams.value, () =>
+    styled().then(() => import('./application.tsx')),
+  );
   return (
     <>
       <Nodes />
-      <LastIncident />
+      {incidents ? <incidents.LastIncident /> : <p class="last-incident" />}
       <Cards />
+      {application && hasGroups.value && <application.Groups />}
       <Charts />
       <div class="columns">
-        <Messages />
         <div class="side">
-          <SendBox />
+          {application && hasStreams.value && <application.StreamMessages />}
+          {!hasOnlyStreams.value && <Messages />}
         </div>
+        <div class="side">{form && <form.SendBox />}</div>
       </div>
     </>
   );

@@ -1,11 +1,11 @@
-/** A sparkline of the last minute. Pure. */
+/** A sparkline that has room for at least a minute. Pure. */
 export const keptSeconds = 60;
 
 /** Polylines for a box of this size, with the newest value at the right edge. A missing value starts a new polyline. */
 export function sparkline(values: readonly (number | null)[], width: number, height: number): readonly string[] {
   const most = values.reduce<number>((highest, value) => Math.max(highest, value ?? 0), 0);
   if (most === 0) return [];
-  const step = width / (keptSeconds - 1);
+  const step = width / (Math.max(keptSeconds, values.length) - 1);
   return values
     .map((value, at) => {
       if (value === null) return '|';

@@ -1,0 +1,80 @@
+/** The buttons that control a group. Their rows come and go, so the question and the outcome are shown apart from them. */
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import { may } from '../access.ts';
+import { post } from '../api.ts';
+import { Confirm } from '../confirm.tsx';
+import { format } from '../preferences.ts';
+import { words } from './parts.tsx';
+
+interface ActionProps {
+  readonly group: string;
+  readonly action: 'pause' | 'resume' | 'retry' | 'replay' | 'discard';
+  /** There is one call for each. Default: one for the whole group. */
+  readonly targets?: readonly { readonly stream?: string; readonly letter?: string }[];
+  /** For an action that cannot be undone, the dead letters that it is about, in words. */
+  readonly about?: string;
+}
+
+const asked = signal<ActionProps | null>(null);
+const outcome = signal<{ readonly tone: 'faint' | 'good' | 'bad'; readonly text: string } | null>(null);
+/** Increments after each action, so that lists are read again. */
+export const actionCount = signal(0);
+
+async function act({ group, action, targets = [{}], about }: ActionProps): Promise<void> {
+  const w = words.value;
+  outcome.value = { tone: 'faint', text: w.sending };
+  let letters = 0;
+  try {
+    for (const target of targets) {
+      const response = await post(`/v1/groups/${group}/${action}`, target);
+      if (about) letters += (await response.json()).letters;
+    }
+    outcome.value = { tone: 'good', text: `✓ ${w[`${action}Done`]} ${about ? format.value.count(letters) : ''}` };
+  } catch (error) {
+    outcome.value = { tone: 'bad', text: `${w.actionFailed} (${(error as Error).message})` };
+  }
+  actionCount.value++;
+}
+
+export function Action(props: ActionProps) {
+  const w = words.value;
+  const grant = `write=dead/${props.group}` as const;
+  return (
+    <button
+      type="button"
+      class={props.action === 'discard' ? 'small danger' : 'small'}
+      disabled={!may(grant)}
+      title={may(grant) ? undefined : w.needsRight(grant)}
+      onClick={props.about ? () => (asked.value = props) : () => act(props)}
+    >
+      {w[props.action]}
+    </button>
+  );
+}
+
+/** A page with actions needs one of these. */
+export function Outcome() {
+  const [w, props] = [words.value, asked.value];
+  useEffect(
+    () => () => {
+      [outcome.value, asked.value] = [null, null];
+    },
+    [],
+  );
+  return (
+    <>
+      <p role="status" class={outcome.value ? `banner outcome ${outcome.value.tone}` : 'unseen'}>
+        {outcome.value?.text}
+      </p>
+      {props && (
+        <Confirm
+          ask={`${w[props.action]}: ${props.about}`}
+          will={[props.action === 'replay' ? w.replayWill : w.discardWill]}
+          onConfirm={() => act(props)}
+          onClose={() => (asked.value = null)}
+        />
+      )}
+    </>
+  );
+}

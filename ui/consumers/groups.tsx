@@ -1,0 +1,81 @@
+/** The table of all groups, for the overview and the Consumers page. */
+import type { GroupSummary } from '../../client/types.ts';
+import type { GroupHistory } from '../../http/live/protocol.ts';
+import { useList } from '../api.ts';
+import { state } from '../live.ts';
+import { sparkline } from '../overview/sparkline.ts';
+import { format } from '../preferences.ts';
+import { Table } from '../table.tsx';
+import type { Polled } from '../usePolled.ts';
+import { Progress, words } from './parts.tsx';
+
+export type WatchedGroup = GroupSummary & { readonly history: GroupHistory };
+export const useGroups = (): Polled<readonly WatchedGroup[]> => useList('/v1/groups', { history: true });
+
+/** Says why a group makes no progress, if that is so. */
+export function Stall({ stalled, paused }: GroupSummary) {
+  const w = words.value;
+  if (!stalled) return paused && <small class="warn">{w.groupPaused}</small>;
+  const isInHealthLine = state.application.value.stalls.length === 1;
+  return (
+    <small class="bad">
+      ⚠ {paused ? w.groupPaused : w[`because_${stalled.cause}`]}{' '}
+      {!isInHealthLine && w.oldest(format.value.span(stalled.oldest_seconds * 1000))}
+    </small>
+  );
+}
+
+function GroupRow(summary: WatchedGroup) {
+  const [w, f] = [words.value, format.value];
+  const { group, streams, lag, leased, backing_off, dead, history } = summary;
+  return (
+    <tr>
+      <th scope="row">
+        <a href={`#consumers/${group}`}>{group}</a> <code class="faint">{streams}</code> <Stall {...summary} />
+      </th>
+      <td class="number">
+        <svg
+          class="spark"
+          height="20"
+          viewBox="0 0 120 20"
+          preserveAspectRatio="none"
+          role="img"
+          aria-label={w.lagChart}
+        >
+          {sparkline(history.lags, 120, 20).map((points) => (
+            <polyline key={points} points={points} />
+          ))}
+        </svg>{' '}
+        <b>{f.count(lag)}</b>
+      </td>
+      <td class="number">{w.perSecond(f.ratio(history.per_second))}</td>
+      <td class="number">{f.count(leased)}</td>
+      <td class="number">{f.count(backing_off)}</td>
+      <td class="number">
+        {dead === 0 ? (
+          0
+        ) : (
+          <a class="bad" href={`#consumers/${group}/dead`}>
+            {f.count(dead)}
+          </a>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+export function GroupsPanel({ listed }: { readonly listed: Polled<readonly WatchedGroup[]> }) {
+  const w = words.value;
+  const stalledFirst = listed.value?.toSorted((a, b) => Number(!a.stalled) - Number(!b.stalled));
+  return (
+    <section class="panel consumers groups" aria-labelledby="groups">
+      <h3 id="groups">{w.groups}</h3>
+      <Progress {...listed} />
+      <Table label={w.tableOf(w.groups)} texts={[w.group]} numbers={[w.lag, w.rate, w.leased, w.backingOff, w.dead]}>
+        {stalledFirst?.map((summary) => (
+          <GroupRow key={summary.group} {...summary} />
+        ))}
+      </Table>
+    </section>
+  );
+}

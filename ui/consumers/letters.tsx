@@ -1,0 +1,110 @@
+/** A group's open dead letters, oldest first, with a filter and paging. */
+import { useState } from 'preact/hooks';
+import type { GroupSummary } from '../../client/types.ts';
+import { useList } from '../api.ts';
+import { idIn, linkTo } from '../messages/address.ts';
+import { oneLine } from '../messages/rowWindow.ts';
+import { format } from '../preferences.ts';
+import { Count, Table } from '../table.tsx';
+import { Action, actionCount } from './actions.tsx';
+import { Progress, StreamLink, words } from './parts.tsx';
+
+export const pageRows = 20;
+
+/** Whoever may write to `dead/GROUP` can put anything there, so only `letter` is trusted. */
+export type Letter = Readonly<Record<string, unknown> & { letter: string }>;
+
+/** The letters are read again only when their number changes, because a filter makes the node read them all. */
+export const useLetters = ({ group, dead }: GroupSummary, query: Readonly<Record<string, string | number>>) =>
+  useList<Letter>(`/v1/groups/${group}/dead`, { limit: pageRows, ...query }, `${dead} ${actionCount.value}`);
+
+export function Letters(summary: GroupSummary) {
+  const w = words.value;
+  const { group, dead } = summary;
+  /** `ends` has the last letter of each earlier page. */
+  const [{ contains, ends }, setPlace] = useState({ contains: '', ends: [] as readonly string[] });
+  const after = ends.at(-1);
+  const read = useLetters(summary, { contains, ...(after && { after }) });
+  const letters = read.value ?? [];
+  // A page of large letters ends early, so only another call can tell whether more follow.
+  const last = letters.at(-1)?.letter;
+  const hasMore = useLetters(summary, { contains, limit: 1, ...(last && { after: last }) }).value?.length && last;
+  const chosen = contains
+    ? { about: w.shownLetters(letters.length), targets: letters.map(({ letter }) => ({ letter })) }
+    : { about: w.allLetters(group) };
+  const turn = (label: string, to: readonly string[] | false) => (
+    <button type="button" class="small" disabled={!to} onClick={() => to && setPlace({ contains, ends: to })}>
+      {label}
+    </button>
+  );
+  return (
+    <section class="panel" aria-label={w.dead}>
+      <div class="panel-head">
+        <h3>
+          {w.dead} <Count shown={letters.length} of={dead} />
+        </h3>
+        <input
+          type="search"
+          aria-label={w.filter}
+          placeholder={w.filter}
+          maxLength={255}
+          onInput={({ currentTarget }) => setPlace({ contains: currentTarget.value, ends: [] })}
+        />
+      </div>
+      <Progress {...read} />
+      {read.value?.length === 0 && <p class="faint">{dead === 0 ? w.noLetters : w.noneHere}</p>}
+      {letters.length > 0 && <LetterTable group={group} letters={letters} />}
+      <div class="panel-head paging">
+        <span>
+          {turn(w.older, ends.length > 0 && ends.slice(0, -1))} {w.page(ends.length + 1)}{' '}
+          {turn(w.newer, !!hasMore && [...ends, hasMore])}
+        </span>
+        {letters.length > 0 && (
+          <span>
+            {chosen.about}: <Action group={group} action="replay" {...chosen} />{' '}
+            <Action group={group} action="discard" {...chosen} />
+          </span>
+        )}
+      </div>
+    </section>
+  );
+}
+
+export function LetterTable({ group, letters }: { readonly group: string; readonly letters: readonly Letter[] }) {
+  const w = words.value;
+  return (
+    <Table kind="letters" label={w.tableOf(`${w.dead} (${group})`)} texts={[w.message, w.error]} numbers={[w.actions]}>
+      {letters.map((letter) => (
+        <LetterRow key={letter.letter} group={group} letter={letter} />
+      ))}
+    </Table>
+  );
+}
+
+function LetterRow({ group, letter }: { readonly group: string; readonly letter: Letter }) {
+  const [w, f] = [words.value, format.value];
+  const { stream, offset, time, failures, error, lost } = letter;
+  const name = typeof stream === 'string' && /^\P{Cs}{1,255}$/u.test(stream) ? stream : null;
+  const id = (typeof offset === 'string' && idIn(offset)) || undefined;
+  const atMs = typeof time === 'string' ? Date.parse(time) : 0;
+  const chosen = { group, about: oneLine(name ?? letter.letter), targets: [{ letter: letter.letter }] };
+  return (
+    <tr>
+      <th scope="row">
+        {name === null ? <i>{w.notALetter}</i> : <StreamLink name={name} id={id} />}
+        {atMs > 0 && <small class="faint">{f.moment(atMs)}</small>}
+      </th>
+      <td>
+        {typeof lost === 'number' && <span class="warn">{w.lost(f.count(lost))}</span>}
+        {typeof error === 'string' && <bdi class="bad">{oneLine(error.slice(0, 255))}</bdi>}
+        <small class="faint">
+          {typeof failures === 'number' && `${w.failedTimes(failures)} · `}
+          <a href={linkTo(`dead/${group}`, Number.parseInt(letter.letter, 10))}>{w.open}</a>
+        </small>
+      </td>
+      <td class="number buttons">
+        {id && <Action action="replay" {...chosen} />} <Action action="discard" {...chosen} />
+      </td>
+    </tr>
+  );
+}

@@ -1,0 +1,44 @@
+/** The parts of the overview that only a log with streams or groups has. */
+import { useMemo } from 'preact/hooks';
+import { call } from '../api.ts';
+import { GroupsPanel, useGroups } from '../consumers/groups.tsx';
+import { Progress, words } from '../consumers/parts.tsx';
+import { own } from '../live.ts';
+import { linkTo } from '../messages/address.ts';
+import { prefixPage } from '../messages/prefixSource.ts';
+import { shortened } from '../messages/rowWindow.ts';
+import { Table } from '../messages/table.tsx';
+import { usePolled } from '../usePolled.ts';
+
+export const Groups = () => <GroupsPanel listed={useGroups()} />;
+
+export function StreamMessages() {
+  const w = words.value;
+  // Among many plain messages this is a long scan, so it is repeated often only while streams are being written to.
+  const isBusy = !!own.value?.view?.metrics.streams?.perSecond;
+  const read = usePolled((signal) => prefixPage(call, '*', 'last=50', signal), {
+    pauseMs: () => (isBusy ? 1000 : 10_000),
+    inputs: [isBusy],
+  });
+  const { rows = [], previous } = read.value ?? {};
+  const isTrimmed = read.error?.code === 'OFFSET_GONE';
+  const older = {
+    id: 0,
+    note: (
+      <a href={linkTo('*')} tabIndex={-1}>
+        {w.olderMessages}
+      </a>
+    ),
+  };
+  const lines = useMemo(() => [...(previous ? [older] : []), ...rows.map((row) => shortened(row))], [read.value, w]);
+  return (
+    <section class="panel messages" aria-labelledby="stream-messages">
+      <div class="panel-head">
+        <h3 id="stream-messages">{w.newestInStreams}</h3>
+        <a href={linkTo('*')}>{w.browse}</a>
+      </div>
+      {isTrimmed ? <p class="faint">{w.trimmed}</p> : <Progress {...read} />}
+      {read.value && !isTrimmed && <Table lines={lines} stream="*" />}
+    </section>
+  );
+}
