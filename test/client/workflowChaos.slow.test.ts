@@ -119,6 +119,33 @@ async function checkEvents(log: Log<string>, id: string): Promise<number> {
   return late;
 }
 
+/** Starts an instance whose first result is held up until its visit has timed out. Faults alone cause that often, but not always. */
+async function startWithLateResult({ client, cluster }: World, id: string): Promise<void> {
+  let isHeld = false;
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  const { log } = client({
+    fetch: async (url, init) => {
+      isHeld ||= `${init?.body}`.includes('xstate.done.actor');
+      if (isHeld) await released;
+      return fetch(url, init);
+    },
+  });
+  const shifts = workflows(
+    log,
+    'shifts',
+    shiftsWith(async () => {}),
+    options,
+  );
+  await shifts.start(id, { id, timeoutMs: 10_000, timeoutsLeft: 1 });
+  const pool = shifts.work();
+  await untilTrue('the first result', () => isHeld);
+  const stopped = pool.stop();
+  await cluster.advance(10_100);
+  release();
+  await stopped;
+}
+
 async function survive(world: World, random: SeededRandom): Promise<void> {
   const { log, cluster } = world;
   const ids = Array.from({ length: 24 }, (_, i) => `${i}`);
@@ -140,6 +167,7 @@ async function survive(world: World, random: SeededRandom): Promise<void> {
     });
     workflows(own, 'shifts', machine, options).work({ leaseMs, crashes: 100 });
   }
+  await startWithLateResult(world, '0');
   for (const slot of [0, 1, 2]) replaceWorker(slot);
 
   const shifts = workflows(
