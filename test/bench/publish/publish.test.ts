@@ -40,15 +40,16 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
     const figures = { failover: { ours: [ms, 0, 0], etcd: [2000, 0, 0], nats: [5000, 0, 0] } } as const;
     return pagesOf(changed('failover', { figures }), read);
   };
-  assert.match(pagesWith(20)['README.md']!, '| **20 ms** | 2,000 ms | 5,000 ms | | wins |');
+  assert.match(pagesWith(20)['README.md']!, '| **20 ms** | 5,000 ms | | wins |');
   assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly |');
-  assert.match(pagesWith(3000)['README.es.md']!, '| 3.000 ms | **2.000 ms** | 5.000 ms | | pierde |');
+  assert.match(pagesWith(6000)['README.es.md']!, '| 6.000 ms | **5.000 ms** | | pierde |');
 });
 
 Pages('show a value without its limit, and a check that did not hold, and treat neither as a failure', () => {
   const judge = new VerdictBuilder();
   judge.aim('memoryMiB', 80, { most: 100 }, 'small enough');
   judge.aim('startMs', 3000, { most: 2000 }, 'too slow');
+  for (const id of ['gapMs', 'pauseMs']) judge.aim(id, 1, { most: 2 }, 'short enough');
   judge.look(false, 'some writes failed');
   const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
   const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
@@ -65,7 +66,9 @@ Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   assert.match(page, '- `stream-table` **failed**: the disk is full');
   assert.match(page, 'extra start time | not measured |');
   assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
-  assert.equal(faultsOf('stream-table', changed('stream-table', {})), ['no figure for memoryMiB, startMs']);
+  assert.equal(faultsOf('stream-table', changed('stream-table', {})), [
+    'no figure for memoryMiB, startMs, gapMs, pauseMs',
+  ]);
   const figures = { memory: { ours: [0, 0, 0] } } as const;
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
 });
@@ -113,10 +116,13 @@ Run('goes on after a scenario that crashes or hangs', async () => {
 });
 
 Run('leaves out the optional scenarios for which there is no time', async () => {
-  assert.equal(await outcomesOf(['first', 2000], ['long', 200, true], ['short', 10, true], ['hangs', 60, true]), {
-    first: 'measured',
-    short: 'measured',
-  });
+  assert.equal(
+    await outcomesOf(['first', limitSeconds - 100], ['long', 200, true], ['short', 10, true], ['hangs', 60, true]),
+    {
+      first: 'measured',
+      short: 'measured',
+    },
+  );
 });
 
 Run('is planned to fit its time limit', () => {

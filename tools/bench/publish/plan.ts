@@ -1,7 +1,7 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
 import type { Findings } from './saved.ts';
 
-export const limitSeconds = 35 * 60;
+export const limitSeconds = 55 * 60;
 
 export interface Step {
   readonly scenario: string;
@@ -21,18 +21,26 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-single', options: '--runs 8 --seconds 0.5', seconds: 215, needs: rivals },
   { scenario: 'versus-batches', options: '--runs 5 --seconds 0.6', seconds: 230, needs: rivals },
   { scenario: 'versus-delivery', options: '--runs 3 --seconds 1', seconds: 130, needs: rivals },
-  { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 165, needs: ['etcd', 'nats'] },
-  { scenario: 'million', options: '--runs 3', seconds: 210, needs: rivals },
+  { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 200, needs: ['etcd', 'nats'] },
+  { scenario: 'million', options: '--runs 3', seconds: 330, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
   { scenario: 'application', options: '--runs 3 --seconds 1', seconds: 200, needs: ['nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
-  { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 270, isOptional: true, needs: ['weed'] },
+  {
+    scenario: 'workflows',
+    options: '--runs 5 --seconds 2 --streams 5000',
+    seconds: 110,
+    isOptional: true,
+    needs: ['postgres'],
+  },
+  { scenario: 'timers', options: '--systems ours', seconds: 70, isOptional: true },
+  { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 360, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
-  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 200, isOptional: true },
+  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 280, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
-  { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 85, isOptional: true },
+  { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 145, isOptional: true },
 ];
 
 /** `--publish --only` also accepts `post`, which is saved but appears in no table. */

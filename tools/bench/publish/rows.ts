@@ -34,7 +34,7 @@ const gap = rowsOf('failover', 'Longest gap in writes', 'ms');
 const million = rowsOf('million', 'After a million messages');
 
 export const logRows: readonly PublishedRow[] = [
-  single('single 1', '1 client', { readme: ['1 client, one message at a time', '1 cliente, un mensaje cada vez'] }),
+  single('single 1', '1 client'),
   single('single 16', '16 clients'),
   single('single 64', '64 clients'),
   single('single 256', '256 clients'),
@@ -42,7 +42,7 @@ export const logRows: readonly PublishedRow[] = [
   batch('batches 16 100', 'batches of 16'),
   batch('batches 64 100', 'batches of 64'),
   batch('batches 512 100', 'batches of 512'),
-  batch('peaks 100', 'best load', { readme: ['pipelines and batches', 'lotes y envíos encadenados'] }),
+  batch('peaks 100', 'best load'),
   batch('peaks 1024', 'best load, 1 KiB'),
   delivery('delivery idle p50', 'delivery when idle, p50'),
   delivery('delivery 100 p50', 'delivery at 100 writes/s, p50'),
@@ -67,15 +67,25 @@ export const streamRows: readonly PublishedRow[] = [
 ];
 
 const shop = rowsOf('application', "The README's application");
-const libraries = { systems: ['ours', 'nats', 'bullmq'] } as const;
+export const libraries = { systems: ['ours', 'nats', 'bullmq'] } as const;
 
 export const applicationRows: readonly PublishedRow[] = [
-  shop('application place 64', 'place orders, 64 callers', libraries),
+  shop('application place 64', 'place orders, 64 callers', {
+    ...libraries,
+    readme: ['place orders, 64 callers', 'crear pedidos, 64 clientes'],
+  }),
   shop('application place 1', 'place orders, 1 caller', libraries),
   shop('application bill 64', 'bill, concurrency 64', libraries),
-  shop('application bill 8', 'bill, concurrency 8', libraries),
+  shop('application bill 8', 'bill, concurrency 8', {
+    ...libraries,
+    readme: ['bill orders, 8 at a time', 'facturar pedidos, 8 a la vez'],
+  }),
   shop('application bill 1', 'bill, concurrency 1', libraries),
-  shop('application wake', 'from an order to its handler, idle', { ...libraries, unit: 'ms' }),
+  shop('application wake', 'from an order to its handler, idle', {
+    ...libraries,
+    unit: 'ms',
+    readme: ['from an order to an idle worker', 'de un pedido a un trabajador libre'],
+  }),
 ];
 
 export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...logRows, ...streamRows];

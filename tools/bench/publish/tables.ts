@@ -2,6 +2,7 @@
 import { regions } from '../../../scripts/wan/regions.ts';
 import {
   applicationRows,
+  libraries,
   logRows,
   outcomeOf,
   type PublishedRow,
@@ -22,7 +23,7 @@ const phrases = {
     loses: 'loses',
     narrowly: 'narrowly',
     absent: 'not measured',
-    synced: ['synced before the answer by', 'a majority', 'a majority', 'no node', 'one node'],
+    synced: ['synced before the answer by', 'a majority', 'no node', 'one node'],
     trial:
       '**These figures are from a quick trial run on a busy machine, with far smaller sizes than stated. Do not rely on them.**',
     tally: (won: number, lost: number) => `In the full comparison, this log wins ${won} rows and loses ${lost}.`,
@@ -34,7 +35,7 @@ const phrases = {
     loses: 'pierde',
     narrowly: 'por poco',
     absent: 'sin medir',
-    synced: ['en disco antes de responder en', 'una mayoría', 'una mayoría', 'ningún nodo', 'un nodo'],
+    synced: ['en disco antes de responder en', 'una mayoría', 'ningún nodo', 'un nodo'],
     trial:
       '**Estas cifras son de una prueba rápida en una máquina ocupada, con tamaños mucho menores que los indicados. No son fiables.**',
     tally: (won: number, lost: number) =>
@@ -87,7 +88,7 @@ export class Sheet {
 
 // ---------------------------------------------------------------------------------------------- beside other systems
 
-function cellsOf(sheet: Sheet, published: PublishedRow, columns = systems, showsHttp = false): Cells {
+function cellsOf(sheet: Sheet, published: PublishedRow, columns: readonly SystemName[], showsHttp = false): Cells {
   const { scenario, row, unit } = published;
   const outcome = outcomeOf(sheet.saved, published);
   const figures = columns.map((system) => {
@@ -102,7 +103,7 @@ function cellsOf(sheet: Sheet, published: PublishedRow, columns = systems, shows
   return [...figures, result ?? ''];
 }
 
-const headOf = ({ phrases }: Sheet, columns = systems): Cells => [
+const headOf = ({ phrases }: Sheet, columns: readonly SystemName[]): Cells => [
   '',
   ...columns.map((system) => (system === 'ours' ? phrases.own : systemNames[system])),
   phrases.result,
@@ -110,14 +111,18 @@ const headOf = ({ phrases }: Sheet, columns = systems): Cells => [
 
 export function readmeTable(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
+  const columns: readonly SystemName[] = libraries.systems;
+  const among = (row: PublishedRow) => ({ ...row, systems: row.systems.filter((system) => columns.includes(system)) });
   const rows = publishedRows.flatMap((published) =>
-    published.readme ? [[published.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, published)]] : [],
+    published.readme
+      ? [[published.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, among(published), columns)]]
+      : [],
   );
   const winners = publishedRows.flatMap((published) => outcomeOf(saved, published)?.winner ?? []);
   const won = winners.filter((winner) => winner === 'ours').length;
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
-    table(headOf(sheet), [[...phrases.synced, ''], ...rows]),
+    table(headOf(sheet, columns), [[...phrases.synced, ''], ...rows]),
     phrases.tally(won, winners.length - won),
   ].join('\n\n');
 }
@@ -171,10 +176,29 @@ function streams(sheet: Sheet): string {
     ...valuesOf(sheet, 'stream-table', [
       ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
       ['a million streams: extra start time', 'startMs', 'ms'],
+      ['a million streams: failover gap ÷ that of no streams', 'gapMs', '%'],
+      ['a million streams: longest pause of a node', 'pauseMs', 'ms'],
     ]),
   ]);
   return `${tableOf(sheet, streamRows)}\n\n${more}`;
 }
+
+const workflows = (sheet: Sheet): string =>
+  results(
+    Object.entries({
+      ours: 'this log, three nodes',
+      'ours-1-node': 'this log, one node',
+      dbos: 'DBOS, one Postgres',
+    }).map(([system, words]) => [words, sheet.figure('workflows', 'workflows rate', '/s', system)]),
+  );
+
+const timers = (sheet: Sheet): string =>
+  results([
+    ['a timer reaches a reader, late by', sheet.figure('timers', 'timers idle', 'ms')],
+    ['100,000 that are due together', sheet.figure('timers', 'timers burst', 'ms')],
+    ['the slowest other write meanwhile', sheet.figure('timers', 'timers others', 'ms')],
+    ['extra memory for a million', sheet.figure('timers', 'timers memory', 'MiB')],
+  ]);
 
 const archiveRows: readonly ValueRow[] = [
   ['longest lag to the bucket, 64 clients', 'lag 64 clients', 'ms'],
@@ -206,13 +230,9 @@ const views = {
   consumers: 'consumers',
   'consumers/moderators': 'one group',
   incidents: 'incidents',
-  trace: 'trace',
-  actors: 'actors',
-  network: 'network',
-  cluster: 'cluster',
 };
 const dashboard = (sheet: Sheet): string =>
-  results(Object.entries(views).map(([hash, words]) => [words, sheet.value('first-views', hash, 'ms')]));
+  table(Object.values(views), [Object.keys(views).map((hash) => sheet.value('first-views', hash, 'ms'))]);
 
 function inRegions(sheet: Sheet): string {
   const cell = (leader: string, client: string): string =>
@@ -249,6 +269,8 @@ function tls(sheet: Sheet): string {
 export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: `${tableOf(sheet, applicationRows)}\n\nIn the same run, one caller made ${sheet.figure('application', 'application bare', '/s')} plain appends on a bare WebSocket.`,
+  workflows: workflows(sheet),
+  timers: timers(sheet),
   comparison: tableOf(sheet, logRows),
   streams: streams(sheet),
   archive: results(valuesOf(sheet, 'archive', archiveRows)),
