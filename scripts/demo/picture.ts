@@ -1,12 +1,13 @@
 /**
- * `node dist/scripts/demo/picture.js [folder]`: retakes the dashboard's screenshots in docs/pictures. It starts three nodes, writes
- * to their log and to some streams, and kills the leader. It captures the space-time diagram from the last message before the
+ * `node dist/scripts/demo/picture.js [folder]`: retakes the dashboard's screenshots in docs/pictures. It starts three nodes, runs
+ * a small shop on them, and kills the leader. It captures the space-time diagram from the last message before the
  * failover to the first one after it and, once the leader is back, the incidents page and the election's statechart.
  */
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
+import { connect, PermanentFailure, RetryLater } from '../../client/node.ts';
 import { pause, pollUntil } from '../cluster/waiting.ts';
 import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
 import { isMain } from '../main.ts';
@@ -27,8 +28,7 @@ const texts = [
   '{"cart": 88, "add": "coffee"}',
   'user ana signed in',
 ];
-const chat = ['Tea at four?', 'Yes, in the kitchen', 'I will bring biscuits', 'The kettle is on', 'On my way'];
-const people = ['ana', 'ben', 'chen'];
+const stuckOrder = 'orders/4702';
 const writtenForMs = 25_000;
 const margin = 10;
 /** The same calculation as in the diagram (ui/trace/diagram.tsx). */
@@ -56,26 +56,30 @@ function keepWriting(cluster: Cluster): () => Promise<void> {
   };
 }
 
-/** Writes to streams in several folders, and captures one of them beside the tree while the writes go on. */
-async function shootStreams(url: string, page: Page): Promise<Buffer> {
-  for (let i = 0; i < 40; i++) {
-    const appends = [
-      { stream: 'chat/tea', values: [{ from: people[i % people.length], text: chat[i % chat.length] }] },
-      { stream: `orders/${4_700 + (i % 12)}`, values: [{ total: 10 + i }] },
-      { stream: `sensors/hall-${1 + (i % 3)}`, values: [21.4, 21.5, 21.3] },
-      ...(i % 4 === 0 ? [{ stream: 'chat/general', values: [{ from: 'ana', text: 'Good morning' }] }] : []),
-      ...(i % 8 === 0 ? [{ stream: 'chat/rules', keep: true, values: ['Be kind'] }] : []),
-    ];
-    const request = { method: 'POST', headers: { 'Content-Type': 'application/json' } };
-    const response = await fetch(`${url}/v1/append`, { ...request, body: JSON.stringify({ appends }) });
-    const answer = await response.text();
-    if (!response.ok) throw new Unusable(`the streams cannot be written: ${response.status} ${answer}`);
-    if (i === 0) await page.evaluate(`location.hash = 'messages/stream/chat/tea'`);
-    await pause(250);
-  }
-  await page.locator('.stream-tree [aria-selected=true]').waitFor();
-  await page.locator('.rows.stream .content', { hasText: 'biscuits' }).first().waitFor();
-  return page.screenshot();
+/** Places and bills orders, until the returned function is called. One order waits for a retry, and a few die. */
+function runShop(cluster: Cluster): () => Promise<void> {
+  const log = connect(
+    cluster.nodes.map(({ url }) => url),
+    { notice: () => {} },
+  );
+  log.consume('audit', { streams: 'orders/*' }, () => {});
+  log.consume('billing', { streams: 'orders/*' }, async ({ stream }) => {
+    await pause(130);
+    if (stream === stuckOrder) throw new RetryLater({ afterMs: 600_000, reason: 'the bank does not answer' });
+    if (stream.endsWith('50')) throw new PermanentFailure('the card was declined');
+    return [{ stream: stream.replace('orders', 'invoices'), values: [{ due: 30 }] }];
+  });
+  let isOn = true;
+  const placing = (async () => {
+    const timers = { unpaid: { afterMs: 1_800_000, value: { type: 'expired' } } };
+    for (let i = 4_700; isOn; await pause(100))
+      await log.appendAll([{ stream: `orders/${i++}`, values: [{ type: 'placed', total: 30 }], timers }]);
+  })();
+  return async () => {
+    isOn = false;
+    await placing;
+    await log.close();
+  };
 }
 
 async function breakIt(cluster: Cluster): Promise<number> {
@@ -176,11 +180,18 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
   };
   try {
     const overview = await open('overview');
-    const stop = keepWriting(cluster);
+    const stop = runShop(cluster);
     await pause(writtenForMs);
     save('overview', await overview.screenshot());
+    await overview.evaluate(`location.hash = 'messages/stream/${stuckOrder}'`);
+    await overview.getByText('Waiting until').waitFor();
+    await pause(5_000); // The tree needs two listings for its rates.
+    save('messages', await overview.screenshot());
     await stop();
     await overview.close();
+    // Without their workers, the groups would show as stalled in the other pictures.
+    for (const group of ['audit', 'billing'])
+      await fetch(`${cluster.nodes[0]?.url}/v1/groups/${group}`, { method: 'DELETE' });
 
     const trace = await open('trace', viewport);
     await trace.locator('.space-time').waitFor();
@@ -199,8 +210,6 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
     await actors.getByRole('img', { name: 'Statechart of election' }).waitFor();
     save('actors', await actors.screenshot());
     await actors.close();
-
-    save('messages', await shootStreams(cluster.nodes[0]?.url ?? '', await open('messages', shortScreen)));
   } finally {
     await browser.close();
     await cluster.end();

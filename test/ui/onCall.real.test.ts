@@ -25,7 +25,7 @@ async function openShop(cluster: TestCluster, log: Log<string>): Promise<void> {
   await log.appendAll(Array.from({ length: 100 }, (_, n) => ({ stream: `orders/${1200 + n}`, values: [{ n }] })));
   const billing = log.consume<{ n: number }>('billing', { streams: 'orders/*' }, ({ value: { n } }) => {
     if (n < 25) throw new PermanentFailure(n < 3 ? 'no "address"' : 'card declined');
-    if (n === 34) throw Object.assign(new RetryLater({ afterMs: 3_600_000 }), { message: 'bank is down' });
+    if (n === 34) throw new RetryLater({ afterMs: 3_600_000, reason: 'bank is down' });
   });
   const checkouts = workflows(log, 'carts', checkout, { version: 'v1' });
   const worker = checkouts.work();

@@ -2,6 +2,7 @@
 import type { ChartState, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { wordsOf } from '../preferences.ts';
+import { Table } from '../table.tsx';
 import { type Nested, nestedOf } from './drawing.ts';
 import { transitionsOf } from './tree.ts';
 import { actorWords } from './words.ts';
@@ -49,31 +50,21 @@ export function ChartLists({ chart, active }: { readonly chart: ChartView; reado
       </section>
       <section aria-labelledby="transitions-title">
         <h4 id="transitions-title">{w.transitions}</h4>
-        {/* This scrolls sideways on a phone, so it must be focusable for keyboard users. */}
-        <div class="sideways" {...scrollable('transitions-title')}>
-          <table class="transitions">
-            <thead>
-              <tr>
-                <th>{w.from}</th>
-                <th>{w.event}</th>
-                <th>{w.guard}</th>
-                <th>{w.to}</th>
-                <th>{w.actions}</th>
-              </tr>
-            </thead>
-            <tbody>
-              {transitionsOf(chart).map(({ key, from, event, guard, to, actions }) => (
-                <tr key={key}>
-                  <td>{from}</td>
-                  <td>{event.startsWith('after ') ? `◷ ${event}` : event}</td>
-                  <td>{guard ?? ''}</td>
-                  <td>{to ?? <span class="faint">{w.stays}</span>}</td>
-                  <td>{actions.join(', ')}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+        <Table
+          kind="sideways transitions"
+          label={`${w.transitions}: ${w.event}`}
+          texts={[w.from, w.event, w.guard, w.to, w.actions]}
+        >
+          {transitionsOf(chart).map(({ key, from, event, guard, to, actions }) => (
+            <tr key={key}>
+              <td>{from}</td>
+              <td>{event.startsWith('after ') ? `◷ ${event}` : event}</td>
+              <td>{guard ?? ''}</td>
+              <td>{to ?? <span class="faint">{w.stays}</span>}</td>
+              <td>{actions.join(', ')}</td>
+            </tr>
+          ))}
+        </Table>
       </section>
     </div>
   );
