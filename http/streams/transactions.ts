@@ -1,5 +1,6 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
 import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
+import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -28,8 +29,9 @@ export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps:
   return steps.map(({ head }) => access.refusalOf(req, [`write=${head.name}`])).find((refusal) => refusal);
 }
 
-/** The settings of the streams that the node has already warned about. */
-const warned = new WeakSet<object>();
+/** The streams that each node has already warned about. */
+const warnedBy = new WeakMap<object, Set<StreamId>>();
+const maxWarned = 100_000;
 
 /**
  * The streams for which `keep` had no effect, because they already existed without it.
@@ -41,9 +43,11 @@ async function notKept({ node, log }: WriteNeeds, steps: Appends, result: Result
   const asked = steps.filter(({ head }) => head.ifMissing?.keep);
   const table = asked.length > 0 ? await tableAfter(node, result) : undefined;
   const rows = asked.flatMap(({ head }) => table?.named(head.name) ?? []).filter(({ settings }) => !settings.keep);
-  for (const { id, settings } of rows) {
-    if (warned.has(settings)) continue;
-    warned.add(settings);
+  for (const { id } of rows) {
+    const warned = warnedBy.get(node) ?? new Set();
+    if (warned.has(id)) continue;
+    if (warned.size >= maxWarned) warned.clear();
+    warnedBy.set(node, warned.add(id));
     const message =
       'a client asked to keep a stream that was created without keep, so retention can still remove its messages';
     log.write('warn', 'stream_not_kept', message, { stream_id: id });

@@ -221,4 +221,25 @@ test(
   { nodes: 1, ports, ...largeWrites },
 );
 
+const logged: string[] = [];
+test(
+  'before format 6, a node warns once about each stream that it cannot keep',
+  async ([node], cluster) => {
+    await useFormat5(cluster);
+    const streams = [
+      { stream: 'a', values: [1] },
+      { stream: 'b', values: [1] },
+      { stream: 'c', base64: ['AA=='] },
+    ];
+    await post(node, 'append', { appends: streams });
+    const warnings: number[] = [];
+    for (const each of [...streams, ...streams]) {
+      await append(node, { ...each, keep: true });
+      warnings.push(logged.filter((event) => event === 'stream_not_kept').length);
+    }
+    assert.equal(warnings, [1, 2, 3, 3, 3, 3]);
+  },
+  { nodes: 1, ports: { ...ports, log: { write: (_, event) => logged.push(event) } }, ...largeWrites },
+);
+
 Control.run();
