@@ -18,7 +18,7 @@
  */
 import { base, giveUp, refusingCopy, refusingCrossing, replaced } from './linkSteps.ts';
 
-export { handlersFor, type LinkContext, type LinkInput } from './linkSteps.ts';
+export { handlersFor, type LinkInput } from './linkSteps.ts';
 
 export const link = base.createMachine({
   id: 'link',

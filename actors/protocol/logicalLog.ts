@@ -65,7 +65,7 @@ export function invariant(holds: boolean, rule: string, detail: string): asserts
   if (!holds) throw new InvariantViolation(`${rule}: ${detail}`);
 }
 
-const markAfter = (batch: Batch): LogMark => ({
+export const markAfter = (batch: Batch): LogMark => ({
   position: batch.end,
   lamport: batch.endLamport,
   nextId: batch.nextId,

@@ -16,6 +16,7 @@ import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
+import { rowsOf } from '../support/streamRows.ts';
 import { append, contentsOf, create, forkOf, remove } from '../support/streamWorld.ts';
 
 const Streams = suite('named streams in a cluster');
@@ -383,9 +384,8 @@ for (const [what, upheaval] of Object.entries(upheavals))
     while (world.view(1).table.named('brief') && clock.now() < createdAt + 100_000) upheaval(world);
     assert.ok(clock.now() - createdAt >= 50_000, 'it ended before its time and the slack for reads');
     assert.is(
-      world
-        .view(1)
-        .table.rows.map(({ name }) => name)
+      rowsOf(world.view(1).table)
+        .map(({ name }) => name)
         .join(),
       'lasting',
     );

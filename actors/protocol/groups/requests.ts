@@ -17,6 +17,7 @@ import {
   type GroupSettings,
   type Point,
   type Receipt,
+  readPoint,
   readReceipt,
   writePoint,
   writeReceipt,
@@ -170,11 +171,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       kind: 'takeLetters',
       group: from.varint(),
       stream: from.varint(),
-      letters: readList(from, () => ({
-        offset: from.varint(),
-        count: from.varint(),
-        origin: readOptional(from, readText),
-      })),
+      letters: readList(from, () => ({ ...readPoint(from), origin: readOptional(from, readText) })),
     }),
   },
 };

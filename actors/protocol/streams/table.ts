@@ -22,7 +22,7 @@ import type {
 import { packedIn, type Stream } from './packing.ts';
 import { type Copy, type ProducerRow, type Settings, type StreamId, type StreamRow, uncut } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
-import { DraftStreams, PackedStreams, rangeBelow, type StreamMap } from './streamMap.ts';
+import { DraftStreams, PackedStreams, type StreamMap } from './streamMap.ts';
 import { type Timer, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
@@ -75,10 +75,6 @@ export class StreamTable {
     return new StreamTable(this.#sizes, this);
   }
 
-  /** All rows by name. There may be millions, so a node reads them in steps instead (`streams.step`). */
-  get rows(): StreamRow[] {
-    return Array.from(this.streams.within(rangeBelow('')), ({ row }) => row);
-  }
   get(id: StreamId): StreamRow | undefined {
     return this.streams.get(id)?.row;
   }

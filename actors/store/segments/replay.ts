@@ -14,6 +14,7 @@ import {
   type EpochRun,
   type LogMark,
   logStart,
+  markAfter,
   markBefore,
   type RecoveredLog,
   runsFrom,
@@ -47,12 +48,6 @@ export interface RecoveryReader {
   /** The whole log was replaced (R34). Discard everything reported so far, except by `onFloor` and `onTable`. */
   onBeginning?(): void;
 }
-
-const markAfter = (batch: Batch): LogMark => ({
-  position: batch.end,
-  lamport: batch.endLamport,
-  nextId: batch.nextId,
-});
 
 export class Replay {
   readonly locations = new Locations();

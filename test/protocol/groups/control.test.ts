@@ -8,6 +8,7 @@ import type { ControlRequest } from '../../../actors/protocol/groups/requests.ts
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
 import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import { append, putGroup, remove, toGroup } from '../../support/streamWorld.ts';
 import { GroupWorld, ifMissing } from './groupWorld.ts';
 
@@ -44,7 +45,7 @@ Control('a back-off doubles up to its limit, with up to a fifth of jitter that s
     const waits = Array.from({ length: 20 }, () => world.fail().backoff!.ms);
     assert.ok(Math.min(...waits) >= least && Math.max(...waits) <= Math.min(3_000, least * 1.25), `${waits}`);
     assert.ok(new Set(waits).size > 15, `${waits}`);
-    for (const { name } of [...world.table.rows]) world.control('retry', name);
+    for (const { name } of rowsOf(world.table)) world.control('retry', name);
   }
 });
 

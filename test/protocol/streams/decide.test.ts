@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
 import { noMessage } from '../../../actors/protocol/streams/requests.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import { append, contentsOf, create, forkOf, json, remove, StreamWorld } from '../../support/streamWorld.ts';
 
 const Decide = suite('deciding stream writes');
@@ -133,7 +134,7 @@ Decide('a deleted source stays until its last fork is gone (R48)', () => {
   assert.is(world.write(create('e', forkOf('a'))), 'sourceDeleted');
   const namesAfter = (name: string): string => {
     world.write(remove(name));
-    return Array.from(world.table.rows, (row) => row.name).join('');
+    return Array.from(rowsOf(world.table), (row) => row.name).join('');
   };
   assert.equal([namesAfter('c'), namesAfter('d')], ['ad', '']);
 });
@@ -167,7 +168,9 @@ Decide('the producer that has been silent longest is forgotten, in its stream or
   const write = (name: string, id: string, sequence = 0): string => {
     world.write(append(name, by(0, sequence, id), '1'));
     world.own(...producersToForget(world.table, world.row(name).id, world.limits));
-    return [...world.table.rows].flatMap((row) => [...world.table.producersOf(row.id).keys()]).join('');
+    return rowsOf(world.table)
+      .flatMap((row) => [...world.table.producersOf(row.id).keys()])
+      .join('');
   };
   assert.equal(
     [write('a', 'p'), write('a', 'q'), write('a', 'p', 1), write('a', 'r'), write('b', 's'), write('b', 't')],

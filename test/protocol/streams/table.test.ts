@@ -13,6 +13,7 @@ import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import {
   append,
   change,
@@ -133,7 +134,7 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
   for (let i = 0; i < 3_000; i++) {
     writeAtRandom(world, random, 1, false);
     for (const group of world.table.groups.all) {
-      const rows = [...world.table.rows].filter((row) => !row.isDeleted && covers(group.row.streams, row.name));
+      const rows = rowsOf(world.table).filter((row) => !row.isDeleted && covers(group.row.streams, row.name));
       const streams = rows.map(({ id, count }) => ({
         ...group.positionIn(id),
         lag: count - group.positionIn(id).count,

@@ -10,6 +10,7 @@ import { messagesIn } from '../../../actors/protocol/streams/reading.ts';
 import type { HistoryRead } from '../../../actors/runtime/archiveEvents.ts';
 import type { Committed } from '../../support/invariants.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 
 export class HistoryReaders {
@@ -69,7 +70,7 @@ export class HistoryReaders {
   #readStream(node: NodeId, streams: StreamCalls): void {
     const random = this.#random;
     const view = streams.view(node);
-    const rows = [...(view?.table.rows ?? [])].filter(({ count }) => count > 0);
+    const rows = (view ? rowsOf(view.table) : []).filter(({ count }) => count > 0);
     if (!view || rows.length === 0) return;
     const row = random.pick(rows);
     const { id, tail } = row;

@@ -14,6 +14,7 @@ import { HttpError } from '../../../http/answer/errors.ts';
 import { OpenLetters, requestsFor } from '../../../http/groups/letters.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import { append, json, remove, toGroup } from '../../support/streamWorld.ts';
 import type { StreamCalls } from '../streams/calls.ts';
 import type { GroupCalls } from './calls.ts';
@@ -56,7 +57,7 @@ export class Controller {
       const cut = { offset: dead.tail, count: dead.count };
       return this.#send(node, { head: { kind: 'truncate', name: dead.name, id: dead.id, cut }, messages: [] });
     }
-    const stream = random.chance(0.7) ? random.pick([...view.table.rows, undefined])?.name : undefined;
+    const stream = random.chance(0.7) ? random.pick([...rowsOf(view.table), undefined])?.name : undefined;
     if (random.chance(0.6)) return this.#takeLetters(node, view, group, random.chance(0.3) ? (stream ?? null) : null);
     const action = random.pick([...controlActions, 'resume', 'resume'] as const);
     if (stream || action !== 'retry')

@@ -11,6 +11,7 @@ import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Consumption, Trace } from '../../history/groupCheckers.ts';
 import type { StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 
 /** A result names its message as a dead letter does. */
 export const resultsOf = (group: string): string => `results/${group}`;
@@ -85,7 +86,7 @@ export class GroupLedger {
   /** `messages` has those of every stream that has existed. */
   consumptions(messages: ReadonlyMap<StreamId, readonly StreamMessage[]>): Consumption[] {
     for (const { row: group } of this.#table.groups.all)
-      for (const row of this.#table.rows)
+      for (const row of rowsOf(this.#table))
         if (!row.isDeleted && covers(group.streams, row.name)) this.#progressOf(group, row);
     return [...this.#progress.values()].map(({ group, stream, traces, position, ending }) => {
       const after = Math.max(stream.id, this.#fromNow.has(group.id) ? group.id : 0);

@@ -18,6 +18,7 @@ import type {
 } from '../../history/streamHistory.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
+import { rowsOf } from '../../support/streamRows.ts';
 import type { ClientPlan, NamedStreamsPlan } from '../plan.ts';
 import { StreamCalls, type Surroundings } from './calls.ts';
 import type { StreamLedger } from './ledger.ts';
@@ -92,7 +93,7 @@ export class StreamClients {
 
   /** The streams that still have a time to live. */
   get expiring(): string[] {
-    const { rows } = this.ledger.committed.table;
+    const rows = rowsOf(this.ledger.committed.table);
     return rows.flatMap(({ name, isDeleted, settings }) => (isDeleted || settings.ttlSeconds === null ? [] : name));
   }
 
