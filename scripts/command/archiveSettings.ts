@@ -42,7 +42,7 @@ for confirmation.
         await change(seen, { seconds }, context);
       }
       const words = `The archive's retention is set: ${ageLimit({ seconds })}.`;
-      await context.out.say(`${context.isJson ? JSON.stringify({ archive: { seconds } }) : words}\n`);
+      await context.report({ archive: { seconds } }, words);
     };
   },
 });
@@ -75,7 +75,7 @@ the cluster can never read it again. First restart all nodes without ARCHIVE_URL
       await confirm(given.has('yes'), context);
       await change(seen, 'off', context);
     } else if (view.format.agreed >= formatOfArchives) await confirmState(seen, { archive: 'off' }, context);
-    await context.out.say(`${context.isJson ? JSON.stringify({ archive: 'off' }) : 'The archive is off.'}\n`);
+    await context.report({ archive: 'off' }, 'The archive is off.');
   },
 });
 

@@ -24,6 +24,8 @@ export interface CommandContext {
   readonly isJson: boolean;
   readonly out: Output;
   readonly progress: Progress;
+  /** Prints a result and a line break: `json` with --json, and otherwise `words`. */
+  report(json: object, words: string): Promise<void>;
   /** Erases the progress line, and writes to standard error. */
   warn(text: string): void;
   /** Aborted on Ctrl-C or when the output fails. Its reason is the `ExitError` that the command exits with. */
@@ -70,6 +72,7 @@ async function run(
   io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
   io.stderr.on('error', () => {}); // There is nowhere left to report this.
   const out = new Output(io.stdout, (error) => stop.abort(error));
+  const report = (json: object, words: string) => out.say(`${isJson ? JSON.stringify(json) : words}\n`);
   const progress = new Progress(io.stderr);
   const warn = (text: string): void => {
     progress.clear();
@@ -80,7 +83,7 @@ async function run(
   const log = connect(urls, { timeoutMs, notice: (text) => progress.tell(() => text), ...(auth && { auth }) });
   let exit: ExitError | undefined;
   try {
-    await work({ log, target, io, isJson, out, progress, warn, signal });
+    await work({ log, target, io, isJson, out, progress, report, warn, signal });
   } catch (error) {
     exit = await toExitError(error, signal, target);
   } finally {

@@ -33,7 +33,7 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   ];
   const deadline = obstacles.length > 0 ? { disks: null, archive: view.archive && null } : secondsUntilGone(view);
   const json = { stream, deleted, letters, disks_seconds: deadline.disks, archive_seconds: deadline.archive };
-  await context.out.say(`${context.isJson ? JSON.stringify(json) : words.join('\n')}\n`);
+  await context.report(json, words.join('\n'));
   if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
 }
 

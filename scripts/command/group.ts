@@ -66,12 +66,8 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
     return async (context) => {
       try {
         const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
-        await orUnsure(
-          change,
-          `${called} groups ${name}`,
-          context,
-          act || given.has('max-backoff-ms') ? 'job control' : undefined,
-        );
+        const feature = act || given.has('max-backoff-ms') ? 'job control' : undefined;
+        await orUnsure(change, `${called} groups ${name}`, context, feature);
       } catch (error) {
         if (hasCode(error, 'GROUP_NOT_FOUND'))
           throw new ExitError('failed', `There is no group ${name}. To create it, add --streams.`);
@@ -87,7 +83,6 @@ interface Wanted {
 }
 
 async function put(name: string, wanted: Wanted, context: CommandContext): Promise<void> {
-  const { isJson, out, warn } = context;
   const calls = new StreamCalls(context);
   const body = JSON.stringify({ ...wanted, streams: wanted.streams ?? (await calls.describeGroup(name)).streams });
   const headers = { 'Content-Type': 'application/json' };
@@ -98,13 +93,12 @@ async function put(name: string, wanted: Wanted, context: CommandContext): Promi
       return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
     },
   );
-  if (wanted.from !== undefined && !isNew) warn('The group exists already, so --from does not move it.\n');
+  if (wanted.from !== undefined && !isNew) context.warn('The group exists already, so --from does not move it.\n');
   const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
-  await out.say(`${isJson ? JSON.stringify(settings) : words}\n`);
+  await context.report(settings, words);
 }
 
 async function remove(name: string, context: CommandContext): Promise<void> {
-  const { isJson, out } = context;
   let deleted = true;
   try {
     await new StreamCalls(context).write(
@@ -116,5 +110,5 @@ async function remove(name: string, context: CommandContext): Promise<void> {
     deleted = error.outcome === 'unknown'; // An earlier attempt got no answer.
   }
   const words = deleted ? `The group ${name} is deleted.` : `There is no group ${name}.`;
-  await out.say(`${isJson ? JSON.stringify({ group: name, deleted }) : words}\n`);
+  await context.report({ group: name, deleted }, words);
 }

@@ -20,10 +20,9 @@ export function planAction(name: string, action: Action, given: Arguments): (con
   if (action === 'retry' && stream === undefined) given.faults.push('--retry: needs --stream');
   if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
 
-  return async ({ log, signal, isJson, out }) => {
+  return async ({ log, signal, report }) => {
     const [group, options] = [log.group(name), { ...choice, signal }];
-    const say = (json: object, words: string) =>
-      out.say(`${isJson ? JSON.stringify({ group: name, ...choice, ...json }) : words}\n`);
+    const say = (json: object, words: string) => report({ group: name, ...choice, ...json }, words);
     if (action === 'retry') {
       await group.retry({ ...options, stream: stream as string });
       return say({ backing_off: false }, `${stream} does not back off any more.`);

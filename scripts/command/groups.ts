@@ -81,15 +81,8 @@ async function listLetters(name: string, context: CommandContext): Promise<void>
 const tableOf = (rows: readonly GroupSummary[]): string =>
   aligned([
     ['group', 'streams', 'lag', 'leased', 'backing off', 'dead'],
-    ...rows.map((row) =>
-      [
-        row.paused ? `${row.group} (paused)` : row.group,
-        row.streams,
-        row.lag,
-        row.leased,
-        row.backing_off,
-        row.dead,
-      ].map(String),
+    ...rows.map(({ group, paused, streams, lag, leased, backing_off, dead }) =>
+      [paused ? `${group} (paused)` : group, streams, lag, leased, backing_off, dead].map(String),
     ),
   ]);
 

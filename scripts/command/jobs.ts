@@ -1,7 +1,7 @@
 /** What `backup` and `restore` share with their parts for named streams. */
 import type { CommandContext } from './clientCommand.ts';
 
-export interface RestoreJob extends Omit<CommandContext, 'isJson' | 'out'> {
+export interface RestoreJob extends Omit<CommandContext, 'isJson' | 'out' | 'report'> {
   readonly path: string;
 }
 

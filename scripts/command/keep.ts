@@ -46,8 +46,7 @@ With an archive, it is deleted only from the disks, and stays in the bucket. Des
         const result = await changeCluster({ url, revision: view.revision, change }, context);
         if (result.kind === 'refused') throw unchanged(result.words);
       }
-      const { isJson, out } = context;
-      await out.say(isJson ? `${JSON.stringify({ keep: limits })}\n` : `Retention is set: ${bothLimits(limits)}.\n`);
+      await context.report({ keep: limits }, `Retention is set: ${bothLimits(limits)}.`);
     };
   },
 });

@@ -65,13 +65,9 @@ async function* messagesIn(
 ): AsyncGenerator<StoredMessage> {
   const { last, since, until, follows } = range;
   let after = last === 0 ? 'now' : range.after;
+  const existing = last ? { last } : { after, since, until };
   if (last || !follows)
-    for await (const message of readStream<Stored>(
-      source,
-      name,
-      { ...(last ? { last } : { after, since, until }), signal },
-      false,
-    )) {
+    for await (const message of readStream<Stored>(source, name, { ...existing, signal }, false)) {
       yield message;
       after = message.offset;
     }

@@ -16,9 +16,6 @@ const actionOfOption = { keep: 'change', ttl: 'change', before: 'truncate', 'idl
 
 type Work = (context: CommandContext) => Promise<void>;
 
-const say = ({ out, isJson }: CommandContext, json: object, words: string): Promise<void> =>
-  out.say(`${isJson ? JSON.stringify(json) : words}\n`);
-
 /** Returns undefined if the user only wants a listing. */
 export function planAction(given: Arguments): Work | undefined {
   for (const [option, needed] of Object.entries(actionOfOption))
@@ -36,8 +33,7 @@ export function planAction(given: Arguments): Work | undefined {
   if (action === 'delete')
     return async (context) => {
       const deleted = await orUnsure(new StreamCalls(context).delete(stream), check, context);
-      await say(
-        context,
+      await context.report(
         { stream, deleted },
         deleted ? `The stream ${stream} is deleted.` : `There is no stream ${stream}.`,
       );
@@ -47,7 +43,7 @@ export function planAction(given: Arguments): Work | undefined {
   if (!given.has('before')) given.faults.push('--truncate: needs --before');
   return async (context) => {
     await orUnsure(new StreamCalls(context).truncate(stream, before), check, context, 'truncation');
-    await say(context, { stream, before }, `The messages of ${stream} before ${before} are deleted.`);
+    await context.report({ stream, before }, `The messages of ${stream} before ${before} are deleted.`);
   };
 }
 
@@ -64,7 +60,7 @@ function planChange(stream: string, check: string, given: Arguments): Work {
     const { log, signal } = context;
     await orUnsure(log.stream(stream).configure({ keep, ttlSeconds, signal }), check, context, 'changes of settings');
     const words = `The stream ${stream} ${facts.filter(Boolean).join(', and ')}.`;
-    await say(context, { stream, keep, ttl_seconds: ttlSeconds }, words);
+    await context.report({ stream, keep, ttl_seconds: ttlSeconds }, words);
   };
 }
 
@@ -87,6 +83,6 @@ function planDeletePrefix(prefix: string, given: Arguments): Work {
       deleted = await orUnsure(log.deleteStreams({ ...choice, progress: deleting }), check, context, feature);
       progress.clear();
     }
-    await say(context, { prefix, deleted }, `Deleted ${counted(deleted, 'stream')}.`);
+    await context.report({ prefix, deleted }, `Deleted ${counted(deleted, 'stream')}.`);
   };
 }

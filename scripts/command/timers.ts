@@ -46,9 +46,7 @@ export const timers = clientCommand({
       const written = new StreamCalls(context).changeTimers(stream, change);
       await orUnsure(written, `${called} timers ${stream}`, context, 'timers');
       const [json, words] = timer ? [{ set: true }, 'is set'] : [{ cancelled: true }, 'is not pending any more'];
-      await context.out.say(
-        `${context.isJson ? JSON.stringify({ stream, timer: name, ...json }) : `The timer ${name} ${words}.`}\n`,
-      );
+      await context.report({ stream, timer: name, ...json }, `The timer ${name} ${words}.`);
     };
   },
 });

@@ -43,11 +43,10 @@ With an archive, the messages stay in the bucket and can still be read. The comm
       // A rescue leaves a gap in the ids. A log that is trimmed into the gap begins after it.
       const { first_id: gapStart = 0, next_id: gapEnd = 0 } = view.rescue ?? {};
       const begins = Math.max(first, id, id >= gapStart ? gapEnd : 0);
-      const { isJson, out } = context;
       const words = archive
         ? `The disks hold the log from message ${begins}, and the archive from message ${archive.first_id}.`
         : `The log begins with message ${begins}.`;
-      await out.say(`${isJson ? JSON.stringify({ first_id: begins }) : words}\n`);
+      await context.report({ first_id: begins }, words);
     };
   },
 });

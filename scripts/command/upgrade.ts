@@ -20,8 +20,7 @@ export const upgrade = clientCommand({
     const { agreed } = view.format;
     // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
     const known = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
-    const tell = (words: string): Promise<void> =>
-      context.out.say(context.isJson ? `${JSON.stringify({ format: Math.max(agreed, known) })}\n` : `${words}\n`);
+    const tell = (words: string): Promise<void> => context.report({ format: Math.max(agreed, known) }, words);
     if (agreed >= known) return tell(`The log already has format ${agreed}, the newest that these nodes support.`);
     checkReleases(view, known);
     const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);

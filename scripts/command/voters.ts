@@ -47,8 +47,7 @@ Describes the change, asks for confirmation, and waits for the new nodes to catc
     return async (context) => {
       if (typeof ids === 'string' || typeof newDisks === 'string') return; // Already reported above.
       const revision = await change(ids, newDisks, given.has('yes'), context);
-      const { isJson, out } = context;
-      await out.say(isJson ? `${JSON.stringify({ revision, voters: ids })}\n` : `The voters are now ${listed(ids)}.\n`);
+      await context.report({ revision, voters: ids }, `The voters are now ${listed(ids)}.`);
     };
   },
 });
