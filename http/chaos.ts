@@ -4,7 +4,7 @@
  * Every fault heals by itself within `faultMsMax`. The exception is `POST /kill` without a body, after which the node stays down.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { HttpError } from './answer/errors.ts';
+import { HttpError, invalid } from './answer/errors.ts';
 import type { ActiveFault } from './live/protocol.ts';
 
 export type ChaosOrder =
@@ -51,7 +51,6 @@ export type Given = Readonly<Record<string, unknown>>;
 /** Validates a request. Pure. */
 export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly NodeId[]): ChaosOrder | HttpError {
   const known: readonly string[] = membersOf[what];
-  const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
   const surplus = Object.keys(given).find((name) => !known.includes(name));
   if (surplus !== undefined)
     return new HttpError(

@@ -366,3 +366,6 @@ export class HttpError {
 
 export const refusalOf = (failure: RequestError): HttpError =>
   new HttpError(failure.code, failure.detail, undefined, failure);
+
+/** The error for a bad query parameter, or a bad field in a body. */
+export const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);

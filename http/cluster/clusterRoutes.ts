@@ -8,7 +8,7 @@ import type { OrderOutcome, RequestError } from '../../actors/facade.ts';
 import { changeIn } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { abandon, refuse, sendJson } from '../answer/answer.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import type { Edge } from '../edge.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
@@ -39,7 +39,7 @@ export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
   if (given === undefined) return abandon(ctx);
   if (given instanceof HttpError) return refuse(ctx, given);
   const change = changeIn(given);
-  if (change === null) return refuse(ctx, new HttpError('PARAMETER_INVALID', accepted));
+  if (change === null) return refuse(ctx, invalid(accepted));
   ctx.state.asked = JSON.stringify(change);
   log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
   const tooOld = leaderTooOld(viewOf(node.cluster()));

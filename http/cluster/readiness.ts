@@ -11,7 +11,7 @@ import type { Context } from 'koa';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus } from '../../actors/status.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { invalid } from '../answer/errors.ts';
 
 /** Shorter than a second, which is the default timeout of a Kubernetes probe. */
 const readTimeoutMs = 800;
@@ -43,7 +43,7 @@ export function readinessRoute(node: NodeFacade): (ctx: Context) => Promise<void
   return async (ctx) => {
     const { leader } = ctx.query;
     if (leader !== undefined && leader !== 'required')
-      return refuse(ctx, new HttpError('PARAMETER_INVALID', 'leader must be "required", or be left out'));
+      return refuse(ctx, invalid('leader must be "required", or be left out'));
     const status = node.status();
     isCaughtUp &&= reachesLeader(status);
     const reason = (leader ? isCaughtUp : wasReady) ? null : await check();

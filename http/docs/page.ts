@@ -6,7 +6,7 @@
  */
 import type { Context } from 'koa';
 import { jsonType, refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { type FixedAnswer, fixedAnswer, policyForData, policyForStyle, sendFixed } from '../answer/fixedAnswer.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import type { Edge } from '../edge.ts';
@@ -121,8 +121,7 @@ export class Docs {
     if (query instanceof HttpError) return refuse(ctx, query);
     const asked = query.get('lang') ?? languageOf(ctx.req.headers['accept-language'], languages);
     const language = languages.find((one) => one === asked);
-    if (language === undefined)
-      return refuse(ctx, new HttpError('PARAMETER_INVALID', `lang must be ${languages.join(' or ')}`));
+    if (language === undefined) return refuse(ctx, invalid(`lang must be ${languages.join(' or ')}`));
     const make = (): FixedAnswer =>
       fixedAnswer('text/html; charset=utf-8', pageOf(language, this.#settings(ctx)), policyForStyle(style), language);
     sendFixed(ctx, this.#once(language, make));

@@ -10,7 +10,7 @@ import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/p
 import { maxTextBytes, nameError, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
@@ -40,7 +40,7 @@ class Fields {
   }
 
   fail(detail: string): null {
-    this.error ??= new HttpError('PARAMETER_INVALID', detail);
+    this.error ??= invalid(detail);
     return null;
   }
   has(name: string): boolean {

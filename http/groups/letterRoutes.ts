@@ -3,7 +3,7 @@ import type { StreamsFacade } from '../../actors/facade.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { oneLine } from '../request/json.ts';
@@ -36,8 +36,7 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const limit = integerOf(query, 'limit', { min: 1, max: maxListedLetters, otherwise: maxListedLetters });
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const after = query.has('after') ? parseOffset(query.get('after') ?? '') : 0;
-  if (after === undefined)
-    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'after must be the "letter" of an earlier line'));
+  if (after === undefined) return refuse(ctx, invalid('after must be the "letter" of an earlier line'));
   const view = await viewFor(edge.node, ctx, query);
   if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);
@@ -74,16 +73,10 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const view = streams.view();
   if (view.kind === 'trouble') return refuse(ctx, refusalOf(view));
   let [count, token] = [0, view.commit];
-  const fail = (error: HttpError): void =>
-    refuse(
-      ctx,
-      count === 0
-        ? error
-        : new HttpError(error.code, `${error.detail}; ${count} letters were taken before that`, undefined, {
-            outcome: 'unknown',
-          }),
-      true,
-    );
+  const fail = (error: HttpError): void => {
+    const detail = `${error.detail}; ${count} letters were taken before that`;
+    refuse(ctx, count === 0 ? error : new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
+  };
   for (const open = new OpenLetters(streams, view, group, choice); !open.isDone; ) {
     const letters = await readWith(streams, open.next());
     if (letters instanceof HttpError) return fail(letters);

@@ -1,6 +1,6 @@
 /** The routes of consumer groups. The handlers check rights, because those depend on the group's streams. */
 import { refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type { AddRoute, Method } from '../auth/routeRights.ts';
 import { nameAccepted, namePattern } from '../auth/tokenFile.ts';
@@ -31,7 +31,7 @@ export const groupCalls: readonly (readonly [method: Method, pattern: string, ha
 
 export function inGroup(edge: Edge, ctx: LiveExchange, name: string, handle: Handler): Promise<void> | void {
   if (namePattern.test(name)) return handle(edge, ctx, name);
-  return refuse(ctx, new HttpError('PARAMETER_INVALID', `a group's name must be ${nameAccepted}`));
+  return refuse(ctx, invalid(`a group's name must be ${nameAccepted}`));
 }
 
 export function addGroupRoutes(add: AddRoute, edge: Edge): void {

@@ -54,14 +54,8 @@ export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string,
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
   const before = leaseMsOf(edge, name);
-  const result = await writeTo(
-    edge,
-    ctx,
-    name,
-    call,
-    (group) => ({ kind, group, receipt, error, retryAfterMs, isPermanent }),
-    appends,
-  );
+  const requestFor = (group: GroupId) => ({ kind, group, receipt, error, retryAfterMs, isPermanent });
+  const result = await writeTo(edge, ctx, name, call, requestFor, appends);
   if (!result) return;
   if (kind === 'renew') return sendJson(ctx, 200, { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });
   sendJson(ctx, 200, await outcomeOf(edge, appends, result, 1));

@@ -1,5 +1,5 @@
 /** Parses the requested period: `since=3h`, or the timestamps `from` and `to`. Pure. */
-import { HttpError } from '../answer/errors.ts';
+import { type HttpError, invalid } from '../answer/errors.ts';
 import type { Query } from '../request/query.ts';
 import type { Span } from './leaderTerms.ts';
 
@@ -26,7 +26,7 @@ export function momentIn(text: string): number | null {
 /** The default period is the last hour. `to` defaults to now. */
 export function spanIn(query: Query, now: number): Span | HttpError {
   const [since, from, to] = ['since', 'from', 'to'].map((name) => query.get(name));
-  const bad = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
+  const bad = (detail: string): HttpError => invalid(detail);
   if (since !== undefined && (from ?? to) !== undefined) return bad('since stands alone, without from and to');
   const ms = since === undefined ? hourMs : lengthIn(since);
   if (ms === null) return bad(`since is ${spanAccepted}`);

@@ -113,45 +113,49 @@ export interface PastEvent {
   readonly call?: string;
   readonly outcome?: 'done' | 'begun' | 'unknown';
 }
-export type EventKind =
-  | 'started' // release
-  | 'stopping' // it was asked to stop
-  | 'failed' // it exited because of an error
-  | 'campaigns' // epoch
-  | 'leads' // epoch, leader: itself
-  | 'follows' // epoch, leader
-  | 'lost_leader' // epoch, leader, why, ms: time since it last heard the leader
-  | 'steps_down' // epoch, why
-  | 'hands_over' // epoch, peer: the target of the leadership transfer
-  | 'handover_failed' // peer
-  | 'link_up' // peer
-  | 'link_down' // peer, ms: time since it last heard the peer
-  | 'link_slow' // peer, until, ms: the longest round trip
-  | 'disk_slow' // until, ms: the longest write
-  | 'disk_full'
-  | 'disk_has_room'
-  | 'voters' // voters
-  | 'format' // format: the log format that the cluster agreed on
-  | 'trimmed' // first_id, automatic, until: consecutive automatic trims count as one
-  | 'archive_on'
-  | 'archive_off'
-  | 'archive_limited' // seconds: how long the archive keeps messages, or 0 for no limit
-  | 'retention_set' // bytes, seconds
-  | 'admin_call' // call, outcome: a line of the audit log, unless the call was refused or changed nothing
-  | 'damaged'
-  | 'healed'
-  | 'log_lost';
-export type Why =
+export const eventKinds = [
+  'started', // release
+  'stopping', // it was asked to stop
+  'failed', // it exited because of an error
+  'campaigns', // epoch
+  'leads', // epoch, leader: itself
+  'follows', // epoch, leader
+  'lost_leader', // epoch, leader, why, ms: time since it last heard the leader
+  'steps_down', // epoch, why
+  'hands_over', // epoch, peer: the target of the leadership transfer
+  'handover_failed', // peer
+  'link_up', // peer
+  'link_down', // peer, ms: time since it last heard the peer
+  'link_slow', // peer, until, ms: the longest round trip
+  'disk_slow', // until, ms: the longest write
+  'disk_full',
+  'disk_has_room',
+  'voters', // voters
+  'format', // format: the log format that the cluster agreed on
+  'trimmed', // first_id, automatic, until: consecutive automatic trims count as one
+  'archive_on',
+  'archive_off',
+  'archive_limited', // seconds: how long the archive keeps messages, or 0 for no limit
+  'retention_set', // bytes, seconds
+  'admin_call', // call, outcome: a line of the audit log, unless the call was refused or changed nothing
+  'damaged',
+  'healed',
+  'log_lost',
+] as const;
+export type EventKind = (typeof eventKinds)[number];
+export const whys = [
   // Why a leader was lost:
-  | 'closed' // the connection was closed
-  | 'silent'
-  | 'handed_over'
-  | 'stepped_down' // this node was the leader
-  | 'renewed' // the leader continues in a higher epoch
+  'closed', // the connection was closed
+  'silent',
+  'handed_over',
+  'stepped_down', // this node was the leader
+  'renewed', // the leader continues in a higher epoch
   // Why a leader stepped down, besides `handed_over`:
-  | 'no_majority' // no majority answered it (check quorum)
-  | 'stuck' // its disk or its log made no progress
-  | 'superseded'; // it learned of a newer leader
+  'no_majority', // no majority answered it (check quorum)
+  'stuck', // its disk or its log made no progress
+  'superseded', // it learned of a newer leader
+] as const;
+export type Why = (typeof whys)[number];
 
 // -------------------------------------------------------------------------------------------------- conclusions
 

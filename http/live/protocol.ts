@@ -145,4 +145,3 @@ export interface Want extends Wanted {
   /** If false, the client receives only the number of messages, and violations. */
   readonly messages?: boolean;
 }
-export type ToServer = Want;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { refuse } from '../answer/answer.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -19,20 +19,19 @@ const sessionPattern = /^[\x21-\x7e]{1,100}$/;
 function formatOf(query: Query): StreamSettings['format'] | HttpError {
   const format = query.get('format') ?? 'text';
   if (format === 'text' || format === 'ndjson') return format;
-  return new HttpError('PARAMETER_INVALID', 'format must be text or ndjson');
+  return invalid('format must be text or ndjson');
 }
 
 function sessionOf(query: Query): string | undefined | HttpError {
   const session = query.get('session');
   if (session === undefined || sessionPattern.test(session)) return session;
-  return new HttpError('PARAMETER_INVALID', 'session must be 1 to 100 printable ASCII characters, without spaces');
+  return invalid('session must be 1 to 100 printable ASCII characters, without spaces');
 }
 
 /** Reads `since`, the client's Lamport time at its first attempt, and `sent`, the last frame that it sent (default: all). */
 function sinceOf(query: Query, session: string | undefined): StreamSettings['resent'] | HttpError {
   if (!query.has('since') && !query.has('sent')) return undefined;
-  if (session === undefined || !query.has('since'))
-    return new HttpError('PARAMETER_INVALID', 'since requires session, and sent requires since');
+  if (session === undefined || !query.has('since')) return invalid('since requires session, and sent requires since');
   const since = integerOf(query, 'since', { otherwise: 0 });
   if (since instanceof HttpError) return since;
   const upTo = integerOf(query, 'sent', { otherwise: Number.MAX_SAFE_INTEGER });

@@ -8,7 +8,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { integerOf, parseInteger, type Query } from '../request/query.ts';
 import type { Range } from './encode.ts';
 import { idAhead, idBeforeLast } from './ids.ts';
@@ -21,7 +21,7 @@ export interface TailPlace extends Range {
   readonly isFromEnd: boolean;
 }
 
-const without = (names: string): HttpError => new HttpError('PARAMETER_INVALID', `${names} cannot be combined`);
+const without = (names: string): HttpError => invalid(`${names} cannot be combined`);
 const noLimit = Number.MAX_SAFE_INTEGER;
 
 /** Without `after` or `last`, a read starts at the oldest retained message. */

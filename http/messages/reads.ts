@@ -4,7 +4,7 @@ import type { Message, NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { refuse, sendMessages, sendNothing } from '../answer/answer.ts';
 import { archiveRead, archiveWaitFor } from '../answer/archiveWait.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import { isEventSource, negotiate } from '../request/accept.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { consistencyOf, parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
@@ -124,7 +124,7 @@ async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found
 
 async function lookUp(edge: TailNeeds, { point, waitMs }: Opened, text: string): Promise<Found | HttpError> {
   const id = parseInteger(text);
-  if (id === undefined) return new HttpError('PARAMETER_INVALID', 'a message id must be a whole number');
+  if (id === undefined) return invalid('a message id must be a whole number');
   // Check for a gap first, because a trimmed message may still be on disk.
   const gone = id >= 1 && gapAfter(edge.node, id - 1);
   if (gone) return gone;

@@ -2,7 +2,7 @@
 import type { Appended } from '../../actors/facade.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { type BodyBounds, hasBody, readBody } from '../request/body.ts';
@@ -50,8 +50,7 @@ export async function postMessages(edge: Needs, ctx: Exchange): Promise<void> {
 }
 
 function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | HttpError {
-  if (hasBody(ctx.req))
-    return new HttpError('PARAMETER_INVALID', 'send the message in the query or in the body, not both');
+  if (hasBody(ctx.req)) return invalid('send the message in the query or in the body, not both');
   const content = messageOfField(query.get('message') ?? '');
   return content instanceof HttpError ? content : [content];
 }

@@ -26,7 +26,7 @@ interface Range {
   readonly quality: number;
 }
 
-function rangeOf(text: string): Range {
+export function rangeOf(text: string): Range {
   const [type = '', ...parameters] = text.split(';').map((part) => part.trim().toLowerCase());
   const q = parameters.find((parameter) => parameter.startsWith('q='));
   const quality = q === undefined ? 1 : Number(q.slice(2));

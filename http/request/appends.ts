@@ -4,7 +4,7 @@ import { maxStreamsInWrite, nameError, timerLimits } from '../../actors/protocol
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { noTimers } from '../../actors/protocol/streams/timers.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
 import { parseOffset } from './offsets.ts';
 import { timersIn } from './timers.ts';
@@ -12,7 +12,6 @@ import { timersIn } from './timers.ts';
 export type Appends = readonly Step<AppendRequest>[];
 
 const fields = ['stream', 'values', 'base64', 'expected', 'keep', 'ttl_seconds', 'timers'];
-const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
 
 export const isTtl = (value: unknown): value is number | null =>
   value === null || (Number.isSafeInteger(value) && (value as number) >= 0);

@@ -1,6 +1,6 @@
 /** Reads the body of an admin request: a small JSON object, whatever its Content-Type says. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { type BodyBounds, readBody } from './body.ts';
 import { utf8Of } from './text.ts';
 
@@ -21,5 +21,5 @@ export async function objectIn(
     return new HttpError('MALFORMED_JSON');
   }
   if (typeof said === 'object' && said !== null && !Array.isArray(said)) return said as Record<string, unknown>;
-  return new HttpError('PARAMETER_INVALID', 'the body must be a JSON object');
+  return invalid('the body must be a JSON object');
 }

@@ -5,7 +5,7 @@
  * number. Calls that read or write messages also refuse unknown parameters, so that a misspelled `limit` does not return the
  * whole log.
  */
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { utf8Of } from './text.ts';
 
 export type Query = ReadonlyMap<string, string>;
@@ -18,7 +18,7 @@ const none: Query = new Map();
 export function parseForm(text: string): Query | HttpError {
   const query = new Map<string, string>();
   const pairs = text.split('&', maxPairs + 1);
-  if (pairs.length > maxPairs) return new HttpError('PARAMETER_INVALID', `more than ${maxPairs} parameters`);
+  if (pairs.length > maxPairs) return invalid(`more than ${maxPairs} parameters`);
   for (const pair of pairs) {
     if (pair === '') continue;
     const equals = pair.indexOf('=');
@@ -27,7 +27,7 @@ export function parseForm(text: string): Query | HttpError {
     if (name === undefined || value === undefined) {
       return new HttpError('MALFORMED_URL', `cannot decode ${JSON.stringify(pair.slice(0, 60))}`);
     }
-    if (query.has(name)) return new HttpError('PARAMETER_INVALID', `${nameIn(name)} was given twice`);
+    if (query.has(name)) return invalid(`${nameIn(name)} was given twice`);
     query.set(name, value);
   }
   return query;
@@ -91,13 +91,13 @@ export function integerOf(
   if (text === undefined) return otherwise;
   const value = parseInteger(text);
   if (value !== undefined && value >= min && value <= max) return value;
-  return new HttpError('PARAMETER_INVALID', `${name} must be an integer from ${min} to ${max}`);
+  return invalid(`${name} must be an integer from ${min} to ${max}`);
 }
 
 export function booleanOf(query: Query, name: string, otherwise: boolean): boolean | HttpError {
   const text = query.get(name) ?? `${otherwise}`;
   if (text === 'true' || text === 'false') return text === 'true';
-  return new HttpError('PARAMETER_INVALID', `${name} must be true or false`);
+  return invalid(`${name} must be true or false`);
 }
 
 export const defaultTimeoutMs = 10_000;
@@ -110,5 +110,5 @@ export const timeoutOf = (query: Query): number | HttpError => integerOf(query, 
 export function consistencyOf(query: Query): boolean | HttpError {
   const text = query.get('consistency');
   if (text === undefined || text === 'session') return false;
-  return text === 'linearizable' || new HttpError('PARAMETER_INVALID', 'consistency must be session or linearizable');
+  return text === 'linearizable' || invalid('consistency must be session or linearizable');
 }

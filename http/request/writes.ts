@@ -4,7 +4,7 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { abandon, refuse } from '../answer/answer.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { readBody } from './body.ts';
@@ -68,7 +68,7 @@ export async function callOf(
   if (body === undefined) return void abandon(ctx);
   if (body instanceof HttpError) return void refuse(ctx, body);
   if (body.length > 0 && ctx.req.method === 'DELETE')
-    return void refuse(ctx, new HttpError('PARAMETER_INVALID', 'DELETE takes no body, so nothing was deleted'));
+    return void refuse(ctx, invalid('DELETE takes no body, so nothing was deleted'));
   return { body, query, timeoutMs, lamportTime, key, keySince };
 }
 

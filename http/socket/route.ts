@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
@@ -47,10 +47,7 @@ export interface SocketRoute {
 const readPage: typeof getStream = async (edge, ctx, name) =>
   /^(?!.*[?&]live=(?!long-poll(?:&|$))).*[?&]envelope=true(?:&|$)/.test(ctx.req.url ?? '')
     ? getStream(edge, ctx, name)
-    : refuse(
-        ctx,
-        new HttpError('PARAMETER_INVALID', 'a read on a socket needs envelope=true, and cannot use live=sse'),
-      );
+    : refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
 
 const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
   ['POST', '/v1/append', postAppend],

@@ -7,7 +7,7 @@ import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { isTtl, ttlRule } from '../request/appends.ts';
@@ -22,8 +22,6 @@ import { rowIn, viewAt } from './views.ts';
 /** One call to delete by prefix ends after a step that reaches either of these numbers of streams. */
 const deleteLimits = { examined: 100_000, deleted: 1_000 } as const;
 
-const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
-
 /** Reads a call whose body is an object with no other fields than these. If that fails, it answers the client. */
 async function callWith(edge: WriteNeeds, ctx: Exchange, names: readonly string[]) {
   const call = await callOf(edge, ctx);
@@ -36,7 +34,8 @@ async function callWith(edge: WriteNeeds, ctx: Exchange, names: readonly string[
   return void refuse(ctx, invalid(`the body must be an object with no other fields than ${names.join(', ')}`));
 }
 
-async function carryOut(edge: WriteNeeds, ctx: Exchange, head: StreamRequest, call: Call): Promise<void> {
+/** Makes a write that has no result, and answers the client. */
+export async function carryOut(edge: WriteNeeds, ctx: Exchange, head: StreamRequest, call: Call): Promise<void> {
   const result = await submit(edge, ctx, [{ head, messages: [] }], call);
   if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, result.head.name));
   else if (result) answer(ctx, 204, {});

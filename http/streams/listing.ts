@@ -5,7 +5,7 @@ import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -20,30 +20,20 @@ import { viewFor } from './views.ts';
 const pageRows = 1_000;
 export const maxListedStreams = 1_000_000_000;
 const turnMs = 5;
+const parameters = ['prefix', 'contains', 'delimiter', 'after', 'limit', 'timers', 'consistency', 'timeout'];
 const ndjson = 'application/x-ndjson';
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'access'>;
 
 export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
-  const query = parametersOf(ctx.url, [
-    'prefix',
-    'contains',
-    'delimiter',
-    'after',
-    'limit',
-    'timers',
-    'consistency',
-    'timeout',
-  ]);
+  const query = parametersOf(ctx.url, parameters);
   if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: maxListedStreams, otherwise: pageRows });
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const delimiter = query.get('delimiter');
-  if (delimiter !== undefined && delimiter !== '/')
-    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'the only delimiter is "/"'));
+  if (delimiter !== undefined && delimiter !== '/') return refuse(ctx, invalid('the only delimiter is "/"'));
   const contains = query.get('contains');
-  if (contains !== undefined && delimiter !== undefined)
-    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'contains excludes delimiter'));
+  if (contains !== undefined && delimiter !== undefined) return refuse(ctx, invalid('contains excludes delimiter'));
   const withTimers = booleanOf(query, 'timers', false);
   if (withTimers instanceof HttpError) return refuse(ctx, withTimers);
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];

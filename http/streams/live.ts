@@ -181,13 +181,9 @@ async function bytesBefore({ node }: LiveNeeds, { row, offset }: StreamMessage):
 }
 
 /** A client drops one space after the colon, so a line that begins with a space needs another one. */
-const eventOf = (name: string, data: string): string =>
-  `event: ${name}\ndata:${
-    /^ |[\r\n]/.test(data)
-      ? data
-          .split(/\r\n|\r|\n/)
-          .map(lineOf)
-          .join('\ndata:')
-      : data
-  }\n\n`;
 const lineOf = (line: string): string => (line.startsWith(' ') ? ` ${line}` : line);
+const lineBreak = /\r\n|\r|\n/;
+function eventOf(name: string, data: string): string {
+  const lines = /^ |[\r\n]/.test(data) ? data.split(lineBreak).map(lineOf).join('\ndata:') : data;
+  return `event: ${name}\ndata:${lines}\n\n`;
+}

@@ -1,6 +1,6 @@
 /** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import { parseOffset } from '../request/offsets.ts';
 import { booleanOf, integerOf, type Query } from '../request/query.ts';
 import { aTime, parseTime } from '../request/times.ts';
@@ -21,7 +21,6 @@ export interface ReadQuery {
 }
 
 const maxLast = 1_000;
-const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
 
 export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpError {
   const text = query.get('offset') ?? '-1';

@@ -6,7 +6,7 @@ import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { offsetText } from '../request/offsets.ts';
@@ -43,7 +43,7 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
   const view = await viewFor(edge.node, ctx, query, typeof offset === 'number' ? offset : 0);
   if (view instanceof HttpError) return refuse(ctx, view);
   if (typeof offset === 'number' && offset > view.commit)
-    return refuse(ctx, new HttpError('PARAMETER_INVALID', `the log has not reached the offset ${offsetText(offset)}`));
+    return refuse(ctx, invalid(`the log has not reached the offset ${offsetText(offset)}`));
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
   const row = isPrefix ? null : rowIn(view, name);
   if (row instanceof HttpError) return refuse(ctx, row);

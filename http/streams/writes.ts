@@ -18,6 +18,7 @@ import { answer, type FailureReason, failureOf, positionHeaders, producerHeaders
 import { type Result, submit, type WriteNeeds } from './calls.ts';
 import { hasSettings, isForgotten, settingsConflict, tableAfter } from './conditions.ts';
 import { appendRequestOf, createRequestOf } from './headers.ts';
+import { carryOut } from './lifetime.ts';
 import { StreamReader } from './reader.ts';
 import { isJson, messagesOf } from './values.ts';
 import { viewAt } from './views.ts';
@@ -178,7 +179,5 @@ function appendedMessages(contentType: string | null, body: Buffer): readonly Bu
 
 export async function deleteStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const call = await callToExisting(edge, ctx, name);
-  const result = call && (await submit(edge, ctx, [{ head: { kind: 'delete', name }, messages: [] }], call));
-  if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, name));
-  else if (result) answer(ctx, 204, {});
+  if (call) await carryOut(edge, ctx, { kind: 'delete', name }, call);
 }

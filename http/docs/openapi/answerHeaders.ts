@@ -1,65 +1,46 @@
 /** Response headers, each described once. */
 import type { Schema } from './jsonSchema.ts';
 
+type Header = { readonly description: string; readonly schema: Schema };
+const text = (description: string): Header => ({ description, schema: { type: 'string' } });
+const integerFrom = (minimum: number, description: string): Header => ({
+  description,
+  schema: { type: 'integer', minimum },
+});
+
 export const answerHeaders = {
-  'Lamport-Time': {
-    description:
-      'The latest Lamport time that the client has read or written. Send it with the next request, to any node.',
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Log-Id': {
-    description: 'Identifies the log, once it has an entry. Ids and Lamport times are only meaningful within one log.',
-    schema: { type: 'string' },
-  },
-  'Last-Id': {
-    description:
-      'The id of the last message in a list, or 0 if the list is empty. A list that ends earlier was cut off. Live tails ' +
+  'Lamport-Time': integerFrom(
+    0,
+    'The latest Lamport time that the client has read or written. Send it with the next request, to any node.',
+  ),
+  'Log-Id': text('Identifies the log, once it has an entry. Ids and Lamport times are only meaningful within one log.'),
+  'Last-Id': integerFrom(
+    0,
+    'The id of the last message in a list, or 0 if the list is empty. A list that ends earlier was cut off. Live tails ' +
       'do not have this header.',
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Stream-Next-Offset': {
-    description: 'The offset from which to continue reading. After a write, it is the tail of the stream.',
-    schema: { type: 'string' },
-  },
-  'Stream-Id': {
-    description:
-      'Identifies the stream: one that is created again under the same name has another id. Prefix reads have none.',
-    schema: { type: 'integer', minimum: 1 },
-  },
-  'Producer-Epoch': {
-    description: "The producer's current epoch. Only sent to a producer.",
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Producer-Seq': {
-    description: 'The highest `Producer-Seq` that the stream has accepted in this epoch. Only sent to a producer.',
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Producer-Expected-Seq': {
-    description: 'If a producer has left a gap, the `Producer-Seq` that must come next.',
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Producer-Received-Seq': {
-    description: 'If a producer has left a gap, the `Producer-Seq` of this request.',
-    schema: { type: 'integer', minimum: 0 },
-  },
-  'Retry-After': {
-    description: 'How many seconds to wait before retrying. Only sent when a retry is safe.',
-    schema: { type: 'integer', minimum: 1 },
-  },
-  'WWW-Authenticate': { description: 'How to send a token.', schema: { type: 'string' } },
-  Allow: { description: 'The methods that this path supports.', schema: { type: 'string' } },
-  Upgrade: { description: '`websocket`', schema: { type: 'string' } },
-  'Sec-WebSocket-Accept': {
-    description: 'Completes the WebSocket handshake (RFC 6455).',
-    schema: { type: 'string' },
-  },
-  'Sec-WebSocket-Version': { description: '`13`', schema: { type: 'string' } },
-  ETag: {
-    description:
-      'Identifies this version, for `If-None-Match`. The ETag of `GET /cluster` is for `If-Match` on `PATCH /cluster`.',
-    schema: { type: 'string' },
-  },
-  'Content-Language': { description: 'The language of the headings.', schema: { type: 'string' } },
-} as const satisfies Readonly<Record<string, { readonly description: string; readonly schema: Schema }>>;
+  ),
+  'Stream-Next-Offset': text('The offset from which to continue reading. After a write, it is the tail of the stream.'),
+  'Stream-Id': integerFrom(
+    1,
+    'Identifies the stream: one that is created again under the same name has another id. Prefix reads have none.',
+  ),
+  'Producer-Epoch': integerFrom(0, "The producer's current epoch. Only sent to a producer."),
+  'Producer-Seq': integerFrom(
+    0,
+    'The highest `Producer-Seq` that the stream has accepted in this epoch. Only sent to a producer.',
+  ),
+  'Producer-Expected-Seq': integerFrom(0, 'If a producer has left a gap, the `Producer-Seq` that must come next.'),
+  'Producer-Received-Seq': integerFrom(0, 'If a producer has left a gap, the `Producer-Seq` of this request.'),
+  'Retry-After': integerFrom(1, 'How many seconds to wait before retrying. Only sent when a retry is safe.'),
+  'WWW-Authenticate': text('How to send a token.'),
+  Allow: text('The methods that this path supports.'),
+  Upgrade: text('`websocket`'),
+  'Sec-WebSocket-Accept': text('Completes the WebSocket handshake (RFC 6455).'),
+  'Sec-WebSocket-Version': text('`13`'),
+  ETag: text(
+    'Identifies this version, for `If-None-Match`. The ETag of `GET /cluster` is for `If-Match` on `PATCH /cluster`.',
+  ),
+  'Content-Language': text('The language of the headings.'),
+};
 
 export type AnswerHeader = keyof typeof answerHeaders;

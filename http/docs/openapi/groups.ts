@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { offsetText } from '../../request/offsets.ts';
 import { groupName } from './groupSchemas.ts';
-import { keyParameters, lamportTime, query, timeout } from './parameters.ts';
+import { inPath, keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';
 import { appendErrors, exampleTime, readErrors, readParameters, writeErrors, writeParameters } from './streams.ts';
 import {
@@ -14,22 +14,17 @@ import {
   jsonAnswer,
   jsonBody,
   jsonContent,
+  linesAnswer,
   ndjson,
   type Operation,
-  type Parameter,
 } from './vocabulary.ts';
 
-export const groupParameter: Parameter = {
-  name: 'name',
-  in: 'path',
-  schema: groupName,
-  description: 'The name of the group.',
-};
+export const groupParameter = inPath('name', groupName, 'The name of the group.');
 const path = '/v1/groups/:name';
 export const writing = { group: 'groups', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'groups', right: 'read' } as const;
 
-const answerOf = (status: number, description: string, name: SchemaName): Answer =>
+export const answerOf = (status: number, description: string, name: SchemaName): Answer =>
   jsonAnswer(status, description, schema(name), 'Lamport-Time');
 
 const callErrors: readonly ErrorCode[] = writeErrors.filter((code) => code !== 'STREAM_NOT_FOUND');
@@ -104,13 +99,11 @@ const claim: Operation = {
       description:
         'How long to wait for a message, in milliseconds. Without a majority, the answer can take 20 s longer.',
     },
-    {
-      name: 'leases',
-      in: 'query',
-      schema: { type: 'integer', minimum: 1, maximum: groupLimits.claimLeases },
-      description:
-        'The most leases to return, each on another stream. The answer lists those after the first in `more`.',
-    },
+    query(
+      'leases',
+      { type: 'integer', minimum: 1, maximum: groupLimits.claimLeases },
+      'The most leases to return, each on another stream. The answer lists those after the first in `more`.',
+    ),
     lamportTime,
   ],
   body: jsonContent(schema('Claim')),
@@ -213,14 +206,7 @@ const list: Operation = {
     query('history', { type: 'boolean' }, 'Add the `history` of each group.'),
     ...readParameters,
   ],
-  answers: [
-    {
-      status: 200,
-      description: 'One line per group.',
-      headers: ['Lamport-Time'],
-      content: { [ndjson]: { schema: { type: 'string' }, itemSchema: schema('GroupSummary') } },
-    },
-  ],
+  answers: [linesAnswer('One line per group.', schema('GroupSummary'))],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],
   examples: [{ path: '/v1/groups', status: 200, type: ndjson, answer: `${JSON.stringify(summary)}\n` }],
 };

@@ -1,48 +1,9 @@
 /** The response schemas of `GET /incidents`. The types are documented in more detail in http/incidents/view.ts. */
-import type { Absence, Cause, EventKind, Incident, NodePast, Why } from '../../incidents/view.ts';
+import { type Absence, type Cause, eventKinds, type Incident, type NodePast, whys } from '../../incidents/view.ts';
 import { enumOf, listOf, nodeId, object, type Properties, ref, type Schema } from './jsonSchema.ts';
 
 const heard = enumOf<NodePast['heard']>({ itself: true, answered: true, unreachable: true, too_old: true });
 const absenceKinds = enumOf<Absence['kind']>({ stopped: true, died: true, paused: true });
-const eventKinds = enumOf<EventKind>({
-  started: true,
-  stopping: true,
-  failed: true,
-  campaigns: true,
-  leads: true,
-  follows: true,
-  lost_leader: true,
-  steps_down: true,
-  hands_over: true,
-  handover_failed: true,
-  link_up: true,
-  link_down: true,
-  link_slow: true,
-  disk_slow: true,
-  disk_full: true,
-  disk_has_room: true,
-  voters: true,
-  format: true,
-  trimmed: true,
-  archive_on: true,
-  archive_off: true,
-  archive_limited: true,
-  retention_set: true,
-  admin_call: true,
-  damaged: true,
-  healed: true,
-  log_lost: true,
-});
-const whys = enumOf<Why>({
-  closed: true,
-  silent: true,
-  handed_over: true,
-  stepped_down: true,
-  renewed: true,
-  no_majority: true,
-  stuck: true,
-  superseded: true,
-});
 const incidentKinds = enumOf<Incident['kind']>({
   no_leader: true,
   writes: true,
@@ -187,9 +148,9 @@ export const incidentSchemas = {
       events: listOf(
         object(
           'An event that the node observed.',
-          { at: time, kind: eventKinds },
+          { at: time, kind: { type: 'string', enum: eventKinds } },
           {
-            ...{ until: time, epoch, leader: id, peer: id, why: whys, ms, voters: ids },
+            ...{ until: time, epoch, leader: id, peer: id, why: { type: 'string', enum: whys }, ms, voters: ids },
             ...{ first_id: count, format: count, seconds: count, release: { type: 'string' } },
             ...{ bytes: count, revision: count, automatic: flag, call, outcome: { type: 'string' } },
           },

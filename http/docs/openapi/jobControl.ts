@@ -1,11 +1,11 @@
 /** An operator's calls to a consumer group. Their examples continue those of groups.ts, in which a message of `bank/b` has failed. */
 import { maxListedLetters } from '../../groups/letterRoutes.ts';
-import { bodyErrors, example, groupParameter, writing } from './groups.ts';
-import { keyParameters, query } from './parameters.ts';
+import { answerOf, bodyErrors, example, groupParameter, writing } from './groups.ts';
+import { keyParameters, lineLimit, query } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { offsetOr, streamName } from './streamSchemas.ts';
 import { readErrors, readParameters, writeParameters } from './streams.ts';
-import { jsonAnswer, jsonContent, ndjson, type Operation } from './vocabulary.ts';
+import { jsonContent, linesAnswer, ndjson, type Operation } from './vocabulary.ts';
 
 type Words = Pick<Operation, 'id' | 'summary' | 'description'>;
 
@@ -25,14 +25,7 @@ const take = (action: string, words: Words): Operation => ({
   ...call(action, words),
   parameters: [groupParameter, ...writeParameters],
   body: jsonContent(schema('LetterChoice')),
-  answers: [
-    jsonAnswer(
-      200,
-      'The change is committed. After an error, repeat the call for the rest.',
-      schema('LetterCount'),
-      'Lamport-Time',
-    ),
-  ],
+  answers: [answerOf(200, 'The change is committed. After an error, repeat the call for the rest.', 'LetterCount')],
   errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'LETTER_LIMIT', 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
   examples: [example(`/v1/groups/audit/${action}`, { stream: 'bank/b' }, 200, { letters: 0 })],
 });
@@ -52,21 +45,10 @@ const listLetters: Operation = {
     query('stream', streamName, 'Return only the letters from this stream.'),
     query('contains', { type: 'string' }, 'Return only the letters whose stream, error or value contains this text.'),
     query('after', offsetOr(), 'Return only the letters after this one.'),
-    query(
-      'limit',
-      { type: 'integer', minimum: 1, maximum: maxListedLetters, default: maxListedLetters },
-      'The most lines to return.',
-    ),
+    lineLimit(maxListedLetters),
     ...readParameters,
   ],
-  answers: [
-    {
-      status: 200,
-      description: 'One line per letter.',
-      headers: ['Lamport-Time'],
-      content: { [ndjson]: { schema: { type: 'string' }, itemSchema: schema('DeadLetter') } },
-    },
-  ],
+  answers: [linesAnswer('One line per letter.', schema('DeadLetter'))],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND', 'OFFSET_GONE', 'ARCHIVE_UNAVAILABLE'],
   examples: [{ path: '/v1/groups/audit/dead', status: 200, type: ndjson, answer: '' }],
 };

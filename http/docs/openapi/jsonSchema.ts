@@ -28,6 +28,7 @@ export type Properties = Readonly<Record<string, Schema>>;
 export const ref = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
 export const nodeId: Schema = { type: 'integer', minimum: 1, maximum: 65_535 };
 export const whole = (description: string): Schema => ({ type: 'integer', minimum: 0, description });
+export const positive = (description: string): Schema => ({ ...whole(description), minimum: 1 });
 export const listOf = (items: Schema): Schema => ({ type: 'array', items });
 
 /** Takes a record so that a missing value is a compile error. */

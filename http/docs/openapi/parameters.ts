@@ -4,18 +4,12 @@ import { defaultTimeoutMs, maxTimeoutMs } from '../../request/query.ts';
 import type { Schema } from './jsonSchema.ts';
 import { languages, type Parameter } from './vocabulary.ts';
 
-export const query = (name: string, schema: Schema, description: string): Parameter => ({
-  name,
-  in: 'query',
-  schema,
-  description,
-});
-export const header = (name: string, schema: Schema, description: string): Parameter => ({
-  name,
-  in: 'header',
-  schema,
-  description,
-});
+const parameterIn =
+  (place: Parameter['in']) =>
+  (name: string, schema: Schema, description: string): Parameter => ({ name, in: place, schema, description });
+export const query = parameterIn('query');
+export const header = parameterIn('header');
+export const inPath = parameterIn('path');
 const whole = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER } as const;
 
 export const timeout = query(
@@ -31,6 +25,8 @@ export const last = query(
   'Return this many of the newest messages, instead of using `after`. A live tail starts with them, and then cannot have a `limit`.',
 );
 export const limit = query('limit', whole, 'The maximum number of messages, counted from `after`.');
+export const lineLimit = (maximum: number, byDefault = maximum): Parameter =>
+  query('limit', { type: 'integer', minimum: 1, maximum, default: byDefault }, 'The most lines to return.');
 export const consistency = query(
   'consistency',
   { type: 'string', enum: ['session', 'linearizable'], default: 'session' },
@@ -108,12 +104,8 @@ export const ifMatch = header(
   'The `ETag` of `GET /cluster`, which is its `revision` in quotes. If the cluster has changed since, the request is refused.',
 );
 
-export const idIn = (name: string, description: string): Parameter => ({
-  name,
-  in: 'path',
-  schema: { type: 'integer', minimum: 1 },
-  description,
-});
+export const idIn = (name: string, description: string): Parameter =>
+  inPath(name, { type: 'integer', minimum: 1 }, description);
 
 export const keyParameters: readonly Parameter[] = [idempotencyKey, keySince];
 export const writeParameters: readonly Parameter[] = [timeout, lamportTime, logId, ...keyParameters];

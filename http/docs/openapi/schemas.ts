@@ -9,19 +9,11 @@ import type { Relation } from '../../messages/reads.ts';
 import { maxMessageBytes } from '../../messages/requests.ts';
 import { groupSchemas } from './groupSchemas.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
-import { enumOf, fields, nodeId, object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
+import { enumOf, fields, nodeId, object, type Properties, positive, ref, type Schema, whole } from './jsonSchema.ts';
 import { streamSchemas } from './streamSchemas.ts';
 
-const id: Schema = {
-  type: 'integer',
-  minimum: 1,
-  description: 'The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.',
-};
-const lamport: Schema = {
-  type: 'integer',
-  minimum: 1,
-  description: 'The Lamport time, which increases along the log.',
-};
+const id = positive('The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.');
+const lamport = positive('The Lamport time, which increases along the log.');
 const disk: Schema = { type: 'string', minLength: 1, maxLength: 64, description: 'Identifies a data directory.' };
 const origin: Schema = { ...nodeId, description: 'The node that accepted the message from the client.' };
 const leaderId: Schema = {
@@ -29,11 +21,7 @@ const leaderId: Schema = {
   type: ['integer', 'null'],
   description: 'The leader, as far as this node knows.',
 };
-const seen: Schema = {
-  type: 'integer',
-  minimum: 0,
-  description: 'The highest id that this node had committed when it accepted the message.',
-};
+const seen = whole('The highest id that this node had committed when it accepted the message.');
 const seconds: Schema = { type: 'number', description: "That node's wall clock, in seconds; for debugging only." };
 const amount = (description: string): Schema => ({ type: 'number', minimum: 0, description });
 const uptime = amount('Seconds since the process started.');
@@ -169,7 +157,7 @@ export const schemas = {
     physical_timestamp: seconds,
   }),
   AppendedBatch: object('Messages that are on disk on a majority of the nodes.', {
-    count: { ...whole('The number of messages.'), minimum: 1 },
+    count: positive('The number of messages.'),
     first_id: id,
     messages: {
       type: 'array',
@@ -181,17 +169,14 @@ export const schemas = {
     physical_timestamp: seconds,
   }),
   StreamLine: object('Acknowledges all frames since the previous line, up to frame `n`.', {
-    n: { type: 'integer', minimum: 1, description: 'The number of the last acknowledged frame.' },
-    first_id: { ...id, description: 'The id of the first message in these frames. The others follow consecutively.' },
-    count: { ...whole('The number of messages in these frames.'), minimum: 1 },
-    lamport_timestamp: {
-      ...lamport,
-      description: 'The Lamport time of the first message. The others follow consecutively.',
-    },
+    n: positive('The number of the last acknowledged frame.'),
+    first_id: positive('The id of the first message in these frames. The others follow consecutively.'),
+    count: positive('The number of messages in these frames.'),
+    lamport_timestamp: positive('The Lamport time of the first message. The others follow consecutively.'),
   }),
   StreamFailure: object(
     'The last line of a failed stream. The error applies to frame `n` and all later frames.',
-    { n: { type: 'integer', minimum: 1, description: 'The first unacknowledged frame.' }, ...errorMembers },
+    { n: positive('The first unacknowledged frame.'), ...errorMembers },
     errorExtras,
   ),
   Relation: object('How a relates to b.', {
@@ -297,7 +282,7 @@ export const schemas = {
           description: 'The id of the next message, for a restore.',
         },
       }),
-      fields({ first_id: { type: 'integer', minimum: 1, description: 'Messages before this one are removed.' } }),
+      fields({ first_id: positive('Messages before this one are removed.') }),
       fields({ keep: keep('The new retention limits.') }),
       fields({
         archive: {

@@ -8,7 +8,17 @@ import { maxListedTimers } from '../../streams/timers.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { ofReads, ofWrites } from './errorAnswers.ts';
 import type { Schema } from './jsonSchema.ts';
-import { consistency, header, ifNoneMatch, keyParameters, lamportTime, query, timeout } from './parameters.ts';
+import {
+  consistency,
+  header,
+  ifNoneMatch,
+  inPath,
+  keyParameters,
+  lamportTime,
+  lineLimit,
+  query,
+  timeout,
+} from './parameters.ts';
 import { schema } from './schemas.ts';
 import { offsetOr, streamName } from './streamSchemas.ts';
 import {
@@ -18,9 +28,9 @@ import {
   jsonAnswer,
   jsonBody,
   jsonContent,
+  linesAnswer,
   ndjson,
   type Operation,
-  type Parameter,
   refused,
 } from './vocabulary.ts';
 
@@ -28,12 +38,11 @@ const string: Schema = { type: 'string' };
 const boolean: Schema = { type: 'boolean' };
 const whole: Schema = { type: 'integer', minimum: 0 };
 
-const name: Parameter = {
-  name: 'name',
-  in: 'path',
-  schema: streamName,
-  description: 'A path such as `chat/tea`, without `*`, control characters, or empty, `.` or `..` parts.',
-};
+const name = inPath(
+  'name',
+  streamName,
+  'A path such as `chat/tea`, without `*`, control characters, or empty, `.` or `..` parts.',
+);
 const closed = header('Stream-Closed', boolean, 'Closes the stream, so that it takes no more messages after these.');
 export const writeParameters = [{ ...timeout, schema: { ...timeout.schema, default: maxTimeoutMs } }, lamportTime];
 export const readParameters = [
@@ -272,22 +281,11 @@ const list: Operation = {
     ),
     query('timers', boolean, 'Follow each stream with a line for each of its timers.'),
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
-    query(
-      'limit',
-      { type: 'integer', minimum: 1, maximum: maxListedStreams, default: 1_000 },
-      'The most lines to return.',
-    ),
+    lineLimit(maxListedStreams, 1_000),
     ...readParameters,
   ],
   answers: [
-    {
-      status: 200,
-      description: 'One line per stream or folder.',
-      headers: ['Lamport-Time'],
-      content: {
-        [ndjson]: { schema: string, itemSchema: { oneOf: [schema('Stream'), schema('Folder'), schema('Timer')] } },
-      },
-    },
+    linesAnswer('One line per stream or folder.', { oneOf: [schema('Stream'), schema('Folder'), schema('Timer')] }),
   ],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],
   examples: [
@@ -315,21 +313,10 @@ const listTimers: Operation = {
   parameters: [
     name,
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
-    query(
-      'limit',
-      { type: 'integer', minimum: 1, maximum: maxListedTimers, default: maxListedTimers },
-      'The most lines to return.',
-    ),
+    lineLimit(maxListedTimers),
     ...readParameters,
   ],
-  answers: [
-    {
-      status: 200,
-      description: 'One line per timer.',
-      headers: ['Lamport-Time'],
-      content: { [ndjson]: { schema: string, itemSchema: schema('Timer') } },
-    },
-  ],
+  answers: [linesAnswer('One line per timer.', schema('Timer'))],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'STREAM_NAME_INVALID', 'STREAM_NOT_FOUND', 'STREAM_GONE'],
   examples: [{ path: '/v1/timers/chat/tea', status: 200, type: ndjson, answer: '' }],
 };

@@ -127,6 +127,13 @@ export const jsonAnswer = (
   headers,
   content: jsonContent(schema),
 });
+/** A listing with one JSON object per line. */
+export const linesAnswer = (description: string, itemSchema: Schema): Answer => ({
+  status: 200,
+  description,
+  headers: ['Lamport-Time'],
+  content: { [ndjson]: { schema: { type: 'string' }, itemSchema } },
+});
 
 /** An example of a request that fails. */
 export const refused = (
