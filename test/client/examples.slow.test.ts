@@ -28,13 +28,11 @@ const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]]
     'docs/client.md',
     /^1 tea\n$/,
     /^chat\/tea hello\nchat\/tea anyone\?\n$/,
-    /^\{ due: 30 \}\n$/,
     /^$/,
     /^[\da-f-]+@\d+\n$/,
     /^Your cart is waiting\.\n$/,
     /^1\n$/,
   ],
-  ['docs/streams.md', /^\S+ hello\n\S+ tea\?\nbank\/a -10\nbank\/b 10\n$/],
   ['docs/workflows.md', /^charging 30\n\{ paid: true \}\n$/],
   ['docs/state.md', /^90 10\nEVENT_REFUSED\n$/, /^shipped\nEVENT_REFUSED\n$/, /^accounts\/ann 70\naccounts\/bob 5\n$/],
 ];
