@@ -3,11 +3,13 @@ import { variables } from '../node/config/variables.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 
+const withoutLinks = (markdown: string): string => markdown.replace(/\[(.+?)\]\(.+?\)/g, '$1');
+
 export const node: Command = {
   summary: 'run one node on a server, configured by environment variables',
   help: `Runs one node until SIGTERM. It takes no options, and is configured by these environment variables:
 
-${variables.map(({ name, accepted, byDefault, meaning }) => `  ${name}\n      ${meaning}\n      ${accepted} (${byDefault})`).join('\n')}
+${variables.map(({ name, accepted, byDefault, meaning }) => `  ${name}\n      ${withoutLinks(meaning)}\n      ${accepted} (${byDefault})`).join('\n')}
 
 Each node of a cluster normally runs on its own machine. To try a whole cluster on this one: ${called} start`,
   run: async (args, io) => {

@@ -40,7 +40,7 @@ const folder = emptyFolder();
 
 Installed('installs from the tarball that npm run package builds, as instructed', () => {
   const told = said(root, 'npm', 'run', 'package', '--', folder);
-  const [, file = ''] = /^ {2}npm install (\S+\.tgz)$/m.exec(told) ?? [];
+  const [, file = ''] = /^ {2}npm install --omit=optional (\S+\.tgz)$/m.exec(told) ?? [];
   assert.ok(existsSync(file), told);
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     readonly devDependencies: Readonly<Record<string, string>>;
