@@ -10,22 +10,25 @@
  * `2`, `3` and `4` were written by versions 0.3.0, 0.6.0 and 0.7.0: one node, killed with -9, to which the session `kept` had
  * sent `line 1` to `line 600` in two streams. In `3` and `4`, messages before 400 are trimmed; a key checkpoint holds their keys.
  *
- * `5` was written by version 0.8.0, with `test/formats/save.ts`, which says what it holds. It has an archive of version 1.
+ * `5` and `6` were written by versions 0.8.0 and 0.9.0, with `test/formats/save.ts`, which says what they hold. Each has an archive
+ * of version 1, and a backup by that version's command. `5` has no timers, changed streams or job control.
  */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
+import { all } from '../client/outcomes.ts';
 import { run } from '../command/running.ts';
-import { withInProcessCluster } from '../support/inProcessCluster.ts';
-import { urlsOf } from '../support/operator.ts';
-import type { RealCluster, RealNode } from '../support/realCluster.ts';
-import { postJson } from '../support/shopLoad.ts';
+import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
+import { succeeds, urlsOf } from '../support/operator.ts';
+import { type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
+import { type Lease, postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
-import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from './recording.ts';
+import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 
 const Formats = suite('stored data of earlier releases');
 
@@ -77,8 +80,6 @@ for (const version of [2, 3, 4])
     },
   );
 
-const recording: Recording = JSON.parse(String(unpacked(join(folderOf(5), 'recording.json'))));
-
 const mustMatch = (actual: unknown, recorded: unknown, what: string): void =>
   assert.equal(withFieldsOf(recorded, actual), recorded, what);
 
@@ -87,71 +88,148 @@ Formats.after.each(() => {
   Date.now = now;
 });
 
-/** Gives the node the saved archive. The clock is set to an hour after the recording, or its history would expire in a week. */
-function withSavedArchive(cluster: RealCluster): RealNode {
+/** Sets the clock to a time after the recording, so that today's date fires no timer and expires no history. */
+function setClockAfter({ period }: Recording, ms = dueAfterMs / 2): void {
+  const offsetMs = period.to + ms - now();
+  Date.now = () => now() + offsetMs;
+}
+
+function withSavedArchive(cluster: RealCluster, version: number): RealNode {
   const node = cluster.node(1);
   const archive = join(cluster.folder, 'archive');
-  unpackFolder(join(folderOf(5), 'archive'), archive);
-  const offsetMs = recording.period.to + 3_600_000 - now();
-  Date.now = () => now() + offsetMs;
+  unpackFolder(join(folderOf(version), 'archive'), archive);
   node.env.ARCHIVE_URL = pathToFileURL(archive).href;
   return node;
 }
 
+const restOf = async (node: RealNode, group: string): Promise<unknown[]> =>
+  (await drain(node, group)).map(({ value }) => value);
+
 /** Asserts that the node answers as the one that wrote the data did, and that its groups and producers can continue. */
-async function continuesRecording(node: RealNode): Promise<void> {
+async function continuesRecording(node: RealNode, recording: Recording): Promise<void> {
   for (const { path, request, answer } of recording.exchanges)
     mustMatch((await exchange(node, path, request)).answer, answer, `${JSON.stringify(request)} to ${path}`);
   for (const [name, messages] of Object.entries(recording.contents))
     mustMatch(await forwards(node, name), messages, name);
 
-  const rest = async (group: string): Promise<unknown[]> => (await drain(node, group)).map(({ value }) => value);
   await ok(postJson(node, '/v1/groups/open-leased/ack', { receipt: recording.receipt }));
-  assert.equal(await rest('open-leased'), [[4], 'atomic']);
+  assert.equal(await restOf(node, 'open-leased'), [[4], 'atomic']);
   const headers = { 'Producer-Id': 'till', 'Producer-Epoch': '3', 'Producer-Seq': '2' };
-  for (const name of ['trimmed', 'indexed', 'open']) {
-    assert.equal(await rest(`${name}-acked`), ['three', [4], 'atomic']);
+  for (const name of parts) {
+    assert.equal(await restOf(node, `${name}-acked`), ['three', [4], 'atomic']);
     await ok(node.call(`/v1/stream/${name}/produced`, { body: '["2"]', headers }));
     assert.equal(await valuesOf(node, `${name}/produced`), ['0', '1', '2']);
   }
 }
 
-Formats('version 5 keeps its messages, keys, streams, groups, settings and incident history', async () => {
-  await withInProcessCluster({ nodes: 1 }, async (cluster) => {
-    const node = withSavedArchive(cluster);
-    unpackFolder(join(folderOf(5), '1'), node.dataDir);
-    cluster.start();
-    await cluster.ready();
-    mustMatch(await settingsOf(node), recording.settings, 'the settings');
-    mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-    await continuesRecording(node);
+/** Asserts that reads by time work, and that pauses, replays, timers and back-offs end as they should. */
+async function continuesFormat6(node: RealNode, recording: Recording): Promise<void> {
+  const log = connect(urlsOf([node]));
+  try {
+    for (const name of parts) {
+      const { time } = (await all(log.stream(`${name}/json`).read())).at(-1) ?? {};
+      assert.equal((await ok(node.call(`/v1/stream/${name}/json?since=${time?.toISOString()}`))).json, ['atomic']);
 
-    // Without the archive, only its copy in the log can supply the kept stream.
-    await node.kill('SIGTERM');
-    node.env.ARCHIVE_URL = undefined;
-    cluster.start();
-    await cluster.ready();
-    await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
-    assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
-    assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
-  });
-});
-
-Formats('the archive of version 5 passes verification, and restores all of that but the history', async () => {
-  await withInProcessCluster({ nodes: 1 }, async (cluster) => {
-    const node = withSavedArchive(cluster);
-    const url = node.env.ARCHIVE_URL as string;
-    for (const words of [
-      ['verify', url],
-      ['restore', url, node.dataDir],
-    ]) {
-      const { code, err } = await run(urlsOf([node]), ['archive', ...words], { env: { NODE_ID: '1' } });
-      assert.is(code, 0, err);
+      await log.group(`${name}-paused`).resume();
+      await log.group(`${name}-held`).resume({ stream: `${name}/jobs` });
+      for (const group of ['paused', 'held'])
+        assert.equal(await restOf(node, `${name}-${group}`), ['dead', 'discarded', 'handled', 'replaying']);
+      for (const [job, lettersLeft] of Object.entries({ replaying: 1, dead: 0 })) {
+        const { json } = await ok(postJson(node, `/v1/groups/${name}-letters/claim`, {}));
+        mustMatch(json, { replayed: true, messages: [{ value: job }] }, `the replay in ${name}`);
+        const { receipt } = (json as unknown as Lease).messages[0] ?? {};
+        await ok(postJson(node, `/v1/groups/${name}-letters/ack`, { receipt }));
+        assert.is(await log.group(`${name}-letters`).replay(), lettersLeft);
+      }
     }
-    cluster.start();
-    await cluster.ready();
-    await continuesRecording(node);
+
+    await node.kill();
+    setClockAfter(recording, dueAfterMs);
+    node.start();
+    for (const name of parts) {
+      await untilTrue('the timer to fire', async () => (await log.stream(`${name}/timed`).timers()).length === 0);
+      assert.equal(await valuesOf(node, `${name}/timed`), ['fired', 'due']);
+      assert.equal(await restOf(node, `${name}-waiting`), await valuesOf(node, `${name}/json`));
+    }
+  } finally {
+    await log.close();
+  }
+}
+
+/** The fields of a backup that a restore does not preserve (docs/backup.md). */
+const lostFields = /^(?:log_id|up_to|groups|offset|time|lamport_timestamp|node_id|physical_timestamp|seen)$/;
+
+function preservedIn(path: string): unknown[] {
+  const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
+  return lines.map((line) =>
+    Object.fromEntries(Object.entries(JSON.parse(line)).filter(([name]) => !lostFields.test(name))),
+  );
+}
+
+for (const version of [5, 6]) {
+  const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
+
+  Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
+    setClockAfter(recording);
+    await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+      const node = withSavedArchive(cluster, version);
+      unpackFolder(join(folderOf(version), '1'), node.dataDir);
+      cluster.start();
+      await cluster.ready();
+      mustMatch(await settingsOf(node), recording.settings, 'the settings');
+      mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
+      await continuesRecording(node, recording);
+      if (version >= 6) await continuesFormat6(node, recording);
+
+      // Without the archive, only its copy in the log can supply the kept stream.
+      await node.kill('SIGTERM');
+      node.env.ARCHIVE_URL = undefined;
+      cluster.start();
+      await cluster.ready();
+      await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
+      assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
+      assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
+      if (version < 6) return;
+      for (const name of ['trimmed/changed', 'trimmed/promoted'])
+        mustMatch(await forwards(node, name), recording.contents[name], name);
+      assert.equal((await node.call('/v1/stream/trimmed/truncated?offset=first')).json, ['left']);
+      assert.is((await node.call('/v1/stream/trimmed/cleared')).json.code, 'OFFSET_GONE');
+    });
   });
-});
+
+  Formats(
+    `the archive of version ${version} passes verification, and restores all of that but the history`,
+    async () => {
+      setClockAfter(recording);
+      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+        const node = withSavedArchive(cluster, version);
+        const url = node.env.ARCHIVE_URL as string;
+        for (const words of [
+          ['verify', url],
+          ['restore', url, node.dataDir],
+        ]) {
+          const { code, err } = await run(urlsOf([node]), ['archive', ...words], { env: { NODE_ID: '1' } });
+          assert.is(code, 0, err);
+        }
+        cluster.start();
+        await cluster.ready();
+        await continuesRecording(node, recording);
+        if (version >= 6) await continuesFormat6(node, recording);
+      });
+    },
+  );
+
+  Formats(`the backup of version ${version} restores all that it holds`, async () => {
+    setClockAfter(recording);
+    await withRunningInProcess({ nodes: 1 }, async ({ folder, nodes }) => {
+      const [saved, again] = [join(folder, 'messages.ndjson'), join(folder, 'again.ndjson')];
+      unpackFolder(join(folderOf(version), 'backup'), folder);
+      await succeeds(nodes, ['restore', saved]);
+      await succeeds(nodes, ['backup', again]);
+      for (const suffix of ['', '.streams'])
+        mustMatch(preservedIn(again + suffix), preservedIn(saved + suffix), `messages.ndjson${suffix}`);
+    });
+  });
+}
 
 Formats.run();

@@ -4,6 +4,12 @@ import type { HttpAnswer, HttpCall, RealNode } from '../support/realCluster.ts';
 import type { Envelope } from '../support/shopLoad.ts';
 import { ok } from '../support/wholeReads.ts';
 
+/** Each part of the log has the same streams and groups, whose names begin with one of these words. */
+export const parts = ['trimmed', 'indexed', 'open'];
+
+/** From format 6 on, the pending timers and back-offs are due this long after they were set. */
+export const dueAfterMs = 2 * 3_600_000;
+
 export interface Exchange {
   readonly path: string;
   readonly request: Pick<HttpCall, 'method' | 'headers'> & { readonly body?: string };

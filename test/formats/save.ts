@@ -1,10 +1,11 @@
 /**
- * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive and with the
+ * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
  * answers of the node that wrote it. Run it once for each format, when that is released.
  *
- *   segment 1: trimmed and deleted, so only the archive has it
- *   segment 2: full, with a summary and a stream index; holds the checkpoint that the trim wrote, and the copy of the kept stream
- *   segment 3: open when the node is killed with -9; the archive has its newest writes in deltas
+ *   the first segment: trimmed and deleted, so only the archive has it
+ *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
+ *                  kept streams. Some are shortened, because they hold an erasure
+ *   the last one: open when the node is killed with -9; the archive has its newest writes in deltas
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { entriesIn } from '../../http/incidents/historyFormat.ts';
+import { succeeds } from '../support/operator.ts';
 import {
   longTimeouts,
   pause,
@@ -24,7 +26,7 @@ import {
 import type { Envelope, Lease } from '../support/shopLoad.ts';
 import { forwards } from '../support/wholeReads.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
-import { type Exchange, exchange, historyOf, type Recording, settingsOf } from './recording.ts';
+import { dueAfterMs, type Exchange, exchange, historyOf, parts, type Recording, settingsOf } from './recording.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -50,9 +52,10 @@ class Writer {
   async claim(group: string, max = 1): Promise<Lease> {
     return (await this.send('POST', `/v1/groups/${group}/claim`, { worker: 'w1', max })).answer.body as Lease;
   }
-  async fail(group: string): Promise<void> {
+  async fail(group: string, fields: object = {}): Promise<void> {
     const { messages } = await this.claim(group);
-    await this.send('POST', `/v1/groups/${group}/fail`, { receipt: messages[0]?.receipt, error: 'out of tea' });
+    const failure = { receipt: messages[0]?.receipt, error: 'out of tea', ...fields };
+    await this.send('POST', `/v1/groups/${group}/fail`, failure);
   }
 
   /** Fills the current segment with a stream that compresses well, and deletes that stream. */
@@ -60,6 +63,52 @@ class Writer {
     await this.stream('PUT', 'padding', []);
     for (let i = 0; i < 5; i++) await this.stream('POST', 'padding', ['.'.repeat(3_400_000)]);
     await this.stream('DELETE', 'padding');
+  }
+
+  /** Leaves one timer pending. Others have fired, or were replaced or cancelled. */
+  async writeTimers(name: string): Promise<void> {
+    const stream = `${name}/timed`;
+    const set = (timers: object) => this.send('POST', '/v1/append', { appends: [{ stream, timers }] });
+    const later = (value: string) => ({ after_ms: dueAfterMs, value });
+    await set({ fired: { after_ms: 0, value: 'fired' }, pending: later('replaced'), cancelled: later('cancelled') });
+    await set({ pending: later('due'), cancelled: null });
+    await untilTrue('a timer to fire', async () => (await forwards(this.#node, stream)).length === 1);
+  }
+
+  /** Truncates a kept stream, and changes the settings of other streams in every possible way. */
+  async changeStreams(name: string): Promise<void> {
+    const append = (to: string, values: unknown[], settings: object = {}) =>
+      this.send('POST', '/v1/append', { appends: [{ stream: `${name}/${to}`, values, ...settings }] });
+    await append('truncated', ['dropped', 'left'], { keep: true });
+    const [, left] = await forwards(this.#node, `${name}/truncated`);
+    await this.send('POST', '/v1/truncate', { stream: `${name}/truncated`, before: left?.offset });
+    await append('changed', ['changed'], { ttl_seconds: 86_400 });
+    await this.stream('PATCH', `${name}/changed`, { keep: true, ttl_seconds: 7 * 86_400 });
+    await append('cleared', ['cleared'], { keep: true, ttl_seconds: 86_400 });
+    await this.stream('PATCH', `${name}/cleared`, { keep: false, ttl_seconds: null });
+    await append('promoted', ['before']);
+    await append('promoted', ['after'], { keep: true });
+  }
+
+  /** Pauses one group, and one stream of another. Leaves a third with a dead letter in each state. */
+  async controlGroups(name: string): Promise<void> {
+    const call = (path: string, body: object) => this.send('POST', `/v1/groups/${name}-${path}`, body);
+    const jobs = ['dead', 'discarded', 'handled', 'replaying'];
+    await this.stream('PUT', `${name}/jobs`, jobs);
+    for (const group of ['paused', 'held', 'letters'])
+      await this.send('PUT', `/v1/groups/${name}-${group}`, { streams: `${name}/jobs`, max_backoff_ms: 5000 });
+    await call('paused/pause', {});
+    await call('held/pause', { stream: `${name}/jobs` });
+
+    for (const _ of jobs) await this.fail(`${name}-letters`, { permanent: true });
+    await call('letters/claim?timeout=500', {}); // This moves the last job to the dead letters.
+    const letters = await forwards(this.#node, `dead/${name}-letters`);
+    assert.is(letters.length, jobs.length);
+    const letterOf = (job: string) => ({ letter: letters[jobs.indexOf(job)]?.offset });
+    await call('letters/discard', letterOf('discarded'));
+    await call('letters/replay', letterOf('handled'));
+    await call('letters/ack', { receipt: (await this.claim(`${name}-letters`)).messages[0]?.receipt });
+    await call('letters/replay', letterOf('replaying'));
   }
 
   /** Writes streams of every kind below `name/`, a group of every kind on them, and some messages. Returns an open receipt. */
@@ -89,8 +138,11 @@ class Writer {
     await this.stream('PUT', `${name}/kept`, ['kept 1', 'kept 2'], { 'Stream-Keep': 'true' });
     const appends = ['json', 'kept'].map((to) => ({ stream: `${name}/${to}`, values: ['atomic'] }));
     await this.send('POST', '/v1/append', { appends }, key('atomic'));
+    await this.writeTimers(name);
+    await this.changeStreams(name);
+    await this.controlGroups(name);
 
-    // Leases and back-offs start again at full length under a new leader, so a test has ten minutes to see them.
+    // Leases start again at full length under a new leader, so a test has ten minutes to see them.
     const settings = { streams: `${name}/json`, lease_ms: 600_000, backoff_ms: 600_000 };
     for (const group of ['acked', 'leased', 'waiting', 'deleted'])
       await this.send('PUT', `/v1/groups/${name}-${group}`, settings);
@@ -100,23 +152,33 @@ class Writer {
     const { receipt } = (await this.claim(`${name}-acked`, 2)).messages[1] ?? {};
     await this.send('POST', `/v1/groups/${name}-acked/ack`, { receipt, appends: results }, key('ack'));
     await this.send('PUT', `/v1/groups/${name}-now`, { streams: `${name}/*`, from: 'now' });
-    for (const group of ['waiting', 'failed', 'failed']) await this.fail(`${name}-${group}`);
+    await this.fail(`${name}-waiting`, { retry_after_ms: dueAfterMs });
+    for (let i = 0; i < 2; i++) await this.fail(`${name}-failed`);
     // This claim moves the first message to the dead letters. Acknowledging the lease's own receipt gives the second one back.
     await this.send('POST', `/v1/groups/${name}-failed/ack`, { receipt: (await this.claim(`${name}-failed`)).receipt });
     return (await this.claim(`${name}-leased`, 3)).messages[2]?.receipt as string;
   }
 }
 
-const parts = ['trimmed', 'indexed', 'open'];
-const streams = ['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'];
+const streams = [
+  ...['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'],
+  ...['timed', 'changed', 'cleared', 'promoted', 'jobs'],
+];
+const idleGroups = ['leased', 'waiting', 'now', 'paused', 'held'];
 
 /** Asks for the state of the streams below `name/` and of their groups, and tries writes that this state must refuse. */
 function questionsAbout(name: string): (readonly [string, Exchange['request']?])[] {
   const post = (headers: Headers) => ({ body: '["refused"]', headers });
   return [
     ...streams.map((stream) => [`/v1/stream/${name}/${stream}`, { method: 'HEAD' }] as const),
-    ...['acked', 'leased', 'waiting', 'failed', 'deleted'].map((group) => [`/v1/groups/${name}-${group}`] as const),
-    ...['leased', 'waiting', 'now'].map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
+    ...[...idleGroups, 'acked', 'failed', 'deleted', 'letters'].map(
+      (group) => [`/v1/groups/${name}-${group}`] as const,
+    ),
+    ...idleGroups.map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
+    [`/v1/groups/${name}-letters/dead`],
+    [`/v1/timers/${name}/timed`],
+    [`/v1/stream/${name}/truncated`],
+    [`/v1/stream/${name}/truncated?envelope=true&offset=first`],
     [`/v1/stream/${name}/source`],
     [`/v1/stream/${name}/closed`, post({})],
     [`/v1/stream/${name}/json`, post({ 'Stream-Seq': 'a' })],
@@ -125,7 +187,7 @@ function questionsAbout(name: string): (readonly [string, Exchange['request']?])
   ];
 }
 
-async function record(cluster: RealCluster): Promise<Recording> {
+async function record(cluster: RealCluster, backup: string): Promise<Recording> {
   const node = cluster.node(1);
   const writer = new Writer(node);
   const from = Date.now();
@@ -162,6 +224,7 @@ async function record(cluster: RealCluster): Promise<Recording> {
   const contents: Record<string, readonly Envelope[]> = {};
   for (const name of ['dead/*', ...parts.flatMap((part) => streams.map((stream) => `${part}/${stream}`))])
     contents[name] = await forwards(node, name);
+  await succeeds([node], ['backup', join(backup, 'messages.ndjson')]);
   await pause(5000); // The node saves its history every second, and uploads every two.
   assert.is((await node.call('/cluster/archive')).json.lag_seconds, 0);
   const period = { from, to: Date.now() };
@@ -173,10 +236,10 @@ const folder = folderOf(newestFormat);
 if (existsSync(folder)) throw new Error(`${folder} exists. Delete it first, but only if its format is unreleased.`);
 await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   const { dataDir, env } = cluster.node(1);
-  const archive = join(cluster.folder, 'archive');
-  mkdirSync(archive);
+  const [archive, backup] = [join(cluster.folder, 'archive'), join(cluster.folder, 'backup')];
+  for (const path of [archive, backup]) mkdirSync(path);
   env.ARCHIVE_URL = pathToFileURL(archive).href;
-  const recording = await record(cluster);
+  const recording = await record(cluster, backup);
   await cluster.kill(1);
 
   const kinds = new Set(entriesIn(readFileSync(join(dataDir, 'diary'), 'utf8')).map(({ kind }) => kind));
@@ -184,6 +247,7 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
   packFolder(dataDir, join(folder, '1'));
   packFolder(archive, join(folder, 'archive'));
+  packFolder(backup, join(folder, 'backup'));
   writeFileSync(join(folder, 'recording.json.gz'), gzipSync(JSON.stringify(recording, null, 2)));
   process.stdout.write(`${folder}\n`);
 });
