@@ -80,7 +80,7 @@ async function servesStreams({ nodes }: RealCluster, name: string): Promise<void
 /** Upgrades the log format while node 1 is down. From then on, no node can go back to the release. */
 async function upgradesFormat(cluster: RealCluster, clients: Clients, release: string): Promise<void> {
   const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
-  await refusesStreams(cluster);
+  if (!hasStreams(release)) await refusesStreams(cluster);
   assert.is(await cluster.violations(), 0);
   await first.kill();
   const { code, out, err } = await upgrade(cluster);
@@ -98,7 +98,7 @@ async function upgradesFormat(cluster: RealCluster, clients: Clients, release: s
   await cluster.ready();
   await clients.served(20);
 
-  // The way back is closed as soon as the format is agreed, even before there is a stream.
+  // The way back is closed as soon as the format is agreed, even before anything uses it.
   assert.is(await cluster.violations(2), 0);
   await second.kill('SIGTERM');
   await refusesFolder(second, release);
@@ -115,7 +115,7 @@ for (const release of keptReleases) {
   const rollsBack = isSoak || release === keptReleases.at(-1);
   const passes = rollsBack ? [undefined, release, undefined] : [undefined];
   Upgrade(
-    `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to streams loses and duplicates nothing`,
+    `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to the newest format loses and duplicates nothing`,
     async () => {
       await withCluster({}, async (cluster) => {
         for (const node of cluster.nodes) node.release = release;
@@ -151,10 +151,10 @@ for (const release of keptReleases) {
         }
         const first = cluster.node(1);
         assert.is(await agreedFormat(first), newestFormatOf[release]);
-        if (!hasStreams(release)) await upgradesFormat(cluster, clients, release);
+        await upgradesFormat(cluster, clients, release);
         await servesStreams(cluster, 'chat');
         await clients.served(20);
-        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + (hasStreams(release) ? 0 : 3));
+        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + 3);
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(
           readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
@@ -162,7 +162,7 @@ for (const release of keptReleases) {
         );
 
         await first.kill();
-        if (!hasStreams(release)) await refusesFolder(first, release);
+        await refusesFolder(first, release);
       });
     },
   );
