@@ -40,6 +40,6 @@ export function adviceForAbsent(view: ClusterView, called = 'distributed-log'): 
 export function leaderTooOld({ nodes }: ClusterView): string | null {
   const leader = nodes.find(({ is_leader }) => is_leader);
   if (leader?.format !== 1) return null;
-  const old = nodes.filter(({ format, is_up }) => is_up && format === 1).map(({ id }) => id);
+  const old = nodes.filter(({ format, is_up, is_leader }) => (is_up || is_leader) && format === 1).map(({ id }) => id);
   return `the leader, node ${leader.id}, runs release 0.1.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
 }
