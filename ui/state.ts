@@ -79,6 +79,7 @@ export class LiveState {
     batch(() => {
       if (nowMs - this.heardAtMs.value > breakMs) this.heardSinceMs.value = nowMs;
       this.heardAtMs.value = nowMs;
+      if (message.application) this.application.value = message.application;
       if (message.type === 'hello') this.#receiveHello(message, nowMs);
       else this.#tick(message, nowMs);
       for (const listener of this.#listeners) listener(message);
@@ -108,7 +109,6 @@ export class LiveState {
     for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
     for (const point of tick.points ?? []) if (this.points.add(pointOf(point))) this.pointsVersion.value++;
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
-    if (tick.application !== undefined) this.application.value = tick.application;
     if (tick.cluster === undefined) return;
     this.cluster.value = tick.cluster;
     if (this.messages.startAt(firstReadableId(tick.cluster))) this.messagesVersion.value++;

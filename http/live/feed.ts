@@ -211,6 +211,7 @@ export class Feed {
       needsToken,
       ...(signedIn && { signedIn }),
       nodeUrls: Object.fromEntries(nodeUrls),
+      ...this.#application(),
       charts: node.charts(),
       chartOf: chartOf(voters),
       views: [...this.#latest.values()].map((arrived) => asSeen(arrived, now)),

@@ -42,6 +42,7 @@ export interface Hello {
   readonly signedIn?: true;
   /** The public URLs of the nodes (`https://name`), as far as they are configured on this node. */
   readonly nodeUrls: Readonly<Record<NodeId, string>>;
+  readonly application?: Application;
   readonly charts: readonly ChartView[];
   /** Maps actor ids to their statecharts: `link:2` -> `link`. */
   readonly chartOf: Readonly<Record<string, string>>;
