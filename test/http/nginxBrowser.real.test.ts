@@ -95,7 +95,9 @@ for (const prefix of ['/', '/log/']) {
         assert.equal([cookie?.path, cookie?.secure, cookie?.httpOnly], [prefix, true, true]);
 
         // The dashboard shows only the start of a long message, and fetches the rest when it is opened.
-        await page.getByRole('textbox', { name: 'Message' }).fill(`sent at ${prefix} ${'tea '.repeat(100)}the end`);
+        await page
+          .getByRole('textbox', { name: 'Message', exact: true })
+          .fill(`sent at ${prefix} ${'tea '.repeat(100)}the end`);
         await page.getByRole('button', { name: 'Send', exact: true }).click();
         await page.getByText('Committed as id').waitFor();
         await page.locator('.rows tbody .content').getByText(`sent at ${prefix} `).click();

@@ -41,7 +41,8 @@ export const all = (parts: Parameters<typeof aView>[1] = {}) => voters.map((node
 export const besidesLive = (faults: readonly string[]): readonly string[] =>
   faults.filter((fault) => !fault.includes('/live'));
 export const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
-export const rowsOf = (page: Page): Promise<readonly string[]> => page.locator('.rows tbody .content').allInnerTexts();
+export const rowsOf = (page: Page): Promise<readonly string[]> =>
+  page.locator('[aria-labelledby=messages] .rows tbody .content').allInnerTexts();
 /** Waits for these rows, because the table is drawn one frame later than the text next to it. */
 export async function showsRows(page: Page, rows: readonly string[]): Promise<void> {
   const wanted = rows.join('\n');

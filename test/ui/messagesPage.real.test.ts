@@ -124,7 +124,7 @@ test('lets a token see only its streams, and says why it may not write', async (
 test('never shows a trimmed message: not on an open page, in an open dialog, or in a new browser', async () => {
   await log.stream('trimmed').append(['before']);
   await signedIn(owner, 'overview', async (page) => {
-    await see(page, 'No messages yet');
+    await see(page, '"before"');
     for (const text of ['one', 'two', 'three']) await log.append(text);
     await showsRows(page, ['three', 'two', 'one']);
     const stream = await page.context().newPage();
@@ -140,7 +140,7 @@ test('never shows a trimmed message: not on an open page, in an open dialog, or 
   });
   await signedIn(owner, 'overview', async (page) => {
     await showsRows(page, ['three']);
-    await page.getByRole('link', { name: 'Browse and search' }).click();
+    await page.locator('[aria-labelledby=messages]').getByRole('link', { name: 'Browse and search' }).click();
     await page.getByRole('searchbox', { name: 'Search', exact: true }).fill('two');
     await page.keyboard.press('Enter');
     await see(page, 'Search complete. Messages searched: 1 (3 to 3). Found: 0.');

@@ -42,7 +42,7 @@ test(
     await enter(page, anna.token);
     await page.locator('.connection.live').waitFor();
     await page.locator('header').getByText('anna').waitFor();
-    await page.getByRole('textbox', { name: 'Message' }).fill('from the browser');
+    await page.getByRole('textbox', { name: 'Message', exact: true }).fill('from the browser');
     await button(page, 'Send').click();
     await page.getByText('Committed as id 1').waitFor();
     assert.is(world.node.appends.length, 1);
@@ -80,7 +80,7 @@ test(
     await untilTrue('the controls to be disabled', () => kill.isDisabled());
 
     await page.getByRole('link', { name: 'Overview' }).click();
-    const box = page.getByRole('textbox', { name: 'Message' });
+    const box = page.getByRole('textbox', { name: 'Message', exact: true });
     assert.ok(await box.isDisabled());
     await page.locator('.send').getByRole('button', { name: 'Sign in' }).click();
     await enter(page, anna.token);

@@ -241,7 +241,7 @@ slow(Door)('closes with 1001 when the node stops, and records chart points even 
   await new Promise((resolve) => setTimeout(resolve, 1200));
   const later = await new LiveClient(world.port).opened();
   const [point] = later.hello?.history.points ?? [];
-  assert.equal(point?.slice(1), [10, 1.5, 2.5, null, null]);
+  assert.equal(point?.slice(1), [10, 1.5, 2.5, null, null, 0]);
   const stopped = world.stop();
   assert.equal(await client.ends(), { code: 1001, reason: 'the node is stopping' });
   await later.ends();
@@ -263,10 +263,10 @@ slow(Door)(
       }
     };
     const idle = await pointsBehind(0);
-    assert.equal(idle[0]?.slice(1), [10, null, null, null, null], 'it leads, and nothing went in');
+    assert.equal(idle[0]?.slice(1), [10, null, null, null, null, 0], 'it leads, and nothing went in');
     node.statusPatch = { leaderId: 2 };
     const away = await pointsBehind(idle.length);
-    assert.equal(away.at(-1)?.slice(1), [10, null, null, null, null], 'nobody looks');
+    assert.equal(away.at(-1)?.slice(1), [10, null, null, null, null, 0], 'nobody looks');
     (await new LiveClient(world.port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
     const metrics = { ...aView().metrics, averageMs: 1.25, p95Ms: 4 };
@@ -276,7 +276,7 @@ slow(Door)(
     const since = await pointsBehind(0);
     const watched = await pointsBehind(since.length + 1);
     clearInterval(showing);
-    assert.equal(watched.at(-1)?.slice(1), [10, 1.25, 4, null, null]);
+    assert.equal(watched.at(-1)?.slice(1), [10, 1.25, 4, null, null, 0]);
   },
 );
 Door.run();

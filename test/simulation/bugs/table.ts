@@ -137,7 +137,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 4, /^H22/], streams),
   bug(['conditionsBeforeKey', 'R45', 'replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
   bug(['clockCountedTwice', 'R47', 'replication/core', ['stop'], 12, /^I38:.*early/], streams),
-  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 1, /^I27/], streams),
+  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 4, /^I27/], streams),
   bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 1, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'replication/core', 'copiesStreams', 1, /^I26/], streams),
