@@ -20,7 +20,7 @@ const checkout = createMachine({
   states: { unpaid: { on: { pay: 'paid' }, after: { 1800000: 'cancelled' } }, paid: {}, cancelled: {} },
 });
 
-/** Of the orders 1200 to 1299, the first 25 are dead, 1234 backs off, and the others are billed. Then the workers stop. */
+/** Places orders 1200 to 1299. The first 25 die, 1234 backs off, and the others are billed. Then the workers stop. */
 async function openShop(cluster: TestCluster, log: Log<string>): Promise<void> {
   await log.appendAll(Array.from({ length: 100 }, (_, n) => ({ stream: `orders/${1200 + n}`, values: [{ n }] })));
   const billing = log.consume<{ n: number }>('billing', { streams: 'orders/*' }, ({ value: { n } }) => {
