@@ -27,9 +27,10 @@ const rules = {
   timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
 };
 
+/** Its timers do not keep the process alive, because a claim at a test cluster's killed node never ends. */
 const clock: Clock = {
   now: () => performance.now(),
-  setTimeout: (callback, delayMs) => setTimeout(callback, delayMs),
+  setTimeout: (callback, delayMs) => setTimeout(callback, delayMs).unref(),
   clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
 };
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withTestCluster } from '../support/testCluster.ts';
-import { blockEventLoop, pause } from '../support/waiting.ts';
+import { blockEventLoop, pause, untilTrue } from '../support/waiting.ts';
 
 const Cluster = suite('a test cluster');
 
@@ -71,5 +71,20 @@ Cluster('settles although its log never stands still', () =>
     assert.ok(cluster.node(1).parts.facade.status().lastId > 0);
   }),
 );
+
+Cluster('leaves no timer that keeps the process alive when a node is killed during a claim', async () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+  const before = timers();
+  await withTestCluster({}, async ({ leader }) => {
+    const call = (method: string, path: string, body: string) =>
+      fetch(`${leader.url}/v1/${path}`, { method, body, headers: { 'Content-Type': 'application/json' } });
+    await call('PUT', 'stream/jobs/1', '[1]');
+    await call('PUT', 'groups/g', '{"streams":"jobs/*"}');
+    // The node dies after it has granted the lease, while it reads the messages.
+    Object.assign(leader.parts.facade.streams, { read: () => new Promise(() => leader.kill()) });
+    assert.is(await call('POST', 'groups/g/claim?timeout=30000', '{"worker":"w"}').catch(() => 'killed'), 'killed');
+  });
+  await untilTrue('the timers to end', () => timers() <= before);
+});
 
 Cluster.run();
