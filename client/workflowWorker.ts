@@ -170,7 +170,7 @@ export class WorkflowWorker {
     const found = isFresh ? known : await this.#read(stream, known ?? beginning).catch(() => undefined);
     if (!found) return again(troubleMs, retries); // Another worker may have this version, or a better connection.
     const effect = effectIn(found);
-    if (!effect) return [];
+    if (!effect || signal.aborted) return [];
     if (failures >= this.#crashes) {
       const message = `the task ${name} has crashed its worker or timed out ${failures} times`;
       return ended('error', { error: { name: 'TaskCrashed', message } });

@@ -105,6 +105,22 @@ test('aborts a running task when its state is left', async ({ log }) => {
   assert.equal([signal?.aborted, await flow.result('a')], [true, 1]);
 });
 
+test('does not begin a task that timed out while its instance was read', async ({ client }) => {
+  let runs = 0;
+  const { log, notices } = client({
+    fetch: async (url, init) => {
+      const isRetryReading = runs === 1 && `${url}`.includes('/stream/late/a');
+      if (isRetryReading) await until('the timeout', () => notices.find((text) => text.includes('took more than')));
+      return fetch(url, init);
+    },
+  });
+  const machine = withTask(async () => (++runs === 1 ? Promise.reject(new RetryLater({ afterMs: 0 })) : runs));
+  const flow = workflows(log, 'late', machine, v1);
+  await flow.start('a', 1);
+  flow.work({ taskMs: 200, crashes: 100 });
+  assert.is(await flow.result('a'), 2);
+});
+
 test('runs an instance only with the machine of its version', async ({ log, notices }) => {
   const [old, current] = ['old', 'new'].map((output) => withTask(async () => output)) as [never, never];
   await workflows(log, 'versions', old, v1).start('a', 1 as never);
