@@ -1,9 +1,10 @@
 /**
  * Builds a key checkpoint: a sequence of `keys` entries that preserves the idempotency keys of the batches being trimmed (R33).
- * The entries are in the order in which the batches were read.
  *
  * - A key is carried from one checkpoint to the next for as long as the table knows it, so each part of the log is read once.
  * - An entry covers every keyed batch between its first and its last, because the key table looks there for any of them.
+ * - An earlier entry is carried over by itself, and does not split the batches around it. Clients write between a trim's entries,
+ *   so their number would otherwise double with each trim.
  * - Old keys (keyAge.ts) are neither read nor checkpointed, and when the disks are full only the newest keys are kept. The
  *   table's floor rises past the omitted keys, so every node forgets them.
  */
@@ -31,6 +32,11 @@ const emptyEntryBytes = 4096;
 /** The size of the keys that we keep when the disks are full and only half a segment is left. */
 const bytesWhenFull = 4 * 1024 * 1024;
 
+/** An entry that is being filled. */
+interface Draft {
+  batches: CheckpointedBatch[];
+  bytes: number;
+}
 interface ReadyEntry {
   readonly entry: CheckpointEntry;
   readonly bytes: number;
@@ -61,8 +67,7 @@ const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
 export class KeyCheckpoint {
   readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
   readonly #ready: ReadyEntry[] = [];
-  #batches: CheckpointedBatch[] = [];
-  #bytes = 0;
+  readonly #draft: Draft = { batches: [], bytes: 0 };
   readonly #isFull: boolean;
   #isFinished = false;
   #forgotten: LogPlace = nowhere;
@@ -88,14 +93,14 @@ export class KeyCheckpoint {
     const { baseIndex, told } = batch;
     if (told) {
       if (!this.#keys.needs(baseIndex)) return;
-      this.#close();
-      for (const one of told.batches) this.#take(one);
-      this.#close();
-    } else if (batch.hasKeys) this.#take({ baseIndex, writes: keyedWrites(batch) });
+      const carried: Draft = { batches: [], bytes: 0 };
+      for (const one of told.batches) this.#take(carried, one);
+      this.#close(carried);
+    } else if (batch.hasKeys) this.#take(this.#draft, { baseIndex, writes: keyedWrites(batch) });
   }
   /** Signals that all batches have been added. */
   finish(): void {
-    this.#close();
+    this.#close(this.#draft);
     this.#isFinished = true;
   }
   /** The content of the next `keys` entry, if one is ready. */
@@ -111,13 +116,13 @@ export class KeyCheckpoint {
     return { memory: { ...memory, floor }, batches: [] };
   }
 
-  #close(): void {
-    const last = this.#batches.at(-1);
+  #close(draft: Draft): void {
+    const last = draft.batches.at(-1);
     if (!last) return;
-    const entry = { memory: null, batches: this.#batches };
-    this.#ready.push({ entry, bytes: emptyEntryBytes + this.#bytes, end: endOf(last) });
-    this.#batches = [];
-    this.#bytes = 0;
+    const entry = { memory: null, batches: draft.batches };
+    this.#ready.push({ entry, bytes: emptyEntryBytes + draft.bytes, end: endOf(last) });
+    draft.batches = [];
+    draft.bytes = 0;
     while (this.#isFull && this.#ready.reduce((sum, { bytes }) => sum + bytes, 0) > bytesWhenFull) this.#dropOldest();
   }
   /** The oldest keys may have been read last, because an earlier checkpoint can lie behind newer batches. */
@@ -130,11 +135,11 @@ export class KeyCheckpoint {
     if (place.index > this.#forgotten.index) this.#forgotten = place;
   }
 
-  #take(batch: CheckpointedBatch): void {
+  #take(draft: Draft, batch: CheckpointedBatch): void {
     if (batch.baseIndex <= this.#keys.floor.index) return;
     if (batch.baseIndex <= this.#old.index) return this.#forget(endOf(batch));
-    this.#batches.push(batch);
-    for (const [key, { bodyHash }] of batch.writes) this.#bytes += key.length + bodyHash.length + writeBytes;
-    if (this.#bytes >= entryBytes) this.#close();
+    draft.batches.push(batch);
+    for (const [key, { bodyHash }] of batch.writes) draft.bytes += key.length + bodyHash.length + writeBytes;
+    if (draft.bytes >= entryBytes) this.#close(draft);
   }
 }

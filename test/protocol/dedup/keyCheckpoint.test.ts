@@ -32,6 +32,8 @@ class TrimmedLog {
   readonly written = new Map<string, KeyedWrite>();
   start: Index = 1;
   isDiskFull = false;
+  /** Whether a client writes with a key after each entry of a checkpoint. */
+  isBusy = false;
   #last: Batch | undefined;
 
   constructor(size = memory) {
@@ -69,7 +71,10 @@ class TrimmedLog {
     const readTo = checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
     for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) checkpoint.add(batch);
     checkpoint.finish();
-    for (let told = checkpoint.next(); told; told = checkpoint.next()) this.tell(told);
+    for (let told = checkpoint.next(); told; told = checkpoint.next()) {
+      this.tell(told);
+      if (this.isBusy) this.append([`${this.written.size} meanwhile`]);
+    }
     this.tell(checkpoint.remembered(this.keys.remembered(epoch)));
     this.batches = this.batches.filter(({ baseIndex }) => baseIndex >= start);
     this.start = start;
@@ -106,6 +111,7 @@ Told('a node that has only the trimmed log knows the same keys, with the same de
     const random = new SeededRandom(`told ${seed}`);
     const log = new TrimmedLog();
     for (let step = 0; step < 60; step++) {
+      log.isBusy = random.chance(0.5);
       const session = `s${random.int(3)}-`;
       const from = random.int(300);
       const keys = Array.from({ length: 1 + random.int(6) }, (_, i) =>
@@ -131,6 +137,19 @@ Told('a node that has only the trimmed log knows the same keys, with the same de
       assert.equal(log.recall(keys, key), write, `seed ${seed}: ${key}`);
     }
   }
+});
+
+Told('each trim needs only one more entry than the last, even if clients write between the entries', () => {
+  const log = new TrimmedLog({ ...memory, marks: 10_000 });
+  log.isBusy = true;
+  log.append(['first']);
+  const counts = Array.from({ length: 8 }, () => {
+    log.trimAll();
+    return log.batches.filter(({ told }) => told?.batches.length).length;
+  });
+  assert.equal(counts, [1, 2, 3, 4, 5, 6, 7, 8]);
+  for (const table of [log.keys, log.learnt])
+    for (const [key, write] of log.written) assert.equal(log.recall(table, key), write);
 });
 
 Told('every node forgets old keys when their messages are trimmed', () => {
