@@ -63,7 +63,9 @@ function outcomeOf(world: HttpWorld, call: Call, { status, type, text }: Answer)
   const { code, error, hint, outcome } = JSON.parse(text) as Record<string, string>;
   const entry = errors[code as keyof typeof errors];
   assert.ok(entry, `${code} is no code`);
-  assert.equal({ status, error, hint, outcome }, { ...pick(entry), outcome: 'not_done' });
+  const isLocal = code === 'UNKNOWN_PARAMETER' && /^\/(leader|state|lamport_time)\?/.test(call.path);
+  const ownHint = isLocal && { hint: 'This endpoint shows what this node knows.' };
+  assert.equal({ status, error, hint, outcome }, { ...pick(entry), ...ownHint, outcome: 'not_done' });
   assert.is.not(code, 'INTERNAL');
   return code ?? '';
 }
