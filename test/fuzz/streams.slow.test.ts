@@ -127,4 +127,22 @@ Streams('a damaged batch with a repaired checksum is malformed, or can be applie
   ),
 );
 
+Streams('a batch is malformed if a stream in its checkpoint is cut off', () =>
+  holds(
+    fc.property(stream, (drawn) => {
+      const out = new ByteWriter();
+      streamPacking.write(out, drawn);
+      const whole = out.finish();
+      const partOf = (encoded: Buffer): Buffer => new ByteWriter().bytes(encoded).varint(0).finish();
+      const isMalformed = (packed: Buffer): boolean => {
+        const head = { kind: 'checkpoint', groups: [], streams: [], summary: null, packed, timers: [] } as const;
+        return decodeBatch(streamsBatch([{ head, messages: [] }]).bytes) === 'malformed';
+      };
+      const parts = [partOf(whole), partOf(whole).subarray(0, -1), partOf(whole.subarray(0, -1))];
+      assert.equal(parts.map(isMalformed), [false, true, true]);
+    }),
+    0.1,
+  ),
+);
+
 Streams.run();

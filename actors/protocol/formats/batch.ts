@@ -24,6 +24,7 @@ import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
 import { formatOfStreams, formatOfTimers } from '../streams/limits.ts';
 import { operationCodec } from '../streams/operations.ts';
+import { isWellPacked } from '../streams/packing.ts';
 import { ByteReader } from './bytes.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
@@ -238,7 +239,10 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
 }
 
 const hasValidOperations = (batch: Batch): boolean =>
-  [...batch.writes()].every(({ write }) => operationCodec.decode(write.contents) !== 'malformed');
+  [...batch.writes()].every(({ write }) => {
+    const steps = operationCodec.decode(write.contents);
+    return steps !== 'malformed' && steps.every(({ head }) => head.kind !== 'checkpoint' || isWellPacked(head.packed));
+  });
 
 function hasValidWrites(batch: Batch, saysRuns: boolean): boolean {
   const { bytes } = batch;

@@ -133,6 +133,18 @@ interface PackedStream {
   decode(): Stream;
 }
 
+/** Decodes every stream in a part of a checkpoint. A node does that once, when the part arrives. */
+export function isWellPacked(packed: Buffer): boolean {
+  const from = new ByteReader(packed);
+  while (from.ok && from.left > 0) {
+    const stream = new ByteReader(from.bytes());
+    read(stream);
+    if (!stream.done) return false;
+    readList(from, readProducerRow);
+  }
+  return from.done;
+}
+
 /** The streams in a part of a checkpoint of format 6, each with its producers. */
 export function* packedIn(packed: Buffer): Iterable<PackedStream> {
   for (const from = new ByteReader(packed); from.left > 0; ) {
