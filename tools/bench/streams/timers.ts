@@ -54,8 +54,10 @@ async function run(stage: Stage): Promise<void> {
     judge.aim('idle', Math.max(...late), { most: 50 }, `the latest of 30 timers took ${Math.max(...late)} ms`);
 
     const [before, electionsBefore] = [memory(), await elections(clusterOf(stage))];
+    const beganAt = Date.now();
     await setAll(log, 'pending', 900_000, new Date(Date.now() + 86_400_000));
-    const at = new Date(Date.now() + 8_000);
+    // The others take a ninth as long to set, and must not be due before that is done.
+    const at = new Date(Date.now() + (Date.now() - beganAt) / 5);
     await setAll(log, 'due', 100_000, at);
     add('memory', 'a million timers: extra memory', 'MiB', memory() - before);
     await pause(at.getTime() - Date.now());
