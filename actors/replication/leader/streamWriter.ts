@@ -29,7 +29,8 @@ import type { InternalEntry } from './internalEntry.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
 const maxOwnWrites = 1_000;
-/** A node applies all that one commit covers at once. With many full entries of timers, its peers would take it for dead. */
+/** A node applies all that one commit covers at once. With thousands of timers in flight, its peers would take it for dead. */
+const maxFirings = 250;
 const maxBurstsInFlight = 2;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
@@ -160,11 +161,11 @@ export class StreamWriter {
     const wallNow = wallClock.now();
     let bytes = 0;
     for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
-      if (timer.dueAt > wallNow || own.length === maxOwnWrites || bytes >= this.#core.streamSizes.partBytes) break;
+      if (timer.dueAt > wallNow || own.length === maxFirings || bytes >= this.#core.streamSizes.partBytes) break;
       own.push({ head: (moment) => firingOf(this.table, timer, moment), messages: [Buffer.from(timer.value)] });
       bytes += Buffer.byteLength(timer.value);
     }
-    if (own.length === maxOwnWrites) this.#bursts.push(log.last.index + 1);
+    if (own.length === maxFirings) this.#bursts.push(log.last.index + 1);
     return own;
   }
 
