@@ -1,4 +1,5 @@
 /** The part of the stream table that holds consumer groups. `StreamTable` owns it, and tells it of every change to a stream. */
+import type { Lamport } from '../epoch.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import type { Stream } from '../streams/packing.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
@@ -65,10 +66,11 @@ export class GroupTable {
   }
 
   /** Adds a group or updates its settings. With `isFromNow`, a new group starts after the messages that its streams have. */
-  put(row: GroupRow, isFromNow: boolean): void {
+  put(row: GroupRow, isFromNow: boolean, at: Lamport): void {
     const known = this.#byId.get(row.id);
     if (known) known.row = row;
-    else this.#add(row).begin(isFromNow);
+    // A starting node leaves an older group to the checkpoint. It has positions, and `begin` would count its lag without them.
+    else if (row.id === at) this.#add(row).begin(isFromNow);
   }
 
   restore(row: GroupRow, summary: GroupsSummary | null): void {

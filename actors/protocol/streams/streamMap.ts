@@ -69,6 +69,9 @@ export class PackedStreams extends StreamMap {
       source?.byName.snapshot() ?? new PackedMap(streamPacking, ({ row }, page) => this.#pageOf.set(row.id, page));
   }
 
+  has(id: StreamId): boolean {
+    return this.#pageOf.get(id) !== undefined;
+  }
   get(id: StreamId): Stream | undefined {
     const page = this.#pageOf.get(id);
     return page === undefined ? undefined : this.byName.find(page, (bytes, at) => idAt(bytes, at) === id);

@@ -2,8 +2,8 @@
  * The stream table: a row for each stream, timer, producer, consumer group and position of a group. It is a function of the log, so all
  * nodes with the same commit index have the same table. The leader also keeps a draft, which includes its uncommitted entries (R43).
  *
- * A node may start to apply the log anywhere. It skips operations on streams that it does not know, so every row that it has is
- * right. Once it has applied a whole checkpoint, it has every row (R49).
+ * A node may start to apply the log anywhere. It skips operations on streams and groups that it does not know, so every row that
+ * it has is right. Once it has applied a whole checkpoint, it has every row (R49).
  */
 import type { Lamport } from '../epoch.ts';
 import type { PositionOperation } from '../groups/operations.ts';
@@ -154,7 +154,7 @@ export class StreamTable {
           copy: settings.keep ? after(head.copy, cut.offset) : null,
         }));
       case 'group':
-        return this.groups.put(head.row, head.isFromNow);
+        return this.groups.put(head.row, head.isFromNow, at);
       case 'ungroup':
         return this.groups.remove(head.id);
       case 'checkpoint':
@@ -230,13 +230,14 @@ export class StreamTable {
     if (summary) [this.clock, this.firstTime, this.erasures] = [summary.clock, summary.firstTime, summary.erasures];
     for (const stream of streams) this.#restore(stream, stream.producers);
     // A running node has all of these already, and need not decode them.
-    const { byName } = this.streams as PackedStreams;
+    const own = this.streams as PackedStreams;
     let isKnown = true;
     for (const { encoded, producers, decode } of packedIn(packed)) {
-      isKnown &&= byName.holds(encoded);
+      isKnown &&= own.byName.holds(encoded);
       if (!isKnown || producers.length > 0) this.#restore(decode(), producers, encoded);
     }
-    for (const timer of timers) this.timers.set(timer);
+    // Without the stream, a node would skip the write that fires or cancels the timer, and keep it for ever.
+    for (const timer of timers) if (own.has(timer.stream)) this.timers.set(timer);
   }
   #restore(stream: Stream, producers: readonly ProducerRow[], encoded?: Buffer): void {
     const { id, name } = stream.row;

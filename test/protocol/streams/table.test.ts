@@ -13,6 +13,7 @@ import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
+import { isSoak } from '../../support/seeds.ts';
 import { rowsOf } from '../../support/streamRows.ts';
 import {
   append,
@@ -103,9 +104,15 @@ function replayed({ log }: StreamWorld, from = 0): StreamTable {
 function isRebuilt(seed: number, source = ({ table }: StreamWorld): StreamTable => table): boolean {
   const random = new SeededRandom(`table ${seed}`);
   const world = new StreamWorld({ producersInStream: 2, producers: 4 });
-  writeAtRandom(world, random, 60);
+  writeAtRandom(world, random, 50);
+  // The node may start in the middle of an earlier checkpoint, and so know streams but not their groups.
+  const [earliest, earlier] = [world.log.length, new Checkpoint(world.table, 100)];
+  for (let i = 0; i < 10; i++) {
+    if (!earlier.isComplete) world.own(earlier.nextPart());
+    writeAtRandom(world, random, 1);
+  }
   const checkpoint = new Checkpoint(source(world), 100);
-  const from = world.log.length - random.int(10);
+  const from = world.log.length - random.int(world.log.length - earliest);
   do {
     const before = textOf(world.table);
     world.own(checkpoint.nextPart());
@@ -114,7 +121,7 @@ function isRebuilt(seed: number, source = ({ table }: StreamWorld): StreamTable 
   } while (!checkpoint.isComplete);
   return textOf(replayed(world, from)) === textOf(world.table);
 }
-const seeds = Array.from({ length: 300 }, (_, seed) => seed);
+const seeds = Array.from({ length: isSoak ? 3_000 : 300 }, (_, seed) => seed);
 
 Table('is rebuilt exactly from a checkpoint and the writes around it', () => {
   assert.equal(
