@@ -33,6 +33,8 @@ import { ClientRequest } from './upgrades.ts';
 
 /** Roughly the batch size of a busy node. The last read of a turn may add a few hundred more. */
 const turnRequests = 128;
+/** A pipelining client keeps sending while it is paused, so we expect at least this many requests when it resumes. */
+const pipelinedRequests = turnRequests / 2;
 /** How many requests of one connection are started before any response has been sent. */
 const initialWindow = 16;
 /** How often per `holdMs` paused connections are checked and resumed. */
@@ -56,7 +58,7 @@ interface Client {
   mayBegin: number;
   readonly later: (() => void)[];
   isStopped: boolean;
-  /** Whether the client was waiting for at most one response when it was paused. */
+  /** Whether the client had received all earlier responses when its latest request was read. */
   isPatient: boolean;
   /** Browsers are shed without a response. */
   isBrowser: boolean;
@@ -107,6 +109,7 @@ export class AdmissionControl {
     const client = this.#clientOf(req.socket);
     const isHealthCall = isHealth(req);
     if (this.#isFull && !isHealthCall) this.#stopBehind(req, client);
+    client.isPatient = client.waiting === 0;
     client.lately++;
     const { maxRequests, maxPipelined } = this.#limits;
     const requests = this.#all - this.#tails();
@@ -162,6 +165,10 @@ export class AdmissionControl {
       lately: 0,
     };
     this.#clients.set(socket, client);
+    // Node also pauses a connection when its responses pile up, and would end our pause together with its own.
+    socket.on('resume', () => {
+      if (client.isStopped) handleOf(socket)?.readStop?.();
+    });
     socket.once('close', () => {
       this.#stopped.delete(socket);
       client.later.length = 0;
@@ -193,14 +200,15 @@ export class AdmissionControl {
   }
 
   /**
-   * Pauses the connection after this request's body. The body has nearly always arrived, but `complete` is only set a tick later.
+   * Pauses the connection after this request's body. The body is nearly always buffered a tick later, before `complete` is set.
+   * 'end' is the last resort, because it comes only when the request has started and read its body.
    */
   #stopBehind(req: IncomingMessage, client: Client): void {
     if (client.isStopped) return;
     client.isBrowser = req.headers['user-agent']?.startsWith('Mozilla/') === true;
     const stop = (): void => this.#stop(req.socket, client);
     process.nextTick(() => {
-      if (req.complete) stop();
+      if (req.complete || req.readableLength === Number(req.headers['content-length'])) stop();
       else req.once('end', stop);
     });
   }
@@ -208,7 +216,6 @@ export class AdmissionControl {
   #stop(socket: Socket, client: Client): void {
     if (client.isStopped || socket.destroyed) return;
     client.isStopped = true;
-    client.isPatient = client.waiting <= 1;
     const now = performance.now();
     const isSoon = now - client.wentOnAt < this.#limits.holdMs / 2;
     if (!isSoon || socket.bytesRead - client.bytesRead < readBytes) client.behindSince = now;
@@ -236,7 +243,8 @@ export class AdmissionControl {
     let expected = 0;
     for (const socket of sockets) {
       if (expected >= turnRequests) break;
-      expected += Math.max(1, this.#clientOf(socket).lately);
+      const { isPatient, lately } = this.#clientOf(socket);
+      expected += Math.max(isPatient ? 1 : pipelinedRequests, lately);
       this.#goOn(socket);
     }
     if (this.#stopped.size > 0) this.#waitOn();

@@ -19,6 +19,7 @@ async function busy({ port, node }: HttpWorld, count: number): Promise<RawClient
 }
 const contents = ({ node }: HttpWorld): string[] => node.appends.map((each) => String(each.contents[0]));
 const answers = ({ received }: RawClient): number => received.split('HTTP/1.1 200').length - 1;
+const refusals = ({ received }: RawClient): number => received.split('HTTP/1.1 503').length - 1;
 /** Lets the server read whatever has arrived. It shares our event loop, so that takes a few turns, however slow they are. */
 async function aWhile(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await pause(1);
@@ -85,6 +86,52 @@ AdmissionControl(
     assert.equal(contents(world).slice(5), ['wholer']);
     node.release();
     await client.hears(/200 OK[\s\S]*200 OK/);
+  },
+);
+AdmissionControl(
+  'pauses a connection after a body that no route has read yet',
+  { limits: { maxWaiting: 18, maxRequests: 20, holdMs: patientMs } },
+  async ({ port, node }) => {
+    const post = `POST / HTTP/1.1\r\n${host}Content-Type: text/plain\r\nContent-Length: 4\r\n\r\nbody`;
+    node.holding = true;
+    const client = new RawClient(port).say(write('first'));
+    await until(() => node.appends.length === 1, "Node's parser has taken over the connection");
+    client.say(post.repeat(19));
+    await until(() => node.appends.length === 16, 'a part is begun');
+    client.say(post); // The node would refuse this one if it read it now.
+    await aWhile();
+    node.release();
+    await until(() => answers(client) + refusals(client) === 21, 'all are answered');
+    assert.is(refusals(client), 0);
+  },
+);
+AdmissionControl(
+  'keeps a connection paused after a backlog of its responses has drained',
+  { limits: { maxWaiting: 5, maxRequests: 5, holdMs: patientMs } },
+  async (world) => {
+    await busy(world, 5);
+    const client = new RawClient(world.port).say(read.repeat(500));
+    await until(() => refusals(client) === 500, 'all are refused');
+    client.say(write('behind'));
+    await aWhile();
+    assert.is(refusals(client), 500);
+    world.node.release();
+    await client.hears(/200 OK/);
+  },
+);
+AdmissionControl(
+  'resumes only a few pipelining clients at a time, however little they had sent before the pause',
+  { limits: { maxWaiting: 5, maxRequests: 500, holdMs: patientMs } },
+  async (world) => {
+    const { port, node } = world;
+    await busy(world, 5);
+    const clients = Array.from({ length: 16 }, () => new RawClient(port).say(write('early').repeat(2)));
+    await until(() => node.appends.length === 5 + 32, 'their first requests are taken');
+    for (const client of clients) client.say(write('backlog').repeat(60));
+    await aWhile();
+    node.release();
+    await until(() => clients.every((client) => answers(client) + refusals(client) === 62), 'all are answered');
+    assert.is(Math.max(...clients.map(refusals)), 0);
   },
 );
 AdmissionControl(
