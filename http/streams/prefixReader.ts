@@ -64,6 +64,7 @@ export class PrefixReader implements Reader {
 
   async next(): Promise<readonly StreamMessage[] | HttpError> {
     for (let scanned = 0; scanned < maxScanBytes && !this.isUpToDate; ) {
+      if (scanned > 0) await nextTurn(); // Batches that are in memory arrive at once, so a scan would hold up heartbeats.
       const refusal = this.offset + 1 < this.#view.start && (await this.#skipToStart());
       if (refusal) return refusal;
       if (this.#index === null && this.offset + 1 < this.#view.localStart) await this.#skipToOldestStream();

@@ -1,4 +1,5 @@
 /** Reads a stream or a prefix backwards, for a client that wants its newest messages. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { streamSizes } from '../../actors/protocol/streams/limits.ts';
@@ -89,6 +90,7 @@ export async function prefixMessagesBefore(
   let found: StreamMessage[] = [];
   let [high, span] = [Math.min(index + 1, view.commitIndex), count];
   for (let i = 0; i < maxWindows && high > floor && previous > first && found.length < count; i++) {
+    if (i > 0) await nextTurn();
     const read = await streams.scan(Math.max(floor, high - span), windowBytes);
     if ('kind' in read) return refusalOf(read);
     const batches = read.filter(({ baseIndex }) => baseIndex <= high);

@@ -1,7 +1,10 @@
 /** Finding streams by a part of their name, reading a prefix from its end, and counting the messages of streams. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log, type StreamReadOptions } from '../../../client/node.ts';
+import { PrefixReader } from '../../../http/streams/prefixReader.ts';
+import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import { callAt, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites, withTestCluster } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';
@@ -23,6 +26,26 @@ Finding('a listing finds a part of a name, in any case, a page at a time', () =>
     assert.is(await names('contains=%C3%A91'), 'a/É12');
     assert.is(await names('contains=a&prefix=b/'), '');
     assert.is((await callAt(node, '/v1/streams?contains=1&delimiter=/')).status, 400);
+  }),
+);
+
+Finding('a prefix read in either direction lets the event loop run while it scans batches that are in memory', () =>
+  withTestCluster({ nodes: 1, ...largeWrites }, async ({ leader: node }) => {
+    await append(node, { stream: 'few/1', values: [1] });
+    for (let i = 0; i < 20; i++) await append(node, { stream: 'other', values: ['x'.repeat(60_000)] });
+    await append(node, { stream: 'few/1', values: [2] });
+    const { streams } = node.parts.facade;
+    const view = streams.view();
+    if (view.kind === 'trouble') throw new Error('the node has no view of its streams');
+    const reads = {
+      forwards: () => new PrefixReader(streams, view, 'none/', view.table.named('other')!.first).next(),
+      backwards: () => prefixMessagesBefore(streams, view, 'few/', Number.POSITIVE_INFINITY, 2),
+    };
+    for (const [direction, scan] of Object.entries(reads)) {
+      const both = [nextTurn('another turn'), scan()];
+      assert.is(await Promise.race(both), 'another turn', direction);
+      await Promise.all(both);
+    }
   }),
 );
 
