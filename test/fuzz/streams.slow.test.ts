@@ -6,14 +6,16 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { operationCodec } from '../../actors/protocol/streams/operations.ts';
 import { idAt, streamPacking } from '../../actors/protocol/streams/packing.ts';
-import { requestCodec } from '../../actors/protocol/streams/requests.ts';
+import { requestCodec, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { SegmentIndex } from '../../actors/protocol/streams/segmentIndex.ts';
+import { create, putGroup, StreamWorld } from '../support/streamWorld.ts';
 import { anyBytes, damaged, holds, someDamages } from './property.ts';
 import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch } from './streamDraws.ts';
 
@@ -39,6 +41,26 @@ Streams('every operation, request and copy decodes to what was encoded', () =>
       deepStrictEqual(decodeChunks(encodeChunks(copied)), copied);
     }),
     5,
+  ),
+);
+
+/** The HTTP layer refuses larger numbers. It cannot check the others, because they depend on the leader's table. */
+function isWithinLimits(request: StreamRequest): boolean {
+  const { maxTries, maxBackoffMs } = groupLimits;
+  if (request.kind === 'fail') return (request.retryAfterMs ?? 0) <= maxBackoffMs;
+  if (request.kind !== 'putGroup') return true;
+  return (request.settings.tries ?? 0) <= maxTries && (request.settings.maxBackoffMs ?? 0) <= maxBackoffMs;
+}
+
+Streams('whatever a leader is asked, it logs an operation that can be decoded', () =>
+  holds(
+    fc.property(fc.array(requestSteps, { minLength: 5 }), (writes) => {
+      // The world throws if it cannot decode what it has logged.
+      const world = new StreamWorld();
+      world.write(create('a', {}, '1'));
+      world.write(putGroup('a', 'a'));
+      for (const request of writes.flat()) if (isWithinLimits(request.head)) world.write(request);
+    }),
   ),
 );
 

@@ -50,7 +50,8 @@ export function truncate(
   { id, cut }: TruncateRequest,
   time: number,
 ): TruncateOperation | RefusalReason {
-  if (row.id !== id) return 'notFound';
+  // The cut comes from the committed log, which may be ahead of a leader that has been deposed.
+  if (row.id !== id || cut.count > row.count) return 'notFound';
   return sharesMessages(table, row) ? 'hasForks' : truncationOf(row, cut, time);
 }
 

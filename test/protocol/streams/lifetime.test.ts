@@ -44,6 +44,13 @@ Lifetime('neither a fork nor its source can be truncated, or change "keep"', () 
   }
 });
 
+Lifetime('a deposed leader refuses to truncate messages that only its successor has', () => {
+  const [deposed, successor] = [new StreamWorld(), new StreamWorld()];
+  for (const world of [deposed, successor]) world.write(create('a', {}, '1'));
+  successor.write(append('a', {}, '2'));
+  assert.is(deposed.write(truncation(successor, 'a')), 'notFound');
+});
+
 Lifetime('years of erasures take bounded room, and none seems younger than it is', () => {
   let spans: readonly Erasures[] = [];
   for (let at = 1; at <= 3_000; at++) spans = withErasure(spans, at, at * day);
