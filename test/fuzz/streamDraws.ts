@@ -6,7 +6,7 @@ import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
-import { streamPacking } from '../../actors/protocol/streams/packing.ts';
+import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { uncut, writeList, writeProducerRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
@@ -64,7 +64,14 @@ const position = record({
   isDead: flag,
   letter: maybe(record(point)),
 });
-export const stream = record({ row, positions: list(position) });
+/** A row holds only positions in its own stream, and a group's id is a Lamport time, so it is never 0. Many are at the tail. */
+export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map(({ row, drawn }) => ({
+  row,
+  positions: drawn.map(([each, isAtTail]) => {
+    const group = each.group || 1;
+    return isAtTail ? atTailOf(group, row) : { ...each, group, stream: row.id };
+  }),
+}));
 const producers = list(record({ ...producerFields, writtenAt: number }));
 /** Format 5 lists rows without the newer fields. Format 6 packs them. */
 const listed = record({
