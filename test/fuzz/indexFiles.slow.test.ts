@@ -83,7 +83,7 @@ async function storeWith(segments: Segments, files: readonly Buffer[]) {
       step = reading.next(((await read(step.value)) as { chunks: readonly StreamChunk[] }).chunks ?? []);
     deepStrictEqual(step.value, stream.chunks);
   }
-  return { read, isReadWhole, rebuilt };
+  return { store, read, isReadWhole, rebuilt };
 }
 const filesWith = (segments: Segments, at: number, file: Buffer): Buffer[] =>
   segments.map((each, segment) => (segment === at ? file : each.file));
@@ -153,6 +153,20 @@ Indexes('a search ends even if a file says that a stream continues in the same s
   const { read } = await storeWith(segments, filesWith(segments, 1, withPrevious(segments[1]!.file, 4)));
   const stream = history.streams[0]!;
   deepStrictEqual(await read(wholeOf(stream, 2)), { kind: 'chunks', chunks: stream.chunks.slice(1) });
+});
+
+Indexes('the store rests before each block of an index that it writes', async () => {
+  const history = historyOf([[Array.from({ length: 3_000 }, (_, name) => [name, 1] as const)]]);
+  const segments = segmentsOf(history);
+  const { store, rebuilt, isReadWhole } = await storeWith(segments, [Buffer.from('outdated')]);
+  let rests = 0;
+  const rest = (goOn: () => void): void => {
+    rests++;
+    setImmediate(goOn);
+  };
+  await new Promise<void>((resolve) => store.file(0, segments[0]!, rest, resolve));
+  await isReadWhole(history.streams.at(-1)!);
+  assert.equal([rests, decodeDirectory(segments[0]!.file, segments[0]!.bounds).length, rebuilt], [3, 3, []]);
 });
 
 Indexes.run();

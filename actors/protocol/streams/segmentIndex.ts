@@ -101,23 +101,28 @@ export class SegmentIndex {
   }
 
   encode(bounds: IndexBounds): Buffer {
+    for (const steps = this.encodeInSteps(bounds); ; ) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
+  }
+
+  /** Encoding a large index at once would keep a node silent for long enough to cause an election. */
+  *encodeInSteps(bounds: IndexBounds): Generator<void, Buffer> {
     const directory = new ByteWriter().u32(bounds.header).u32(bounds.next);
     const blocks: Buffer[] = [];
-    const firsts = this.#firsts;
-    const idAt = (at: number): StreamId => firsts[at] as StreamId;
-    const places: number[] = [];
-    for (let at = 0; at < firsts.length; at += numbersInFirst) places.push(at);
-    places.sort((a, b) => idAt(a) - idAt(b));
-    for (let i = 0; i < places.length; ) {
-      directory.varint(idAt(places[i] as number));
+    const ids = new Float64Array(this.#firsts.length / numbersInFirst);
+    for (let i = 0; i < ids.length; i++) ids[i] = this.#firsts[i * numbersInFirst] as StreamId;
+    ids.sort();
+    for (let i = 0; i < ids.length; ) {
+      yield;
+      directory.varint(ids[i] as StreamId);
       const block = new ByteWriter(blockBytes + 64);
-      for (; i < places.length && block.length < blockBytes; i++) {
-        const at = places[i] as number;
-        const numbers = this.#longer.get(idAt(at))?.numbers;
-        block.varint(idAt(at)).varint(firsts[at + 1] as Lamport);
-        block.varint(numbers?.length ?? numbersInEntry);
-        if (numbers) for (const number of numbers) block.varint(number);
-        else for (let n = at + 2; n < at + numbersInFirst; n++) block.varint(firsts[n] as number);
+      for (; i < ids.length && block.length < blockBytes; i++) {
+        const id = ids[i] as StreamId;
+        const { previous, numbers } = this.find(id) as StreamEntries;
+        block.varint(id).varint(previous).varint(numbers.length);
+        for (const number of numbers) block.varint(number);
       }
       blocks.push(block.finish());
       directory.varint(block.length).u32(crc32(blocks.at(-1) as Buffer));

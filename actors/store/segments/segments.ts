@@ -506,8 +506,10 @@ export class SegmentedLog {
       else if (isKnown || !found.summary) done(null);
       else {
         const { summary, streams } = found;
-        const summarize = (): void => summaries.write(segment, summary, () => done(null));
-        if (streams) this.streams.file(segment, streams, summarize);
+        const summarize = (): void =>
+          segment < this.#firstKept ? done(null) : summaries.write(segment, summary, () => done(null));
+        const rest = (goOn: () => void): void => pace.rest(() => (pace.isStopped ? done(null) : goOn()));
+        if (streams) this.streams.file(segment, streams, rest, summarize);
         else summarize();
       }
     });

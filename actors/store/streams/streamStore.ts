@@ -82,8 +82,17 @@ export class StreamStore {
   }
 
   /** Writes a segment's index file. If that fails, for example on a full disk, an index that is in memory stays there. */
-  file(segment: number, { index, bounds }: BuiltIndex, done: () => void): void {
-    this.#files.write(segment, index.encode(bounds), (isWritten) => {
+  file(segment: number, { index, bounds }: BuiltIndex, rest: (goOn: () => void) => void, done: () => void): void {
+    const steps = index.encodeInSteps(bounds);
+    const goOn = (): void => {
+      const step = steps.next();
+      if (step.done) this.#write(segment, step.value, bounds, done);
+      else rest(goOn);
+    };
+    goOn();
+  }
+  #write(segment: number, bytes: Buffer, bounds: Bounds, done: () => void): void {
+    this.#files.write(segment, bytes, (isWritten) => {
       if (this.#segments.isTrimmed(segment)) return this.#files.remove(segment, done);
       if (isWritten) this.index.filed(segment, bounds);
       done();
@@ -103,7 +112,7 @@ export class StreamStore {
         this.#rebuilding.delete(segment);
         for (const each of all) each(built?.index ?? null);
       };
-      if (built) this.file(segment, built, finish);
+      if (built) this.#write(segment, built.index.encode(built.bounds), built.bounds, finish);
       else finish();
     });
   }
