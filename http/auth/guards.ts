@@ -48,6 +48,9 @@ function hostName(host: string): string {
 
 const hostOf = (origin: string): string => origin.slice(origin.indexOf('://') + 3);
 
+/** An empty path stands for `/` only in schemes like http. */
+const hasPath = (url: string): boolean => URL.canParse(url) && new URL(url).pathname !== '';
+
 export function createGuard(options: GuardOptions): Guard {
   const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
   const names = new Set(['localhost', ...[...origins].map((origin) => hostName(hostOf(origin)))]);
@@ -75,7 +78,7 @@ export function createGuard(options: GuardOptions): Guard {
     const { headers, url = '' } = req;
     if (url.length > options.maxUrlBytes) return new HttpError('URL_TOO_LONG', `at most ${options.maxUrlBytes} bytes`);
     // A URL in absolute form includes the host. It is parsed only when the router needs it, which could throw.
-    if (!url.startsWith('/') && url !== '*' && !URL.canParse(url)) return new HttpError('MALFORMED_URL');
+    if (!url.startsWith('/') && url !== '*' && !hasPath(url)) return new HttpError('MALFORMED_URL');
     if (req.rawHeaders.length > 2 * options.maxHeaderCount) {
       return new HttpError('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
     }

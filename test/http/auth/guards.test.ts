@@ -157,7 +157,7 @@ Calls(
   inWorld(async (world) => {
     world.node.fill(['a']);
     assert.is((await ask(world, 'GET', 'http://localhost/messages/1')).status, 200);
-    for (const path of ['http://[']) {
+    for (const path of ['http://[', 'other://localhost', 'other://localhost?a']) {
       const { status, code } = await ask(world, 'GET', path);
       assert.equal([status, code], [400, 'MALFORMED_URL'], path);
     }
