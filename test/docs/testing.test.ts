@@ -10,6 +10,7 @@ import { invariants as checks } from '../history/checkers.ts';
 import { groupInvariants } from '../history/groupCheckers.ts';
 import { streamInvariants } from '../history/streamCheckers.ts';
 import { seededBugs } from '../simulation/bugs/table.ts';
+import { isStory } from '../simulation/bugs/worlds.ts';
 import { faultNames } from '../simulation/faults.ts';
 import { invariants } from '../support/invariants.ts';
 
@@ -21,7 +22,7 @@ const facts = factsOf(textOf);
 const Testing = suite('docs/testing.md');
 
 Testing('has the right counts', () => {
-  const byStory = seededBugs.filter(({ world }) => typeof world === 'string' && world !== 'all').length;
+  const byStory = seededBugs.filter(({ world }) => isStory(world)).length;
   assert.equal(
     {
       faultKinds: facts.faultKinds,

@@ -32,6 +32,7 @@ const scripts = {
 export type ScriptName = keyof typeof scripts;
 /** A random simulation with the faults that each seed chooses ('all') or with the listed ones, or the name of a scenario. */
 export type World = 'all' | readonly FaultName[] | ScriptName;
+export const isStory = (world: World): world is ScriptName => typeof world === 'string' && world !== 'all';
 
 /** Short runs with three nodes, so that more seeds can be tried. */
 const small = { nodes: 3, safetyMs: 6000, autoVote: false, archive: false };
@@ -42,7 +43,7 @@ const describe = ({ invariant, words }: Broken): string => headline(`${invariant
 
 /** Runs the bug's world with this seed, and returns the violations. A random simulation ends once one matches `wanted`. */
 export function play({ world, streams, groups }: SeededBug, seed: number, wanted?: RegExp): readonly string[] {
-  if (typeof world === 'string' && world !== 'all') return scripts[world](seed).map(headline);
+  if (isStory(world)) return scripts[world](seed).map(headline);
   const options = world === 'all' ? small : { ...small, faults: world, faultEveryMs: 300 };
   const stopsAt = (broken: Broken): boolean => wanted?.test(describe(broken)) ?? false;
   const smallRun = groups && (groups === 'controlled' ? smallControlledRun : smallGroupRun);
