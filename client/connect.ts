@@ -1,10 +1,10 @@
 /** Builds a client from the caller's options. */
 import { plainText } from './codec.ts';
-import { Nodes } from './nodes.ts';
+import { Nodes } from './connection/nodes.ts';
+import { Sockets } from './connection/sockets.ts';
+import { isWorker } from './runtime/cloudflare.ts';
 import { Client, type Platform } from './session.ts';
-import { Sockets } from './sockets.ts';
 import type { Codec, Log, Options } from './types.ts';
-import { isWorker } from './workerRequest.ts';
 
 export interface Connect {
   /**
@@ -30,10 +30,10 @@ export const connectBy =
   ): Log<T> => {
     const { timeoutMs = 30_000, bufferBytes = 16 * 1024 * 1024 } = options;
     // A custom `fetch` must see every request, and the requests of a Cloudflare Worker cannot share a connection.
-    const sockets = options.fetch || isWorker ? undefined : new Sockets(platform.openSocket);
+    const sockets = options.fetch || isWorker ? undefined : new Sockets(platform.runtime);
     const shared = {
       ...platform,
-      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform.transport, sockets),
+      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform, sockets),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
       timeoutMs,
       bufferLength: bufferBytes,

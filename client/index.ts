@@ -1,20 +1,11 @@
 /** The whole client, for any runtime that has `fetch`. It has no dependencies. */
-import { type Connect, connectBy } from './connect.ts';
-import { consumeAs } from './consumer.ts';
-import { groupOf } from './group.ts';
-import { lifetime } from './lifetime.ts';
-import { listings } from './listings.ts';
-import { randomName } from './nodes.ts';
-import { serverTransport } from './request.ts';
-import { openWebSocket } from './webSocket.ts';
+import type { Connect } from './connect.ts';
+import { connectIn } from './full.ts';
+import { randomName, standardRuntime } from './runtime/runtime.ts';
 
 export { json } from './codec.ts';
 export { LogError, type Outcome, PermanentFailure, RetryLater } from './errors.ts';
 export type * from './types.ts';
 
 /** Creates a client for a cluster. A standard WebSocket cannot send a token, so with `auth`, `appendFrom` uses POST. */
-export const connect: Connect = connectBy({
-  openSocket: openWebSocket,
-  transport: serverTransport,
-  full: { ...listings, ...lifetime, group: groupOf, consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`) },
-});
+export const connect: Connect = connectIn(standardRuntime, () => `worker-${randomName(standardRuntime).slice(0, 6)}`);

@@ -1,8 +1,10 @@
 /** The client's raw mode, in which the command reads values as they were stored. It is not part of the public API. */
-import { SessionPosition } from './memory.ts';
-import { Nodes } from './nodes.ts';
-import { serverTransport, type Transport } from './request.ts';
-import type { StreamSource } from './streamCalls.ts';
+
+import { Nodes } from './connection/nodes.ts';
+import { serverTransport, type Transport } from './connection/request.ts';
+import { SessionPosition } from './connection/sessionPosition.ts';
+import { standardRuntime as runtime } from './runtime/runtime.ts';
+import type { StreamSource } from './streams/calls.ts';
 import type { Options } from './types.ts';
 
 export interface RawOptions extends Options {
@@ -41,7 +43,8 @@ const rawTransport = ({ isStale, touches, parse }: RawOptions): Transport => ({
 
 /** A session for the calls to streams and groups. It is never closed, so each call needs a signal. */
 export const rawSource = (urls: readonly string[], options: RawOptions): StreamSource => ({
-  nodes: new Nodes(urls, options, rawTransport(options)),
+  runtime,
+  nodes: new Nodes(urls, options, { runtime, transport: rawTransport(options) }),
   memory: new SessionPosition(options.bookmark),
   timeoutMs: options.timeoutMs,
   closing: new AbortController().signal,

@@ -1,20 +1,21 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 
-import { Stream, type StreamParts } from './appendFrom.ts';
-import type { Consume } from './consumer.ts';
+import { Attempts } from './connection/attempts.ts';
+import type { Nodes } from './connection/nodes.ts';
+import type { Transport } from './connection/request.ts';
+import { SessionPosition } from './connection/sessionPosition.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
-import type { groupOf } from './group.ts';
-import type { lifetime } from './lifetime.ts';
-import type { listings } from './listings.ts';
-import { SessionPosition } from './memory.ts';
-import { checkedMessage, Received } from './message.ts';
-import type { Nodes } from './nodes.ts';
-import { Reader, type Source } from './reader.ts';
-import { StreamReplica } from './replica.ts';
-import type { Transport } from './request.ts';
-import { appendAll, deleteStream, type StreamSource, truncateStream } from './streamCalls.ts';
-import { readStream } from './streamReader.ts';
-import { Attempts } from './tries.ts';
+import { Stream, type StreamParts } from './messages/appendFrom.ts';
+import { checkedMessage, Received } from './messages/message.ts';
+import { Reader, type Source } from './messages/reader.ts';
+import { type Busy, Writer } from './messages/writer.ts';
+import { type Runtime, runtimeKey } from './runtime/runtime.ts';
+import { within } from './runtime/waiting.ts';
+import { StreamReplica } from './state/replica.ts';
+import { appendAll, deleteStream, type StreamSource, truncateStream } from './streams/calls.ts';
+import type { lifetime } from './streams/lifetime.ts';
+import type { listings } from './streams/listings.ts';
+import { readStream } from './streams/reader.ts';
 import type {
   Append,
   AppendOptions,
@@ -43,13 +44,12 @@ import type {
   Tally,
   WorkerOptions,
 } from './types.ts';
-import { within } from './waiting.ts';
-import type { OpenSocket } from './webSocket.ts';
-import { type Busy, Writer } from './writer.ts';
+import type { Consume } from './workers/consumer.ts';
+import type { groupOf } from './workers/group.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
 export interface Platform {
-  readonly openSocket: OpenSocket;
+  readonly runtime: Runtime;
   readonly transport: Transport;
   /** The calls that the entry point for browsers leaves out. */
   readonly full?: typeof listings & typeof lifetime & { readonly consume: Consume; readonly group: typeof groupOf };
@@ -79,6 +79,9 @@ class ClientSession<T> implements Session<T> {
     this.#parts = { ...shared, memory: this.#memory, closing: shared.closing.signal };
   }
 
+  get [runtimeKey](): Runtime {
+    return this.#shared.runtime;
+  }
   get bookmark(): string {
     return this.#memory.bookmark;
   }
@@ -190,7 +193,7 @@ class ClientSession<T> implements Session<T> {
     const { signal, timeoutMs = this.#shared.timeoutMs } = options ?? {};
     return this.#source().nodes.ask({
       memory: this.#memory,
-      until: Date.now() + timeoutMs,
+      until: this.#shared.runtime.now() + timeoutMs,
       signal,
       tries: new Attempts('read'),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}` }),
@@ -232,12 +235,17 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
   }
 
   async close({ signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<void> {
-    const { busy, closing } = this.#shared;
-    const until = Date.now() + timeoutMs;
+    const { runtime, busy, closing } = this.#shared;
+    const until = runtime.now() + timeoutMs;
     const handlers = [...busy].flatMap((each) => each.drain?.() ?? []);
-    if (handlers.length > 0) await within(timeoutMs, Promise.allSettled(handlers), signal);
+    if (handlers.length > 0) await within(runtime, timeoutMs, Promise.allSettled(handlers), signal);
     closing.abort();
-    await within(Math.max(0, until - Date.now()), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
+    await within(
+      runtime,
+      Math.max(0, until - runtime.now()),
+      Promise.allSettled([...busy].map(({ idle }) => idle)),
+      signal,
+    );
     for (const each of busy) each.abandon(new Error('the client was closed'));
     this.#shared.nodes.closeSockets();
   }

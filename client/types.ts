@@ -1,9 +1,9 @@
 /** The client's public types. See docs/client.md for examples. */
 import type { Append, CallOptions, Due, Envelope } from './commonTypes.ts';
-import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './groupTypes.ts';
+import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './workers/types.ts';
 
 export type * from './commonTypes.ts';
-export type * from './groupTypes.ts';
+export type * from './workers/types.ts';
 
 /** Options for `connect()`. */
 export interface Options {

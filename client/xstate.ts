@@ -11,8 +11,8 @@ import {
 } from 'xstate';
 import type { Logic } from './types.ts';
 
-export { taskOf, workflows } from './workflows.ts';
-export type * from './workflowTypes.ts';
+export type * from './workflows/types.ts';
+export { taskOf, workflows } from './workflows/workflows.ts';
 
 /**
  * Turns an XState machine into the logic of a replica, for `log.state(stream, fromMachine(machine))`. Only `assign` and `raise`

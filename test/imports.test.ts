@@ -72,14 +72,11 @@ const rules: readonly Rule[] = [
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
   { of: 'http/', may: ['http/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
-  { of: 'client/nodeSocket.ts', may: ['client/', 'ws'] },
+  { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
-  { of: 'client/lendRequire.ts', may: ['node:module'] },
+  { of: 'client/runtime/lendRequire.ts', may: ['node:module'] },
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
-  ...['s', 'Checks', 'Fold', 'Types', 'Worker'].map((part) => ({
-    of: `client/workflow${part}.ts`,
-    may: ['client/', 'xstate'],
-  })),
+  { of: 'client/workflows/', may: ['client/', 'xstate'] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
@@ -165,7 +162,19 @@ const promises: readonly (readonly [name: string, pattern: RegExp])[] = [
 /** Promises are allowed only in the facade's type, its implementation, and the node's shutdown. */
 const mayPromise = new Set(['actors/facade.ts', 'actors/nodeFacade.ts', 'actors/node.ts']);
 
+/** The library may use these only in its port (client/runtime/runtime.ts). */
+const ambientInClient: readonly (readonly [name: string, pattern: RegExp])[] = [
+  ['the clock', /\bDate\s*\.\s*now\b|\bnew\s+Date\s*\(\s*\)|(?<![.\w])performance\s*\./],
+  ['global randomness', /\bMath\s*\.\s*random\b|(?<![.\w])crypto\s*\./],
+  ['a global timer', /\bset(?:Timeout|Interval|Immediate)\b|\bAbortSignal\s*\.\s*timeout\b/],
+  ['fetch', /(?<![.\w#]|typeof )fetch\b(?!\??:)/],
+];
+
 function forbiddenWords(file: string, source: string): string[] {
+  if (file.startsWith('client/') && file !== 'client/runtime/runtime.ts')
+    return ambientInClient.flatMap(([name, pattern]) =>
+      pattern.test(withoutText(source)) ? `${file} must not use ${name}` : [],
+    );
   if (!file.startsWith('actors/')) return [];
   const code = withoutText(source);
   const words = mayPromise.has(file) ? ambient : [...ambient, ...promises];
@@ -207,7 +216,7 @@ Arrows('form no cycle, including type-only imports', () => {
   assert.equal(circlesIn(planted), ['b.ts > c/d.ts > b.ts']);
 });
 
-Arrows('leave actors free of global time, randomness and promises', () => {
+Arrows('leave actors and the library free of global time and randomness, and actors free of promises', () => {
   assert.equal(
     sources.flatMap(({ file, text }) => forbiddenWords(file, text)),
     [],
@@ -226,8 +235,8 @@ Arrows('that break the layering are reported with both file names', () => {
     ['http/server.ts', "import type { N } from '../actors/node.ts';", ['actors/node.ts']],
     ['http/server.ts', "import type { NodeFacade } from '../actors/facade.ts';", []],
     ['http/routes/deep.ts', "const s = await import('../../storage/fileDisk.ts');", ['storage/fileDisk.ts']],
-    ['client/reader.ts', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
-    ['client/replica.ts', "import { transition } from 'xstate';", ['xstate']],
+    ['client/messages/reader.ts', "import { x } from '../../http/messages/json.ts';", ['http/messages/json.ts']],
+    ['client/state/replica.ts', "import { transition } from 'xstate';", ['xstate']],
     ['storage/fileDisk.ts', "import type { F } from '../actors/facade.ts';", ['actors/facade.ts']],
     ['transport/links.ts', "import { x } from '../test/support/seededRandom.ts';", ['test/support/seededRandom.ts']],
     ['scripts/serve.ts', "import { x } from '../test/support/seededRandom.ts';", ['test/support/seededRandom.ts']],

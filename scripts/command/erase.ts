@@ -5,9 +5,9 @@
  */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/failure.ts';
-import { tooOld } from '../../client/streamCalls.ts';
-import { readStream } from '../../client/streamReader.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { tooOld } from '../../client/streams/calls.ts';
+import { readStream } from '../../client/streams/reader.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { quoted } from '../cluster/shell.ts';
 import { called } from './called.ts';

@@ -1,7 +1,7 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { objectIn } from '../../client/failure.ts';
-import { groupPathOf } from '../../client/groupCalls.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
 import { streamsError } from '../../http/groups/bodies.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';

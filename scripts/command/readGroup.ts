@@ -5,12 +5,14 @@
  * - The lease is renewed for as long as the reader is slow.
  * - After Ctrl-C or a failed write, the rest of the lease is given back. That does not count as a failure.
  */
+
 import { hostname } from 'node:os';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { GroupCalls, type Lease } from '../../client/groupCalls.ts';
 import { type GroupStatus, LogError } from '../../client/node.ts';
-import { envelopeOf } from '../../client/streamReader.ts';
-import { sleep, within } from '../../client/waiting.ts';
+import { standardRuntime as runtime } from '../../client/runtime/runtime.ts';
+import { sleep, within } from '../../client/runtime/waiting.ts';
+import { envelopeOf } from '../../client/streams/reader.ts';
+import { GroupCalls, type Lease } from '../../client/workers/groupCalls.ts';
 import type { Arguments } from '../arguments.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
@@ -42,7 +44,7 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
   // The calls are never abandoned: an acknowledgement goes on after Ctrl-C, or the messages would be printed again.
   const group = new GroupCalls(calls.source, name, signal, new AbortController().signal, follows);
   /** The client gives up if a proxy refuses at every address, as some do while no node is up. A follower waits that out. */
-  const patiently = async <T>(call: () => Promise<T>): Promise<T> => {
+  const throughOutages = async <T>(call: () => Promise<T>): Promise<T> => {
     for (;;) {
       try {
         return await call();
@@ -53,15 +55,15 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
     }
   };
   const worker = `read@${hostname()}:${process.pid}`;
-  const before = await patiently(() => calls.describeGroup(name, follows ? Number.POSITIVE_INFINITY : undefined));
+  const before = await throughOutages(() => calls.describeGroup(name, follows ? Number.POSITIVE_INFINITY : undefined));
   for (let count = 0; count < limit; signal.throwIfAborted()) {
-    const lease = await patiently(() => group.claim(worker, Math.min(leaseMessages, limit - count)));
+    const lease = await throughOutages(() => group.claim(worker, Math.min(leaseMessages, limit - count)));
     if (lease === undefined && !follows) return sayWhatIsLeft(await calls.describeGroup(name), before, context);
     if (lease === undefined) continue;
     const printed = await holding(group, lease, before.lease_ms, (lost) => print(lease, lost, context));
     count += printed;
     try {
-      await patiently(() => group.settle((lease.messages[printed - 1] ?? lease).receipt, []));
+      await throughOutages(() => group.settle((lease.messages[printed - 1] ?? lease).receipt, []));
     } catch (error) {
       if (!(error instanceof LogError) || error.code === 'GROUP_NOT_FOUND') throw error;
       const isLost = error.code === 'LEASE_LOST';
@@ -80,7 +82,7 @@ function holding<R>(
   work: (lost: AbortSignal) => Promise<R>,
 ): Promise<R> {
   const [lost, ended] = [new AbortController(), new AbortController()];
-  sleep(group.leaseMsOf(lease, leaseMs) / 3, ended.signal)
+  sleep(runtime, group.leaseMsOf(lease, leaseMs) / 3, ended.signal)
     .then(() => group.keepRenewing(lease, ended.signal, leaseMs))
     .catch((error) => lost.abort(error));
   return work(lost.signal).finally(() => ended.abort());
@@ -94,7 +96,7 @@ async function print({ messages }: Lease, lost: AbortSignal, context: CommandCon
   for (const message of messages) {
     if (signal.aborted || lost.aborted) break;
     const line = storedLine(envelopeOf<Stored>(message), context);
-    if (!(await within(Number.POSITIVE_INFINITY, out.sayNow(line), signal))) break;
+    if (!(await within(runtime, Number.POSITIVE_INFINITY, out.sayNow(line), signal))) break;
     printed++;
   }
   return printed;

@@ -1,7 +1,7 @@
 /** `distributed-log read --stream NAME`. */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import type { StreamSource } from '../../client/streamCalls.ts';
-import { readStream } from '../../client/streamReader.ts';
+import type { StreamSource } from '../../client/streams/calls.ts';
+import { readStream } from '../../client/streams/reader.ts';
 import { parseOffset } from '../../http/request/offsets.ts';
 import { aTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../arguments.ts';

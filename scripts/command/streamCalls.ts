@@ -4,10 +4,11 @@
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
 import { randomUUID } from 'node:crypto';
+import { Attempts } from '../../client/connection/attempts.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import type { Call } from '../../client/connection/nodes.ts';
+import type { Reply } from '../../client/connection/request.ts';
 import { InvalidAnswer } from '../../client/errors.ts';
-import { objectIn } from '../../client/failure.ts';
-import { groupPathOf } from '../../client/groupCalls.ts';
-import { askLines, listings } from '../../client/listings.ts';
 import {
   type DeadLetter,
   type GroupStatus,
@@ -15,13 +16,12 @@ import {
   type ListedStream,
   LogError,
 } from '../../client/node.ts';
-import type { Call } from '../../client/nodes.ts';
 import { rawSource } from '../../client/raw.ts';
-import type { Reply } from '../../client/request.ts';
-import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../client/streamCalls.ts';
-import { readPages } from '../../client/streamReader.ts';
-import { Attempts } from '../../client/tries.ts';
-import { onAbort } from '../../client/waiting.ts';
+import { onAbort } from '../../client/runtime/waiting.ts';
+import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../client/streams/calls.ts';
+import { askLines, listings } from '../../client/streams/listings.ts';
+import { readPages } from '../../client/streams/reader.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';

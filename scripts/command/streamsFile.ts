@@ -11,7 +11,7 @@
  * whose oldest messages were truncated has `"truncated":true`.
  */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/failure.ts';
+import { objectIn } from '../../client/connection/failure.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { timersIn } from '../../http/request/timers.ts';
 import { isJson } from '../../http/streams/values.ts';

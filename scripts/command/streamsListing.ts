@@ -1,5 +1,5 @@
 /** The listing that a backup works from: all streams and their timers at one commit. It can take a gigabyte, so it stays on disk. */
-import { objectIn } from '../../client/failure.ts';
+import { objectIn } from '../../client/connection/failure.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { linesOf, type Reading } from './inputs.ts';

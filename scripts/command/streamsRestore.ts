@@ -14,10 +14,10 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { maxStreamsInWrite } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/failure.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import type { Call } from '../../client/connection/nodes.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
-import type { Call } from '../../client/nodes.ts';
-import { pathOf } from '../../client/streamCalls.ts';
+import { pathOf } from '../../client/streams/calls.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';

@@ -1,19 +1,12 @@
 /** A client whose WebSockets come from the test. */
 
-import { type Connect, connectBy } from '../../client/connect.ts';
-import { consumeAs } from '../../client/consumer.ts';
-import { groupOf } from '../../client/group.ts';
-import { lifetime } from '../../client/lifetime.ts';
-import { listings } from '../../client/listings.ts';
-import { serverTransport } from '../../client/request.ts';
-import type { OpenSocket, Socket } from '../../client/webSocket.ts';
+import type { Connect } from '../../client/connect.ts';
+import { connectIn } from '../../client/full.ts';
+import { standardRuntime } from '../../client/runtime/runtime.ts';
+import type { OpenSocket, Socket } from '../../client/runtime/webSocket.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
-  connectBy({
-    openSocket,
-    transport: serverTransport,
-    full: { ...listings, ...lifetime, group: groupOf, consume: consumeAs(() => 'test') },
-  });
+  connectIn({ ...standardRuntime, openSocket }, () => 'test');
 
 /** A socket that is already open. `on` is called for each frame, with its number on this connection. */
 export function aSocket(on: (frame: number, socket: { answer(n: number, count: number): void; end(): void }) => void) {

@@ -9,7 +9,7 @@ import { run } from '../command/running.ts';
 import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
-import { account, ones } from './replicas.ts';
+import { account, ones } from './state/replicas.ts';
 
 const Releases = suite('client: at earlier releases');
 

@@ -1,8 +1,8 @@
 /** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { Lease } from '../../client/groupCalls.ts';
 import type { GroupStatus } from '../../client/node.ts';
+import type { Lease } from '../../client/workers/groupCalls.ts';
 import { slow } from '../support/seeds.ts';
 import { pause, untilTrue } from '../support/waiting.ts';
 import { advanceUntil } from './localNode.ts';

@@ -2,7 +2,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { pathOf } from '../../client/streamCalls.ts';
+import { pathOf } from '../../client/streams/calls.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { largeSegments } from './localNode.ts';
 import { behindProxy } from './proxy.ts';

@@ -18,7 +18,13 @@ const files = [
     'http/messages/appendUpgrade',
     'http/messages/appendLimits',
   ],
-  ...['transport/peerTls', 'transport/webSocketFrames', 'storage/fileDisk', 'client/appendFrom', 'scripts/node/logger'],
+  ...[
+    'transport/peerTls',
+    'transport/webSocketFrames',
+    'storage/fileDisk',
+    'client/messages/appendFrom',
+    'scripts/node/logger',
+  ],
 ].map((name) => `test/${name}.`); // The tier follows the dot.
 
 const read = (name: string): string => readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8');

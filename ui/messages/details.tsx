@@ -1,6 +1,6 @@
 /** What is happening to a stream: the state of its workflow, what each group is doing with it, and its timers. */
 import type { GroupPosition, GroupSummary, ListedStream } from '../../client/types.ts';
-import type { StateRecord } from '../../client/workflowTypes.ts';
+import type { StateRecord } from '../../client/workflows/types.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Outcome } from '../consumers/actions.tsx';

@@ -1,0 +1,71 @@
+/** What a try that failed means: its error, what became of a write, and whether another try can help. */
+import { InvalidAnswer, LogError } from '../errors.ts';
+import type { Reply } from './request.ts';
+
+export interface Failure {
+  readonly error: LogError;
+  /** Who may still succeed: any address, only the other addresses, or none. */
+  readonly retry: 'anywhere' | 'elsewhere' | 'never';
+  /** How long the node asks the client to wait. */
+  readonly waitMs: number;
+}
+
+/** These say that the address is wrong or its node is too old, not that the call is. UNREACHABLE is a proxy's refusal. */
+const addressCodes = ['HTTPS_REQUIRED', 'REDIRECTED', 'FOREIGN_HOST', 'UNKNOWN_PARAMETER', 'UNREACHABLE'];
+const retryAfterRefusal = ({ code }: LogError): Failure['retry'] =>
+  addressCodes.includes(code) ? 'elsewhere' : 'never';
+
+/** The JSON object in a text; empty if there is none, as in a proxy's error page. */
+export function objectIn(text: string): ReturnType<typeof JSON.parse> {
+  try {
+    return Object(JSON.parse(text));
+  } catch {
+    return {};
+  }
+}
+
+/** An error answer from a node or a proxy. */
+export async function failureOfAnswer(response: Reply): Promise<Failure> {
+  const { status, statusText, headers } = response;
+  const said: Record<string, unknown> = objectIn(await response.text());
+  const { code, outcome, hint, detail, stream, tail, retry_after_ms: retryAfterMs, first_id: firstId } = said;
+  const isOurs = typeof code === 'string';
+  const message = isOurs ? `${said.error}${detail === undefined ? '' : `: ${detail}`}` : `HTTP ${status} ${statusText}`;
+  const willPass = status >= 500 || status === 408 || status === 429;
+  const error = new LogError(isOurs ? code : 'UNREACHABLE', message.trim(), {
+    outcome: outcome === 'not_done' || outcome === 'unknown' ? outcome : willPass ? 'unknown' : 'not_done',
+    hint: typeof hint === 'string' ? hint : undefined,
+    firstId: typeof firstId === 'number' ? firstId : undefined,
+    lastId: typeof said.last_id === 'number' ? said.last_id : undefined,
+    stream: typeof stream === 'string' ? stream : undefined,
+    tail: typeof tail === 'string' ? tail : undefined,
+  });
+  return {
+    error,
+    retry: willPass ? 'anywhere' : retryAfterRefusal(error),
+    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after')) * 1000 || 0,
+  };
+}
+
+/** A try that threw. `isAccepted`: a node's headers had already announced success. `lateAfterMs`: the try timed out. */
+export function failureOfThrow(
+  cause: unknown,
+  isAccepted: boolean,
+  lateAfterMs: number | undefined,
+  neverSent: RegExp | undefined,
+): Failure {
+  if (cause instanceof LogError) return { error: cause, retry: retryAfterRefusal(cause), waitMs: 0 };
+  const isDone = isAccepted && !(cause instanceof InvalidAnswer);
+  // fetch wraps the error that says what happened.
+  const reason = Object(cause).cause ?? cause;
+  const { code, message } = Object(reason);
+  const details = {
+    outcome: isDone ? 'done' : neverSent?.test(code ?? message) ? 'not_done' : 'unknown',
+    cause,
+  } as const;
+  const error =
+    lateAfterMs === undefined
+      ? new LogError('UNREACHABLE', message || String(code ?? reason), details)
+      : new LogError('TIMEOUT', `no answer within ${lateAfterMs} ms`, details);
+  return { error, retry: 'anywhere', waitMs: 0 };
+}

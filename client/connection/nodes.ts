@@ -1,0 +1,321 @@
+/**
+ * Node selection, retries and failover.
+ *
+ * - A call is tried at one node after another until it succeeds, fails permanently, or times out.
+ * - The next node is the one with the fewest failures in the last minute. Ties go to the fastest in the initial health check.
+ * - An idle client has no timers running.
+ */
+
+import { InvalidAnswer } from '../errors.ts';
+import {
+  firstTryMs,
+  healthFreshMs,
+  maxNoticed,
+  networkAllowanceMs,
+  pauseMsMax,
+  pauseMsMin,
+  rememberMs,
+  shortestTryMs,
+} from '../limits.ts';
+import { type Runtime, randomName } from '../runtime/runtime.ts';
+import { onAbort, type Signal, sleep, within } from '../runtime/waiting.ts';
+import type { Options } from '../types.ts';
+import type { Attempts } from './attempts.ts';
+import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
+import type { Reply, Transport } from './request.ts';
+import { SessionPosition } from './sessionPosition.ts';
+import type { Cancel, Sockets } from './sockets.ts';
+
+export interface Call {
+  readonly path: string;
+  readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+}
+
+export interface RetriedCall<R, Res = Response> {
+  /** Builds the request for an attempt that may take `tryMs`. */
+  call(tryMs: number): Call;
+  /** Extracts the result from a successful response. If this throws, it counts as a failure of the node. */
+  read(answer: Answer<Res>): Promise<R>;
+  /** Runs while an attempt waits for its response. If this rejects, it counts as a failure of the node. */
+  watch?(url: string, ready: Promise<true>): unknown;
+  readonly memory: SessionPosition;
+  /** The deadline. It uses the wall clock, so that time during which the machine was suspended counts too. */
+  readonly until: number;
+  readonly signal?: Signal | undefined;
+  readonly tries: Attempts;
+  readonly firstTryMs?: number | undefined;
+  /** A status that nodes send without the Lamport-Time by which their answers are told from a proxy's. */
+  readonly bareStatus?: number | undefined;
+  /** The address to try first, whatever its record. */
+  readonly firstUrl?: string | undefined;
+}
+
+export interface Answer<Res = Response> {
+  readonly url: string;
+  readonly response: Res;
+  /** Aborts the request, even while its body is being read. */
+  readonly stop: AbortController;
+}
+
+export interface Health {
+  /** The status of /health, or 0 if no answer came. */
+  readonly status: number;
+  /** The Lamport time of the node's newest message, or 0 if it does not say. */
+  readonly lamport: number;
+}
+
+interface Node {
+  readonly url: string;
+  /** Measured once, by the initial health check. */
+  roundTripMs: number;
+  readonly failedAt: number[];
+}
+
+export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
+
+export class Nodes {
+  readonly runtime: Runtime;
+  readonly urls: readonly string[];
+  readonly #nodes: readonly Node[];
+  readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
+  readonly #options: Options;
+  readonly #transport: Transport;
+  readonly #sockets: Sockets | undefined;
+  #keyPrefix: string | undefined;
+  #keys = 0;
+  readonly #noticed = new Set<string>();
+  #met: Promise<void> | undefined;
+  #haveMet = false;
+  #token: string | undefined;
+
+  constructor(
+    urls: readonly string[],
+    options: Options,
+    { runtime, transport }: { readonly runtime: Runtime; readonly transport: Transport },
+    sockets?: Sockets,
+  ) {
+    this.runtime = runtime;
+    this.#sockets = sockets;
+    this.#transport = transport;
+    this.urls = [...new Set(urls.map(baseOf))];
+    this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
+    if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
+    this.#options = options;
+  }
+
+  /** Keys are numbered, because nodes need less memory for those than for random ones. */
+  newKey(): string {
+    this.#keyPrefix ??= randomName(this.runtime);
+    return `${this.#keyPrefix}:${++this.#keys}`;
+  }
+  closeSockets(): void {
+    this.#sockets?.close();
+  }
+
+  /** With `maySocket`, the call goes over the node's socket if it has one. */
+  ask<R>(question: RetriedCall<R>): Promise<R>;
+  ask<R>(question: RetriedCall<R, Reply>, maySocket: boolean): Promise<R>;
+  async ask<R>(question: RetriedCall<R, never>, maySocket = false): Promise<R> {
+    const { signal, until, tries } = question;
+    const tried = new Set<string>();
+    let refusing: Set<string> | undefined;
+    let round = 0;
+    let waitMs = 0;
+    let isTokenNew = false;
+    for (;;) {
+      if (!this.#haveMet) await this.#untilMet(until - this.runtime.now(), signal);
+      const node = this.#best(tried, question.firstUrl);
+      if (signal?.aborted) throw tries.aborted(signal.reason);
+      const leftMs = until - this.runtime.now();
+      // Skip a last attempt that has too little time: it would make the outcome unknown. Timers may also fire 1 ms early.
+      if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
+      const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
+      tries.begin();
+      const result = await this.#try(node, question, Math.ceil(tryMs), maySocket);
+      if ('value' in result) return result.value;
+      const { error, retry } = result;
+      tries.note(node.url, error);
+      if (signal?.aborted) throw tries.aborted(signal.reason);
+      if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
+        isTokenNew = true;
+        this.forgetToken();
+        continue;
+      }
+      if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
+      if (retry === 'never' || refusing?.size === this.#nodes.length) throw tries.refused(error);
+      this.failed(node.url, error);
+      tried.add(node.url);
+      waitMs = Math.max(waitMs, result.waitMs);
+      if (tried.size < this.#nodes.length) continue;
+      await this.pause(round++, signal, Math.min(waitMs, until - this.runtime.now()));
+      tried.clear();
+      waitMs = 0;
+    }
+  }
+
+  /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
+  async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
+    await this.#untilMet(maxWaitMs, signal);
+    return this.#best(tried).url;
+  }
+  async headersFor(memory: SessionPosition): Promise<Record<string, string>> {
+    await this.#tokenNow();
+    return this.#headersWith(memory);
+  }
+  #headersWith(memory: SessionPosition, more?: Call['headers']): Record<string, string> {
+    const headers = Object.assign(memory.headers, more);
+    if (this.#token !== undefined) headers.Authorization = `Bearer ${this.#token}`;
+    return headers;
+  }
+  /** Drops a rejected token, so that an `auth` function is called again. */
+  forgetToken(): void {
+    this.#token = undefined;
+  }
+
+  /** Never rejects. */
+  health(url: string): Promise<Health> {
+    const known = this.#health.get(url);
+    if (known && this.runtime.monotonicNow() - known.askedAt < healthFreshMs) return known.answer;
+    const stop = new AbortController();
+    const cancelTimer = this.runtime.setTimer(firstTryMs, () => stop.abort(), true);
+    const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
+      .then(async (response) => {
+        await response.text(); // Reading the body keeps the connection for the next request.
+        return { status: response.status, lamport: Number(response.headers.get('lamport-time')) };
+      })
+      .catch(() => ({ status: 0, lamport: 0 }))
+      .finally(cancelTimer);
+    this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
+    return answer;
+  }
+
+  /** Records a failure against a node and reports it to `notice`. */
+  failed(url: string, why: Error): void {
+    this.#nodes.find((node) => node.url === url)?.failedAt.push(this.runtime.now());
+    this.notice(`${url}: ${why.message}`, why);
+  }
+  notice(text: string, error: unknown): void {
+    this.#options.notice?.(text, error);
+  }
+
+  noticeOnce(text: string): void {
+    if (this.#noticed.has(text)) return;
+    if (this.#noticed.size === maxNoticed) this.#noticed.clear();
+    this.#noticed.add(text);
+    this.notice(text, new Error(text));
+  }
+
+  /** Waits with exponential backoff. Jitter keeps clients from retrying in step. */
+  pause(failures: number, signal?: Signal, atLeastMs = 0): Promise<void> {
+    const ms = Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
+    return sleep(this.runtime, Math.max(ms, atLeastMs), signal);
+  }
+
+  #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
+    this.#met ??= this.#meet();
+    return within(this.runtime, ms, this.#met, signal);
+  }
+
+  #best(tried: ReadonlySet<string>, firstUrl?: string): Node {
+    const since = this.runtime.now() - rememberMs;
+    for (const { failedAt } of this.#nodes) while ((failedAt[0] ?? Infinity) <= since) failedAt.shift();
+    const priority = ({ url }: Node): number => (tried.has(url) ? 2 : url === firstUrl ? 0 : 1);
+    const order = (a: Node, b: Node): number =>
+      priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.roundTripMs - b.roundTripMs;
+    return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
+  }
+
+  /** Waits until one node is healthy, or all have answered. */
+  async #meet(): Promise<void> {
+    const beganAt = this.runtime.monotonicNow();
+    const meet = async (node: Node): Promise<void> => {
+      const { status } = await this.health(node.url);
+      // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
+      if (status === 200 || status >= 500) node.roundTripMs = this.runtime.monotonicNow() - beganAt;
+      if (status === 200) return;
+      node.failedAt.push(this.runtime.now());
+      throw node;
+    };
+    if (this.#nodes.length > 1) await Promise.any(this.#nodes.map(meet)).catch(() => {});
+    this.#haveMet = true;
+  }
+
+  async #try<R>(
+    { url }: Node,
+    question: RetriedCall<R, never>,
+    tryMs: number,
+    maySocket: boolean,
+  ): Promise<{ readonly value: R } | Failure> {
+    const { memory, signal } = question;
+    const call = question.call(tryMs);
+    const stop = new AbortController();
+    let cancel: Cancel | undefined;
+    let isLate = false;
+    const end = (): void => {
+      stop.abort(signal?.reason);
+      cancel?.(isLate);
+    };
+    const unsubscribe = onAbort(signal, end);
+    const cancelTimer = this.runtime.setTimer(tryMs + networkAllowanceMs, () => {
+      isLate = true;
+      end();
+    });
+    let isAccepted = false;
+    try {
+      if (this.#token === undefined && this.#options.auth !== undefined) {
+        await this.#tokenNow();
+        stop.signal.throwIfAborted();
+      }
+      const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
+      const { path, body, method = body === undefined ? 'GET' : 'POST' } = call;
+      let coming: Promise<Reply>;
+      if (maySocket && this.#sockets) {
+        const headers = this.#headersWith(memory, call.headers);
+        [coming, cancel] = this.#sockets.send(url, { method, path, headers, body: `${body ?? ''}` }, overHttp);
+      } else coming = overHttp();
+      const ready = (): true => true;
+      if (question.watch) await question.watch(url, coming.then(ready, ready));
+      const response = await coming;
+      if (!response.ok) return await failureOfAnswer(response);
+      if (response.status !== question.bareStatus && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
+        throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
+      isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
+      memory.noteAnswer(response.headers);
+      return { value: await question.read({ url, response: response as never, stop }) };
+    } catch (error) {
+      end();
+      return failureOfThrow(error, isAccepted, isLate ? tryMs : undefined, this.#transport.neverSent);
+    } finally {
+      cancelTimer();
+      unsubscribe();
+    }
+  }
+
+  async #tokenNow(): Promise<string | undefined> {
+    const { auth } = this.#options;
+    this.#token ??= typeof auth === 'function' ? await auth() : auth;
+    return this.#token;
+  }
+
+  async #fetch(url: string, call: Call, memory: SessionPosition, signal: AbortSignal): Promise<Response> {
+    const headers = { ...(await this.headersFor(memory)), ...call.headers };
+    return this.#transport.request(this.#options.fetch ?? this.runtime.fetch, url + call.path, {
+      ...call,
+      headers,
+      signal,
+    });
+  }
+}
+
+function baseOf(text: string): string {
+  const { location } = globalThis as { readonly location?: { readonly href: string } };
+  const here = location?.href;
+  const url = URL.canParse(text, here) ? new URL(text, here) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol))
+    throw new TypeError(`${JSON.stringify(text)} is not a node URL, such as http://127.0.0.1:8001`);
+  if (url.username !== '' || url.password !== '')
+    throw new TypeError(`${url.host}: the URL must not have credentials; pass the token as auth`);
+  return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
+}

@@ -1,0 +1,49 @@
+/**
+ * A session's position: the log's id and the highest Lamport time that the session has read or written. Every request carries it,
+ * which gives read-your-writes and monotonic reads at any node.
+ */
+import { LogError } from '../errors.ts';
+import type { ReplyHeaders } from './request.ts';
+
+/** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */
+const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
+
+export class SessionPosition {
+  #logId: string | undefined;
+  #lamport = 0;
+
+  constructor(bookmark = '') {
+    if (bookmark === '') return;
+    const [, logId, lamport] = pattern.exec(bookmark) ?? [];
+    if (logId === undefined) throw new TypeError(`${JSON.stringify(bookmark)} is not a session bookmark`);
+    this.#logId = logId || undefined;
+    this.#lamport = Number(lamport);
+  }
+
+  get lamport(): number {
+    return this.#lamport;
+  }
+  /** Empty until the first response arrives. */
+  get bookmark(): string {
+    return this.#logId === undefined && this.#lamport === 0 ? '' : `${this.#logId ?? ''}@${this.#lamport}`;
+  }
+  get headers(): Record<string, string> {
+    const headers: Record<string, string> = {};
+    if (this.#logId !== undefined) headers['Log-Id'] = this.#logId;
+    if (this.#lamport > 0) headers['Lamport-Time'] = String(this.#lamport);
+    return headers;
+  }
+
+  noteAnswer(headers: ReplyHeaders): void {
+    const logId = headers.get('log-id');
+    if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
+      throw new LogError('LOG_REPLACED', 'the log was replaced', {
+        hint: 'Read it from the start in a new session.',
+      });
+    this.#logId ??= logId ?? undefined;
+    this.noteTime(Number(headers.get('lamport-time')));
+  }
+  noteTime(lamport: number): void {
+    if (lamport > this.#lamport) this.#lamport = lamport;
+  }
+}

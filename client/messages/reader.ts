@@ -1,0 +1,232 @@
+/**
+ * Implements `read()` and `follow()`: delivers messages in order, exactly once, from whichever node responds.
+ *
+ * - A reader accepts only the next id. It skips duplicates, and leaves a node that omits a message.
+ * - A reader fetches only as fast as the caller's loop consumes (backpressure). If the node hangs up meanwhile, it reconnects.
+ * - A reader leaves a node that has stopped delivering (watchdog.ts). If a proxy buffers a live tail, it reads a list instead.
+ * - The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
+ *   as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
+ */
+
+import { Attempts } from '../connection/attempts.ts';
+import type { Answer, Nodes } from '../connection/nodes.ts';
+import type { SessionPosition } from '../connection/sessionPosition.ts';
+import { Watchdog } from '../connection/watchdog.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
+import { firstLineMs, firstReadTryMs } from '../limits.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { onAbort, within } from '../runtime/waiting.ts';
+import type { Codec, Message, ReadOptions } from '../types.ts';
+import { iterate } from './iteration.ts';
+import { Lines } from './lines.ts';
+import { checkedMessage, parseLines, Received, type WireMessage } from './message.ts';
+
+export interface Source<T> {
+  readonly runtime: Runtime;
+  readonly nodes: Nodes;
+  readonly memory: SessionPosition;
+  readonly codec: Codec<T>;
+  readonly timeoutMs: number;
+  /** Aborts when the client closes. Then `follow()` ends, and an unfinished `read()` fails. */
+  readonly closing: AbortSignal;
+}
+
+export class Reader<T> {
+  readonly #source: Source<T>;
+  readonly #options: ReadOptions;
+  readonly #follows: boolean;
+  /** The id of the last message received. Before the first one, it is the id to start after, if that is known. */
+  #at: number | undefined;
+  #last: number | undefined;
+  #left: number;
+  /** Where `read()` ends, by the headers of its first list. Nodes before 0.8.0 send no Last-Id. */
+  #end: { readonly id: number; readonly lamport: number } | undefined;
+  /** The Lamport time of the last message. */
+  #lamport = 0;
+  #isLinearizable: boolean;
+  /** The number of failures since the last message. */
+  #failures = 0;
+  #lines: Lines | undefined;
+  /** Set when the node skipped an id. It is thrown once the messages before the gap have been delivered. */
+  #gap: Error | undefined;
+  readonly #ended = new AbortController();
+  readonly #watchdog: Watchdog;
+
+  constructor(source: Source<T>, options: ReadOptions, follows: boolean) {
+    const { after, last, limit = Infinity, linearizable = false } = options;
+    if (last !== undefined && after !== undefined) throw new TypeError('use `after` or `last`, not both');
+    if (Number.isNaN(limit)) throw new TypeError('`limit` must be a number');
+    this.#source = source;
+    this.#watchdog = new Watchdog(source.nodes);
+    this.#options = options;
+    this.#follows = follows;
+    this.#at = after;
+    this.#last = last;
+    this.#left = limit;
+    this.#isLinearizable = linearizable;
+  }
+
+  messages(): AsyncIterable<Message<T>> {
+    const { memory, codec, closing } = this.#source;
+    onAbort(this.#ended.signal, () => this.#lines?.stop());
+    return iterate({
+      next: () => this.#next(),
+      made: (message) => {
+        memory.noteTime(message.lamport_timestamp);
+        return new Received(message, codec);
+      },
+      isComplete: () => this.#isComplete,
+      ended: this.#ended,
+      follows: this.#follows,
+      signal: this.#options.signal,
+      closing,
+    });
+  }
+
+  get #isComplete(): boolean {
+    return this.#left <= 0 || (this.#end !== undefined && (this.#at ?? 0) >= this.#end.id);
+  }
+
+  /** The next messages, from whichever node has them; undefined at the end. */
+  async #next(): Promise<readonly WireMessage[] | undefined> {
+    const { nodes } = this.#source;
+    const { signal } = this.#ended;
+    const beganAt = this.#source.runtime.now();
+    const tries = new Attempts('read');
+    while (!this.#isComplete && !signal.aborted) {
+      try {
+        if (this.#gap) throw this.#gap;
+        if (this.#lines === undefined) {
+          this.#lines = await this.#open(beganAt, tries);
+          continue;
+        }
+        // A tail has a deadline only while it is being opened, and newer messages do not concern a list.
+        if (this.#follows) await this.#watchdog.wait(this.#lines, Math.max(this.#lamport, this.#lines.lamport));
+        else await this.#watchdog.wait(this.#lines, Infinity, this.#timeoutMs);
+        const lines = await this.#lines.next();
+        if (signal.aborted) break;
+        if (lines !== undefined) {
+          const taken = this.#taken(lines);
+          if (taken.length > 0) return taken;
+          continue;
+        }
+        if (this.#follows) this.#failures++;
+        else if (await this.#wasListComplete(beganAt)) this.#left = 0;
+        else throw new Error('the list ended before its last message');
+      } catch (error) {
+        if (signal.aborted) return undefined;
+        if (error instanceof LogError || this.#lines === undefined) throw error;
+        nodes.failed(this.#lines.url, error as Error);
+        tries.note(this.#lines.url, new LogError('TIMEOUT', (error as Error).message, { cause: error }));
+        this.#failures++;
+      }
+      this.#lines?.stop();
+      this.#lines = undefined;
+      this.#gap = undefined;
+      if (this.#failures > 1 && !this.#isComplete) await nodes.pause(this.#failures, signal);
+    }
+    this.#lines?.stop(); // The lines may have been opened just as the reader ended.
+    return undefined;
+  }
+
+  /**
+   * Decides whether a list without Last-Id was complete. Its Lamport-Time is at least that of its last message, so a reader that
+   * has reached this time has everything. Otherwise the list was complete only if no message follows.
+   */
+  async #wasListComplete(beganAt: number): Promise<boolean> {
+    if (this.#end?.id !== Infinity) return false;
+    return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, beganAt)) === undefined;
+  }
+
+  /** The first message at this place, if there is one. It comes as a JSON array, which does not parse when it is cut off. */
+  #peek(place: string, wantedAt: number): Promise<WireMessage | undefined> {
+    return this.#ask(wantedAt, new Attempts('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
+      const list: unknown = await response.json();
+      if (!Array.isArray(list)) throw new InvalidAnswer('a list of messages');
+      return list.map(checkedMessage)[0];
+    });
+  }
+
+  /** Returns the messages in these lines that continue the sequence. Skips duplicates and stops at a gap. */
+  #taken(lines: string): readonly WireMessage[] {
+    const taken: WireMessage[] = [];
+    for (const found of parseLines(lines)) {
+      if (typeof found === 'number') this.#at ??= found;
+      if (typeof found === 'number' || this.#isComplete) continue;
+      this.#at ??= found.id - 1;
+      if (found.id <= this.#at) continue;
+      if (found.id > this.#at + 1) {
+        this.#gap = new Error(`message ${this.#at + 1} is missing before ${found.id}`);
+        break;
+      }
+      this.#at = found.id;
+      this.#lamport = found.lamport_timestamp;
+      this.#left--;
+      taken.push(found);
+    }
+    if (taken.length > 0) {
+      this.#failures = 0;
+      this.#watchdog.noteProgress();
+    }
+    return taken;
+  }
+
+  get #timeoutMs(): number {
+    return this.#options.timeoutMs ?? (this.#follows ? Infinity : this.#source.timeoutMs);
+  }
+
+  /** Where the next request begins, as part of a query. */
+  get #place(): string {
+    if (this.#at !== undefined) return `&after=${this.#at}`;
+    return this.#last === undefined ? '' : `&last=${this.#last}`;
+  }
+
+  async #open(wantedAt: number, tries: Attempts, isTail = this.#follows): Promise<Lines> {
+    const place = this.#place;
+    // Nodes refuse a tail that has both `last` and `limit`.
+    const isLimited = this.#left < Infinity && !(isTail && place.startsWith('&last'));
+    const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;
+    let isHeldBack = false;
+    const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
+    const lines = await this.#ask(wantedAt, tries, query, type, async (answer) => {
+      const opened = new Lines(answer);
+      isHeldBack = isTail && !(await within(this.#source.runtime, firstLineMs, opened.ready, this.#ended.signal));
+      // A reader that has no position yet starts over, so it takes the new end too.
+      if (!this.#follows && (this.#end === undefined || this.#at === undefined))
+        this.#end = { id: Number(answer.response.headers.get('last-id') || Infinity), lamport: opened.lamport };
+      return opened;
+    });
+    this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
+    if (!isHeldBack || this.#ended.signal.aborted) return lines;
+    lines.stop();
+    const why = new Error('a proxy buffers live messages; reading a list instead');
+    this.#source.nodes.failed(lines.url, why);
+    if (this.#at === undefined && this.#last === 0) {
+      // A list of the last 0 messages is always empty, so the reader needs a position. An empty log is read from its start.
+      this.#at = (await this.#peek('&last=1', wantedAt))?.id;
+      this.#last = undefined;
+    }
+    return this.#open(wantedAt, tries, false);
+  }
+
+  #ask<R>(
+    wantedAt: number,
+    tries: Attempts,
+    query: string,
+    type: string,
+    read: (answer: Answer) => Promise<R>,
+  ): Promise<R> {
+    const { nodes, memory } = this.#source;
+    const consistency = this.#isLinearizable ? '&consistency=linearizable' : '';
+    return nodes.ask({
+      memory,
+      until: (this.#follows ? this.#source.runtime.now() : wantedAt) + this.#timeoutMs,
+      signal: this.#ended.signal,
+      tries,
+      firstTryMs: firstReadTryMs,
+      firstUrl: this.#watchdog.betterUrl,
+      call: (tryMs) => ({ path: `/messages?timeout=${tryMs}${query}${consistency}`, headers: { Accept: type } }),
+      read,
+    });
+  }
+}

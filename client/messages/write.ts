@@ -1,0 +1,87 @@
+/** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
+
+import type { Call, Nodes, RetriedCall } from '../connection/nodes.ts';
+import type { SessionPosition } from '../connection/sessionPosition.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
+import { maxJsonLength, maxMessageBytes } from '../limits.ts';
+import type { Position } from '../types.ts';
+
+export interface Batch {
+  readonly texts: readonly string[];
+  readonly jsons: readonly string[];
+  readonly key: string;
+}
+interface Write extends Pick<RetriedCall<unknown>, 'until' | 'signal' | 'tries'> {
+  /** Called before each attempt. */
+  readonly batch: () => Batch;
+  /** A Lamport time before the key's first use. Default: the session's current time. */
+  readonly since?: number | undefined;
+}
+
+export function write(
+  nodes: Nodes,
+  memory: SessionPosition,
+  { batch, until, signal, tries, since = memory.lamport }: Write,
+): Promise<readonly Position[]> {
+  let count = 0;
+  return nodes.ask({
+    memory,
+    until,
+    signal,
+    tries,
+    call: (tryMs) => {
+      const { texts, jsons, key } = batch();
+      count = texts.length;
+      const { path, headers, body } = requestOf(texts, jsons);
+      return { path: `${path}?timeout=${tryMs}`, headers: { ...headers, ...keyHeaders(key, since) }, body };
+    },
+    read: async ({ response }) => positionsIn(await response.json(), count),
+  });
+}
+
+/** `since` is the session's Lamport time before the first attempt. It lets a node tell a new key from one it has forgotten. */
+export const keyHeaders = (key: string, since: number): Record<string, string> =>
+  since > 0 ? { 'Idempotency-Key': key, 'Key-Since': String(since) } : { 'Idempotency-Key': key };
+
+/** A single message can be too large as JSON, where a control character takes six bytes, but it always fits as a form. */
+function requestOf(texts: readonly string[], jsons: readonly string[]): Call & { readonly body: string } {
+  const [text = ''] = texts;
+  if (texts.length > 1 || (jsons[0]?.length ?? 0) <= maxJsonLength)
+    return { path: '/messages', headers: { 'Content-Type': 'application/json' }, body: `[${jsons.join(',')}]` };
+  return {
+    path: '/',
+    headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
+    body: `message=${encodeURIComponent(withBomIfAmbiguous(text))}`,
+  };
+}
+
+/** Prepends a byte order mark if the node might otherwise mistake the text for another encoding. The mark is not stored. */
+export const withBomIfAmbiguous = (text: string): string =>
+  /[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text;
+
+/** The answer must give a position for each of the `count` messages that were sent. */
+function positionsIn(answer: unknown, count: number): readonly Position[] {
+  const messages: unknown[] = Object(answer).messages ?? [answer];
+  const positions = Array.from(
+    messages,
+    (one): Position => ({ id: Object(one).id, lamport: Object(one).lamport_timestamp }),
+  );
+  if (positions.length === count && positions.every(isPosition)) return positions;
+  throw new InvalidAnswer('a confirmation of this write');
+}
+
+export const isPosition = ({ id, lamport }: Position): boolean =>
+  Number.isInteger(id) && id > 0 && Number.isInteger(lamport);
+
+export const byteLength = (text: string): number =>
+  /[^ -~]/.test(text) ? new TextEncoder().encode(text).length : text.length;
+
+/** Rejects a message that no node would accept, so that it cannot fail the other messages in the same request. */
+export function refusalOf(text: string): LogError | undefined {
+  const refused = (code: string, message: string): LogError => new LogError(code, message, { outcome: 'not_done' });
+  if (typeof text !== 'string')
+    return refused('MESSAGE_NOT_TEXT', `a message must be a string, not ${typeof text}; use a codec for other values`);
+  if (/\p{Cs}/u.test(text)) return refused('NOT_UTF8', 'the message has an unpaired surrogate');
+  if (text.length * 3 <= maxMessageBytes || byteLength(text) <= maxMessageBytes) return undefined;
+  return refused('MESSAGE_TOO_LARGE', 'the message is over 1 MiB of UTF-8');
+}

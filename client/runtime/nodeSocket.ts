@@ -1,0 +1,40 @@
+/**
+ * The WebSocket used on Node. It corks the socket so that frames sent in the same tick share one write. A system call per frame
+ * would cost more than everything else that the client does with the frame.
+ */
+import './lendRequire.ts'; // It must be evaluated just before ws.
+import { type ClientOptions, WebSocket } from 'ws';
+import { takeBackRequire } from './lendRequire.ts';
+import type { OpenSocket } from './webSocket.ts';
+
+takeBackRequire();
+
+/** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
+const maxHeld = 64;
+
+/** `options` can replace the way in which `ws` connects. */
+export const socketOpener =
+  (options?: ClientOptions): OpenSocket =>
+  (url, headers, isShared) => {
+    const webSocket = new WebSocket(url, { ...options, headers, perMessageDeflate: false, handshakeTimeout: 5_000 });
+    webSocket.once('upgrade', ({ socket }) => {
+      if (!socket) return; // Bun has its own `ws`, which does not hand over the socket.
+      // Each call has a timer that keeps the program alive, and the calls of a tick share a frame already.
+      if (isShared) return void socket.unref();
+      const send = webSocket.send.bind(webSocket);
+      let held = 0;
+      const letGo = (): void => {
+        if (held > 0) socket.uncork();
+        held = 0;
+      };
+      webSocket.send = (text: string): void => {
+        if (held++ === 0) {
+          socket.cork();
+          process.nextTick(letGo);
+        }
+        send(text);
+        if (held === maxHeld || socket.writableLength >= socket.writableHighWaterMark) letGo();
+      };
+    });
+    return webSocket;
+  };

@@ -1,0 +1,40 @@
+/**
+ * The library's one port. Time, randomness and connections enter only through it, so the simulator can run the real library from
+ * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
+ */
+import { type OpenSocket, openWebSocket } from './webSocket.ts';
+
+/** Each process has one runtime, which all its clients share. */
+export interface Runtime {
+  /** The wall clock, in milliseconds. Deadlines use it, so that time during which the machine was suspended counts too. */
+  now(): number;
+  /** A clock that never goes back, in milliseconds. It measures durations. */
+  monotonicNow(): number;
+  /** Calls back once after `ms`. Returns the function that cancels the timer. A background timer keeps no program alive. */
+  setTimer(ms: number, callback: () => void, isBackground?: boolean): () => void;
+  /** Returns a number in [0, 1) with 32 random bits. Idempotency keys are made of these, so they must be unpredictable. */
+  random(): number;
+  readonly fetch: typeof fetch;
+  readonly openSocket: OpenSocket;
+}
+
+export const standardRuntime: Runtime = {
+  now: () => Date.now(),
+  monotonicNow: () => performance.now(),
+  setTimer: (ms, callback, isBackground) => {
+    const timer = setTimeout(callback, ms);
+    if (isBackground) Object(timer).unref?.();
+    return () => clearTimeout(timer);
+  },
+  random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
+  fetch: (url, init) => fetch(url, init),
+  openSocket: openWebSocket,
+};
+
+/** Returns 32 random bits for each of `words`, as letters and digits. */
+export const randomName = (runtime: Runtime, words = 4): string =>
+  Array.from({ length: words }, () => Math.floor(runtime.random() * 2 ** 32).toString(36)).join('');
+
+/** A session has its runtime under this key, for the parts of the library that are built on the public API. */
+export const runtimeKey = Symbol();
+export const runtimeOf = (session: object): Runtime => Object(session)[runtimeKey] ?? standardRuntime;

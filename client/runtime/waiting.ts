@@ -1,0 +1,69 @@
+/** Waiting for time to pass or for a signal to abort. */
+import type { Runtime } from './runtime.ts';
+
+/** An `AbortController` and its signal in one. Making a real signal takes longer than all the rest of a call on a socket. */
+export class Stop {
+  aborted = false;
+  reason: unknown;
+  readonly callbacks = new Set<() => void>();
+
+  abort(reason?: unknown): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    this.reason = reason;
+    for (const callback of this.callbacks) callback();
+  }
+}
+export type Signal = AbortSignal | Stop;
+
+/** The callbacks for each signal. They share one listener, because Node warns when a signal has more than ten. */
+const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
+
+function runCallbacks(this: AbortSignal): void {
+  for (const callback of callbacksOf.get(this) ?? []) callback();
+}
+
+/** Calls back when the signal aborts, but not if it has aborted already. Returns the function that unsubscribes. */
+export function onAbort(signal: Signal | undefined, callback: () => void): () => void {
+  if (signal === undefined) return () => {};
+  if (signal instanceof Stop) {
+    signal.callbacks.add(callback);
+    return () => signal.callbacks.delete(callback);
+  }
+  const callbacks = callbacksOf.get(signal) ?? new Set();
+  callbacksOf.set(signal, callbacks);
+  if (callbacks.size === 0) signal.addEventListener('abort', runCallbacks);
+  callbacks.add(callback);
+  return () => {
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', runCallbacks);
+  };
+}
+
+/** Resolves early, and does not reject, when the signal aborts. */
+export const sleep = (runtime: Runtime, ms: number, signal?: Signal): Promise<void> =>
+  within(runtime, ms, new Promise<void>(() => {}), signal);
+
+/** The promise's value, or undefined if that takes too long or the signal aborts. No timer is left behind. */
+export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, signal?: Signal): Promise<R | undefined> {
+  return new Promise((resolve, reject) => {
+    const end = (): void => {
+      cancelTimer();
+      unsubscribe();
+      resolve(undefined); // This has no effect if the promise has settled first.
+    };
+    const cancelTimer = runtime.setTimer(Math.min(ms, 2 ** 31 - 1), end);
+    const unsubscribe = onAbort(signal, end);
+    if (signal?.aborted) end();
+    promise.then(resolve, reject).finally(end);
+  });
+}
+
+/** Calls back every `ms`. Returns the function that ends this. */
+export function repeat(runtime: Runtime, ms: number, callback: () => void): () => void {
+  const tick = (): void => {
+    cancelTimer = runtime.setTimer(ms, tick);
+    callback();
+  };
+  let cancelTimer = runtime.setTimer(ms, tick);
+  return () => cancelTimer();
+}

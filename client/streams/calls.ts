@@ -1,0 +1,164 @@
+/** The requests of named streams, and the writes: appending, truncating and deleting. Reading is in reader.ts. */
+import { json } from '../codec.ts';
+import { Attempts } from '../connection/attempts.ts';
+import type { RetriedCall } from '../connection/nodes.ts';
+import type { Reply } from '../connection/request.ts';
+import { InvalidAnswer, LogError, type Outcome } from '../errors.ts';
+import type { Source } from '../messages/reader.ts';
+import { keyHeaders } from '../messages/write.ts';
+import type { Busy } from '../messages/writer.ts';
+import { onAbort, Stop } from '../runtime/waiting.ts';
+import type { Append, AppendOptions, CallOptions, TruncateOptions } from '../types.ts';
+
+export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
+  readonly busy: Set<Busy>;
+}
+
+/** Offsets have a fixed width, so they compare as text. */
+export const isOffset = (text: unknown): text is string => /^\d{16}_\d{16}$/.test(text as string);
+
+/** The offset of a stream that has not been seen yet. It sorts before all others. */
+export const noOffset: string = '-1';
+
+/** Whether a conditional append failed because another append, or a deletion, came first. */
+export const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
+
+/** The 32-bit FNV-1a hash. Its results are stored in the log, so it must never change. */
+export const hashOf = (text: string): number =>
+  new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x0100_0193), 0x811c_9dc5) >>> 0;
+
+/** The node checks names, but it would never see these: a URL resolves `a/../b` to another stream. */
+export function pathOf(name: string): string {
+  if (/\/\.{0,2}\//.test(`/${name}/`)) throw new TypeError(`${JSON.stringify(name)} is not a stream name`);
+  return `/v1/stream/${encodeURIComponent(name).replaceAll('%2F', '/')}`;
+}
+
+/** How nodes of 0.8.0 refuse the fields that came later. */
+const newFieldRefusal = /base64, expected, keep$|"(?:retry_after_ms|permanent|max_backoff_ms)" is not a field/;
+
+export const tooOld = (outcome?: Outcome): LogError =>
+  new LogError('FORMAT_TOO_OLD', 'the node is too old: it has no streams, or lacks this feature', {
+    outcome,
+    hint: 'Update all nodes.',
+  });
+
+/** Nodes of older releases do not know all routes and fields. They get the code that newer nodes use until the cluster is upgraded. */
+export const ask = <R>(
+  { nodes, memory }: StreamSource,
+  question: Omit<RetriedCall<R, Reply>, 'memory'> & { readonly overHttp?: true },
+): Promise<R> =>
+  nodes.ask({ memory, ...question }, !question.overHttp).catch((error) => {
+    throw /^(NOT_FOUND|METHOD_NOT_ALLOWED)$/.test(error.code) || newFieldRefusal.test(error.message)
+      ? tooOld(error.outcome)
+      : error;
+  });
+
+/** Sends a write that `close()` waits for. */
+export function write<R>(
+  source: StreamSource,
+  { signal, timeoutMs = source.timeoutMs }: CallOptions,
+  question: Pick<RetriedCall<R, Reply>, 'call' | 'read'> & { readonly overHttp?: true },
+): Promise<R> {
+  const stop = new Stop();
+  const abandon = (reason: unknown): void => stop.abort(reason);
+  const unsubscribe = onAbort(signal, () => abandon(signal?.reason));
+  if (signal?.aborted) abandon(signal.reason);
+  const idle = ask(source, {
+    until: source.runtime.now() + timeoutMs,
+    signal: stop,
+    tries: new Attempts('write'),
+    ...question,
+  });
+  const busy = { idle, abandon };
+  source.busy.add(busy);
+  return idle.finally(() => {
+    source.busy.delete(busy);
+    unsubscribe();
+  });
+}
+
+export const jsonType = { 'Content-Type': 'application/json' };
+export const jsonHeaders = ({ nodes, memory }: StreamSource, key = nodes.newKey()): Record<string, string> =>
+  Object.assign(keyHeaders(key, memory.lamport), jsonType);
+
+export function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
+  const { length } = appends;
+  const body = `{${appendsJson(appends.map(encodeAppend))}}`;
+  const headers = jsonHeaders(source, options.key);
+  return write(source, options, {
+    call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body }),
+    read: async ({ response }) => {
+      const { offsets, not_kept: notKept } = Object(await response.json());
+      noticeNotKept(source, notKept);
+      if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
+      throw new InvalidAnswer('a confirmation of this write');
+    },
+  });
+}
+
+export function noticeNotKept({ nodes }: StreamSource, streams: readonly string[] = []): void {
+  for (const stream of streams)
+    nodes.noticeOnce(
+      `${stream} was created without keep, so retention can remove its messages; copy them to a kept stream`,
+    );
+}
+
+/** An append as JSON, in pieces, so that more values can be added to it. */
+export interface EncodedAppend {
+  /** The JSON up to the first value. */
+  readonly head: string;
+  readonly items: string[];
+  /** The members of `timers`, by name. */
+  readonly timers: Map<string, string> | undefined;
+}
+
+/** JSON would turn NaN and Infinity into null, which means no time to live. As text, the node refuses them. */
+export const forJson = <T>(seconds: T): T | string =>
+  seconds == null || Number.isFinite(seconds) ? seconds : `${seconds}`;
+
+export function encodeAppend({ stream, values = [], expected, keep, ttlSeconds, timers }: Append): EncodedAppend {
+  const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
+  const isBinary = base64.length > 0;
+  if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
+  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep, ttl_seconds: forJson(ttlSeconds) }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
+  // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
+  return { head, items: [...(isBinary ? base64 : values)].map(encode), timers: timers && encodeTimers(timers) };
+}
+
+const encodeTimers = (timers: NonNullable<Append['timers']>): Map<string, string> =>
+  new Map(
+    Object.entries(timers).map(([name, timer]) => {
+      // An invalid date or a NaN becomes null, which the node refuses.
+      const due = timer !== null && JSON.stringify({ at: timer.at, after_ms: timer.afterMs, value: 0 }).slice(0, -2);
+      return [name, `${JSON.stringify(name)}:${timer ? `${due}${encode(timer.value)}}` : null}`];
+    }),
+  );
+const { encode } = json();
+
+export const appendsJson = (appends: readonly EncodedAppend[]): string =>
+  `"appends":[${appends.map(({ head, items, timers }) => `${head}${items}]${timers?.size ? `,"timers":{${[...timers.values()]}}` : ''}}`)}]`;
+
+const base64Of = (bytes: Uint8Array): string => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
+
+export function deleteStream(source: StreamSource, name: string, options: CallOptions): Promise<void> {
+  const path = pathOf(name);
+  const headers = keyHeaders(source.nodes.newKey(), source.memory.lamport);
+  return write(source, options, {
+    call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'DELETE', headers, body: '' }),
+    read: confirmed,
+  });
+}
+
+/** Sockets do not carry this call. A repeat changes nothing, unless `before` is `now`. */
+export function truncateStream(source: StreamSource, stream: string, options: TruncateOptions): Promise<void> {
+  const body = JSON.stringify({ stream, before: options.before });
+  return write(source, options, {
+    overHttp: true,
+    call: (tryMs) => ({ path: `/v1/truncate?timeout=${tryMs}`, headers: jsonType, body }),
+    read: confirmed,
+  });
+}
+
+export async function confirmed({ response }: { readonly response: Reply }): Promise<void> {
+  if (response.status !== 204) throw new InvalidAnswer('a confirmation of this write');
+}

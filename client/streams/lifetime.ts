@@ -1,0 +1,64 @@
+/** Changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
+
+import { Attempts } from '../connection/attempts.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
+import type { ConfigureOptions, DeleteOptions } from '../types.ts';
+import { ask, confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
+
+function configureStream(source: StreamSource, name: string, options: ConfigureOptions): Promise<void> {
+  const path = pathOf(name);
+  const body = JSON.stringify({ keep: options.keep, ttl_seconds: forJson(options.ttlSeconds) });
+  return write(source, options, {
+    overHttp: true,
+    call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'PATCH', headers: jsonType, body }),
+    read: confirmed,
+  });
+}
+
+interface Step {
+  readonly streams: number;
+  readonly next: string | null;
+}
+
+async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptions): Promise<number> {
+  const { prefix, dryRun, signal, timeoutMs = sourceNow().timeoutMs } = options;
+  // An idle time that is present but undefined is a mistake, and must not choose every stream. The node refuses it as null.
+  const fields = { prefix, dry_run: dryRun, ...('idleMs' in options && { idle_ms: options.idleMs ?? null }) };
+  const step = async (from: string) =>
+    ask(sourceNow(), {
+      ...{
+        signal,
+        until: sourceNow().runtime.now() + timeoutMs,
+        firstTryMs: timeoutMs / 2,
+        tries: new Attempts('write'),
+      },
+      overHttp: true,
+      call: (tryMs) => ({
+        path: `/v1/delete?timeout=${tryMs}`,
+        headers: jsonType,
+        body: JSON.stringify({ ...fields, from }),
+      }),
+      read: async ({ response }): Promise<Step> => {
+        const { streams, next } = Object(await response.json());
+        if (Number.isInteger(streams) && (next === null || next > from)) return { streams, next };
+        throw new InvalidAnswer('a confirmation of this write');
+      },
+    });
+  let count = 0;
+  for (let from: string | null = ''; from !== null; ) {
+    const { streams, next }: Step = await step(from).catch((error: LogError) => {
+      if (!dryRun && count === 0) throw error;
+      throw new LogError(error.code, error.message, {
+        ...error,
+        cause: error.cause,
+        outcome: dryRun ? 'not_done' : 'unknown',
+      });
+    });
+    count += streams;
+    from = next;
+    options.progress?.(count);
+  }
+  return count;
+}
+
+export const lifetime = { configureStream, deleteStreams };

@@ -1,0 +1,70 @@
+/** Lists streams, timers and consumer groups. Only the full client has these calls. */
+
+import { Attempts } from '../connection/attempts.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
+import type {
+  CallOptions,
+  GroupStatus,
+  GroupSummary,
+  ListedFolder,
+  ListedStream,
+  ListOptions,
+  PendingTimer,
+} from '../types.ts';
+import { groupPathOf } from '../workers/groupCalls.ts';
+import { ask, pathOf, type StreamSource } from './calls.ts';
+
+/** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
+export function askLines<T>(
+  source: StreamSource,
+  path: string,
+  options: CallOptions & { readonly parse?: (line: string) => unknown },
+  ...names: string[]
+): Promise<T[]> {
+  return ask(source, {
+    overHttp: true,
+    until: source.runtime.now() + (options.timeoutMs ?? source.timeoutMs),
+    signal: options.signal,
+    tries: new Attempts('read'),
+    call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
+    read: async ({ response }) => {
+      const lines = (await response.text()).split('\n');
+      const isComplete = lines.pop() === '';
+      const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
+      if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string'))) return entries;
+      throw new InvalidAnswer(`a list of ${names[0]}s`);
+    },
+  });
+}
+
+function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {
+  const { prefix = '', after = '', limit = 1_000, delimiter } = options;
+  const query = new URLSearchParams({ prefix, after, limit: `${limit}`, ...(delimiter && { delimiter }) });
+  return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
+}
+
+async function listTimers<V>(
+  source: StreamSource,
+  stream: string,
+  options: CallOptions = {},
+): Promise<PendingTimer<V>[]> {
+  const path = pathOf(stream).replace('stream', 'timers');
+  const timers: PendingTimer<V>[] = [];
+  for (;;) {
+    const query = new URLSearchParams({ after: timers.at(-1)?.name ?? '' });
+    const page = await askLines<{ timer: string; at: string; value: V }>(source, `${path}?${query}`, options, 'timer');
+    if (page.length === 0) return timers.sort((a, b) => +a.at - +b.at);
+    for (const { timer, at, value } of page) timers.push({ name: timer, at: new Date(at), value });
+  }
+}
+
+const listGroups = (source: StreamSource, options: CallOptions = {}): Promise<GroupSummary[]> =>
+  askLines(source, '/v1/groups', options, 'group');
+
+async function describeGroup(source: StreamSource, name: string, options: CallOptions = {}) {
+  const [group] = await askLines<GroupStatus>(source, groupPathOf(name), options, 'group');
+  if (group?.group === name) return group;
+  throw new LogError('UNREACHABLE', `the answer does not describe the group ${name}`);
+}
+
+export const listings = { listStreams, listTimers, listGroups, describeGroup };

@@ -1,0 +1,143 @@
+/**
+ * Implements `read()` and `follow()` of a named stream or a prefix: delivers messages in order, exactly once, from any node.
+ *
+ * - Each request fetches one page, a JSON array, which does not parse when it is cut off. It is checked as a whole before any of
+ *   it is delivered, and the next page is fetched only when the caller's loop has consumed it (backpressure).
+ * - A follower that is up to date long-polls, which also works through proxies that buffer.
+ * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
+ */
+
+import { Attempts } from '../connection/attempts.ts';
+import type { Reply, ReplyHeaders } from '../connection/request.ts';
+import { Watchdog } from '../connection/watchdog.ts';
+import { InvalidAnswer, LogError } from '../errors.ts';
+import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
+import { iterate } from '../messages/iteration.ts';
+import type { Envelope, StreamReadOptions } from '../types.ts';
+import { ask, isOffset, pathOf, type StreamSource, tooOld } from './calls.ts';
+
+export interface Page<V> {
+  readonly messages: Envelope<V>[];
+  /** The offset after which the next page begins. */
+  readonly next: string;
+  readonly headers: ReplyHeaders;
+}
+
+type Reading = [source: StreamSource, name: string, options: StreamReadOptions, follows: boolean];
+
+export const readStream = <V>(...reading: Reading): AsyncIterable<Envelope<V>> =>
+  read(({ messages }: Page<V>) => messages, ...reading);
+/** Yields whole pages, including empty ones, for callers that need their headers. */
+export const readPages = <V>(...reading: Reading): AsyncIterable<Page<V>> =>
+  read((page: Page<V>) => [page], ...reading);
+
+function read<V, Item>(
+  itemsOf: (page: Page<V>) => Item[],
+  ...[source, name, options, follows]: Reading
+): AsyncIterable<Item> {
+  const { nodes, closing } = source;
+  const { signal, last, timeoutMs = follows ? Infinity : source.timeoutMs } = options;
+  const path = pathOf(name);
+  const ended = new AbortController();
+  const watchdog = new Watchdog(nodes);
+  let { after, before, since } = options;
+  const sinceMs = since === undefined ? 0 : +new Date(since);
+  let first: ReplyHeaders | undefined;
+  let isLive = false;
+  let isComplete = false;
+
+  /** The node refuses options that do not go together, so all are passed on. */
+  async function fetchPage(parameter: string): Promise<Page<V>> {
+    let query = `&envelope=true${parameter}`;
+    if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
+    if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
+    const times = timeParameter('since', since) + timeParameter('until', options.until);
+    query += times;
+    const waitMs = isLive ? longPollMs : 0;
+    const page = await ask(source, {
+      until: source.runtime.now() + timeoutMs + waitMs,
+      signal: ended.signal,
+      tries: new Attempts('read'),
+      firstTryMs: firstReadTryMs + waitMs,
+      watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
+      call: (tryMs) => ({ path: `${path}?timeout=${tryMs}${query}` }),
+      read: ({ response }) => pageIn<V>(response, name, after, before),
+    });
+    if (times && !page.headers.has('stream-time-range')) throw tooOld();
+    since = undefined;
+    first ??= page.headers;
+    if (page.headers.get('stream-id') !== first.get('stream-id'))
+      throw new LogError('STREAM_REPLACED', 'the stream was replaced');
+    watchdog.noteProgress();
+    return page;
+  }
+
+  async function fetchNext(): Promise<Page<V>> {
+    const page = await fetchPage(isLive ? '&live=long-poll' : '');
+    const { next, headers } = page;
+    after = next;
+    isLive = headers.has('stream-up-to-date');
+    // `read()` ends at the time of its first answer, so that it does not chase a fast writer for ever.
+    const isAtEnd = isLive || Number.parseInt(next, 10) >= Number(first?.get('lamport-time'));
+    isComplete = follows ? headers.has('stream-closed') : isAtEnd;
+    // A follower may have been given a time that has not come yet.
+    return sinceMs ? { ...page, messages: page.messages.filter(({ time }) => !(time && +time < sinceMs)) } : page;
+  }
+
+  /** A page may have fewer messages than were asked for, so this goes back until it has enough, or no older one is left. */
+  async function fetchLast(count: number): Promise<Page<V>> {
+    let found: Envelope<V>[] = [];
+    try {
+      do {
+        const { messages, headers } = await fetchPage(`&last=${Math.min(count - found.length, maxLast)}`);
+        found = [...messages, ...found];
+        before = headers.get('stream-previous-offset') ?? messages[0]?.offset;
+      } while (before && found.length < count);
+    } catch (error) {
+      if (found.length === 0 || (error as LogError).code !== 'OFFSET_GONE') throw error;
+    }
+    isComplete = true;
+    return { messages: found, next: '', headers: first as ReplyHeaders };
+  }
+
+  if (follows && (last ?? options.until) !== undefined) throw new TypeError('use `last` and `until` with read()');
+  return iterate({
+    next: async () => (isComplete ? undefined : itemsOf(await (last === undefined ? fetchNext() : fetchLast(last)))),
+    made: (item) => item,
+    isComplete: () => isComplete,
+    ended,
+    follows,
+    signal,
+    closing,
+  });
+}
+
+const timeParameter = (name: string, time: Date | string | undefined): string =>
+  time === undefined ? '' : `&${name}=${encodeURIComponent(time instanceof Date ? time.toJSON() : time)}`;
+
+/** Throws unless all messages belong to the stream or prefix, and their offsets increase between `after` and `before`. */
+async function pageIn<V>(response: Reply, name: string, after?: string, before?: string): Promise<Page<V>> {
+  const { status, headers } = response;
+  const next = headers.get('stream-next-offset');
+  const list: unknown = status === 204 ? [] : await response.json();
+  const isPrefix = name.endsWith('*');
+  if (!Array.isArray(list) || !isOffset(next) || !(isPrefix || headers.has('stream-id')))
+    throw new InvalidAnswer('a list of messages');
+  let previous = isOffset(after) ? after : '';
+  const messages = list.map(envelopeOf<V>);
+  for (const { stream, offset, value } of messages) {
+    const isOwn = isPrefix ? stream.startsWith(name.slice(0, -1)) : stream === name;
+    const isInOrder = isOffset(offset) && offset > previous && offset <= next && !(before && offset >= before);
+    if (!isOwn || !isInOrder || value === undefined) throw new InvalidAnswer('a list of messages');
+    previous = offset;
+  }
+  return { messages, next, headers };
+}
+
+/** Outside JSON streams, nodes send `base64` instead of `value`. */
+export const envelopeOf = <V>({ stream, offset, time, value, base64 }: ReturnType<typeof JSON.parse>): Envelope<V> => ({
+  stream,
+  offset,
+  ...(time && { time: new Date(time) }),
+  value: base64 ? Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)) : value,
+});

@@ -1,0 +1,75 @@
+/** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
+
+import { Attempts } from '../connection/attempts.ts';
+import { InvalidAnswer } from '../errors.ts';
+import { ask, confirmed, jsonHeaders, jsonType, type StreamSource, write } from '../streams/calls.ts';
+import { askLines } from '../streams/listings.ts';
+import { envelopeOf } from '../streams/reader.ts';
+import type { DeadLetter, Group, LetterChoice } from '../types.ts';
+import { groupPathOf } from './groupCalls.ts';
+
+/** A name that is present but undefined is a mistake, and must not choose everything. The node refuses it as null. */
+const bodyOf = (choice: LetterChoice): string =>
+  JSON.stringify(choice, (name, value) =>
+    name === '' ? value : /^(stream|letter)$/.test(name) ? (value ?? null) : undefined,
+  );
+
+export function groupOf(sourceNow: () => StreamSource, name: string): Group {
+  const path = groupPathOf(name);
+
+  const control =
+    (action: string) =>
+    async (options: LetterChoice = {}): Promise<void> => {
+      const source = sourceNow();
+      const [headers, body] = [jsonHeaders(source), bodyOf(options)];
+      return write(source, options, {
+        call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers, body }),
+        read: confirmed,
+      });
+    };
+
+  const take =
+    (action: string) =>
+    async (options: LetterChoice = {}): Promise<number> => {
+      const source = sourceNow();
+      const { signal, timeoutMs = source.timeoutMs } = options;
+      return ask(source, {
+        until: source.runtime.now() + timeoutMs,
+        firstTryMs: timeoutMs / 2, // The node may have many letters to read.
+        signal,
+        tries: new Attempts('write'),
+        call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body: bodyOf(options) }),
+        read: async ({ response }) => {
+          const { letters } = Object(await response.json());
+          if (Number.isInteger(letters)) return letters;
+          throw new InvalidAnswer('a confirmation of this write');
+        },
+      });
+    };
+
+  async function* deadLetters<V>(options: LetterChoice = {}): AsyncIterable<DeadLetter<V>> {
+    const query = new URLSearchParams(options.stream === undefined ? {} : { stream: options.stream });
+    for (;;) {
+      const page = await askLines<DeadLetter<V> & { base64?: string }>(
+        sourceNow(),
+        `${path}/dead?${query}`,
+        options,
+        'letter',
+      );
+      if (page.length === 0) return;
+      for (const { base64, ...letter } of page) {
+        yield letter.offset === undefined ? letter : { ...letter, ...envelopeOf<V>({ ...letter, base64 }) };
+        query.set('after', letter.letter);
+      }
+    }
+  }
+
+  return {
+    pause: control('pause'),
+    resume: control('resume'),
+    retry: control('retry'),
+    replay: take('replay'),
+    discard: take('discard'),
+    deadLetters,
+  };
+}

@@ -1,0 +1,62 @@
+/** Joins the results of a lease by stream, so that they go into the one write that acknowledges it. */
+
+import { byteLength } from '../messages/write.ts';
+import { type EncodedAppend, encodeAppend } from '../streams/calls.ts';
+import type { Append } from '../types.ts';
+
+/** A write has at most 4 MiB. This leaves room for the receipt and for an error text, whose characters can take six bytes each. */
+const maxBytes = 4 * 1024 * 1024 - 2_048;
+const maxStreams = 100;
+/** A write has at most 10,000 messages and operations. Each stream is an operation, and so is the acknowledgement. */
+const maxCount = 9_999;
+const maxTimers = 1_000;
+
+export class Results {
+  readonly #appends: { readonly stream: string; readonly encoded: EncodedAppend }[] = [];
+  /** Whether each stream gets bytes or JSON. */
+  readonly #isBinary = new Map<string, boolean>();
+  #bytes = 0;
+  #count = 0;
+  #timers = 0;
+  /** Whether any result expects an offset. */
+  hasConditions = false;
+
+  /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
+  add(appends: readonly Append[]): boolean {
+    const isEmpty = ({ values, expected, timers }: Append): boolean =>
+      (values ?? (timers && []))?.length === 0 && expected === undefined && Object.keys(timers ?? {}).length === 0;
+    const added = appends
+      .filter((append) => !isEmpty(append))
+      .map((append) => ({ stream: append.stream, append, encoded: encodeAppend(append) }));
+    for (const { stream, append, encoded } of added) {
+      const [{ expected, values }, { head, items, timers }] = [append, encoded];
+      const isBinary = values?.[0] instanceof Uint8Array;
+      const isNew = !this.#isBinary.has(stream);
+      // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
+      if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
+      this.hasConditions ||= expected !== undefined;
+      this.#isBinary.set(stream, isBinary);
+      this.#count += items.length + Number(isNew);
+      this.#bytes += byteLength(isNew ? `${head}${items}]},` : `,${items}`);
+      this.#timers += timers?.size ?? 0;
+      if (timers) this.#bytes += byteLength(`,"timers":{${[...timers.values()]}}`);
+    }
+    if (this.#bytes > maxBytes || this.#count > maxCount || this.#isBinary.size > maxStreams) return false;
+    if (this.#timers > maxTimers) return false;
+    this.#appends.push(...added);
+    return true;
+  }
+
+  /** One append for each stream. The first result for a stream decides `expected` and the settings, and the last one each timer. */
+  joined(): EncodedAppend[] {
+    const byStream = new Map<string, EncodedAppend>();
+    for (const { stream, encoded } of this.#appends) {
+      const first = byStream.get(stream);
+      const items = first ? first.items : [];
+      items.push(...encoded.items);
+      const timers = encoded.timers ? new Map([...(first?.timers ?? []), ...encoded.timers]) : first?.timers;
+      byStream.set(stream, { head: (first ?? encoded).head, items, timers });
+    }
+    return [...byStream.values()];
+  }
+}

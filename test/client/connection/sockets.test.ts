@@ -1,0 +1,92 @@
+/** The client's socket: what shares it, when calls go over HTTP instead, and what happens when it breaks. */
+import type { Socket } from 'node:net';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../../client/node.ts';
+import type { TestCluster } from '../../../testing/cluster.ts';
+import { slow } from '../../support/seeds.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { all } from '../outcomes.ts';
+import { withProxy } from '../proxy.ts';
+import { account } from '../state/replicas.ts';
+import { clientTests } from '../world.ts';
+
+const Sockets = suite('client: sockets');
+const test = clientTests(Sockets);
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
+/** Notes the sockets that the nodes accept from now on, and the paths of their other requests. */
+function watching({ nodes }: TestCluster) {
+  const seen = { sockets: [] as Socket[], paths: [] as string[] };
+  for (const { parts } of nodes) {
+    parts.http.server.prependListener('upgrade', (_, socket) => seen.sockets.push(socket as Socket));
+    parts.http.server.on('request', ({ url = '' }) => url === '/health' || seen.paths.push(url.split('?')[0]!));
+  }
+  return seen;
+}
+
+test('one socket carries the appends, reads and follows of all sessions, and a large call goes over HTTP', async (world) => {
+  const { log, cluster, values } = world;
+  const { sockets, paths } = watching(cluster);
+  await Promise.all(numbers(20).map((i) => log.session().stream(`shared/${i}`).append([1])));
+  const replicas = await Promise.all(numbers(20).map((i) => log.state(`shared/${i}`, account)));
+  assert.equal(await Promise.all(replicas.map((replica) => replica.send(1))), Array(20).fill(2));
+  const texts = numbers(10).map((i) => `${i}€`.repeat(10_000));
+  await Promise.all(texts.map((text) => log.stream('split').append([text])));
+  assert.equal([(await values('split')).sort(), sockets.length, paths], [texts, 1, []]);
+  await log.stream('split').append(['€'.repeat(100_000)]);
+  assert.equal([sockets.length, paths], [1, ['/v1/append']]);
+});
+
+test('calls go over HTTP behind a proxy that passes no WebSocket, without a notice', ({ cluster }) =>
+  withProxy(
+    cluster.node(1).url,
+    (body) => body,
+    async (url) => {
+      const notices: string[] = [];
+      const log = connect(url, { notice: (text) => notices.push(text) });
+      await Promise.all([1, 2].map((value) => log.stream('proxied').append([value])));
+      assert.equal([(await all(log.stream('proxied').read())).length, notices], [2, []]);
+      await log.close();
+    },
+  ));
+
+test(
+  'appends and results are written once, and in order, when sockets and the leader die with calls in flight',
+  async ({ log, cluster, values }) => {
+    const { sockets } = watching(cluster);
+    let handled = 0;
+    const options = { streams: 'in/*', concurrency: 4, max: 2, leaseMs: 1_000, backoffMs: 0, tries: 0 };
+    log.consume<number>('copying', options, ({ stream, value }) => {
+      if (++handled % 150 === 0) setImmediate(() => sockets.at(-1)?.destroy());
+      return [{ stream: stream.replace('in', 'out'), values: [value] }];
+    });
+    const write = async (i: number): Promise<void> => {
+      for (const value of numbers(15)) await log.stream(`in/${i}`).append([value]);
+    };
+    const writing = Promise.all(numbers(40).map(write));
+    await untilTrue('some jobs', () => handled > 200);
+    await cluster.leader.kill();
+    await cluster.settle();
+    await writing;
+    while ((await log.describeGroup('copying')).lag > 0) await cluster.advance(100);
+    for (const i of numbers(40))
+      assert.equal([await values(`in/${i}`), await values(`out/${i}`)], [numbers(15), numbers(15)]);
+    assert.ok(sockets.length > 2);
+  },
+  {},
+);
+
+slow(test)(
+  'a socket that has gone silent is replaced',
+  async ({ log, cluster, values }) => {
+    const { sockets } = watching(cluster);
+    await log.stream('silent').append([1]);
+    sockets[0]?.cork();
+    await log.stream('silent').append([2]);
+    assert.equal([await values('silent'), sockets.length], [[1, 2], 2]);
+  },
+  { nodes: 1 },
+);
+
+Sockets.run();

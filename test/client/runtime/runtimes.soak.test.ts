@@ -1,0 +1,113 @@
+/** The client in Bun, Deno and Cloudflare's workerd, as their makers publish them on npm. */
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { buildSync } from 'esbuild';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../../client/node.ts';
+import { freePort } from '../../support/ports.ts';
+import { withTestCluster } from '../../support/testCluster.ts';
+import { until } from '../../support/waiting.ts';
+import { all } from '../outcomes.ts';
+
+const Runtimes = suite('client: other runtimes');
+
+const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const tools = mkdtempSync(join(tmpdir(), 'runtimes-'));
+/** Each package gets its executable from an optional dependency for this platform. */
+function executable(scope: string, path: string): string {
+  const builds = join(tools, 'node_modules', scope);
+  return join(builds, readdirSync(builds).sort()[0]!, path);
+}
+
+Runtimes('are installed', () => {
+  execFileSync('npm', ['install', '--prefix', tools, '--ignore-scripts', 'bun@1', 'deno@2', 'workerd@1']);
+});
+
+const program = `
+  import { connect } from ${JSON.stringify(join(root, 'dist/client/node.js'))};
+  const [nowhere, ...urls] = process.argv.slice(2);
+  const log = connect(urls);
+  const { count } = await log.appendFrom(['a', 'b'], { session: 's' });
+  await log.stream('jobs/1').append([20]);
+  const pool = log.consume('doubling', { streams: 'jobs/*' }, ({ value }) => {
+    void pool.stop();
+    return [{ stream: 'done', values: [2 * value] }];
+  });
+  await pool.done;
+  const replica = await log.state('done', { initial: 2, reduce: (sum, value) => sum + value });
+  await log.close();
+  const { outcome } = await connect(nowhere, { timeoutMs: 500 }).append('x').catch((error) => error);
+  console.log([count, replica.state, outcome].join(' '));
+`;
+
+for (const [name, command] of [
+  ['Bun', () => [executable('@oven', 'bin/bun'), '--no-install']],
+  ['Deno', () => [executable('@deno', 'deno'), 'run', '--allow-all', '--no-lock']],
+] as const) {
+  Runtimes(`${name} appends, consumes and replicates, and knows that a refused connection wrote nothing`, () =>
+    withTestCluster({}, async ({ urls }) => {
+      const file = join(tools, 'program.mjs');
+      writeFileSync(file, program);
+      const [path = '', ...args] = command();
+      const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
+      const words = [...args, file, `http://127.0.0.1:${await freePort()}`, ...urls];
+      assert.is(
+        (await promisify(execFile)(path, words, { cwd: root, env, timeout: 60_000 })).stdout,
+        '2 42 not_done\n',
+      );
+    }),
+  );
+}
+
+const worker = (urls: readonly string[]): string => `
+  import { connect } from './dist/client/index.js';
+  const log = connect(${JSON.stringify(urls)});
+  export default {
+    async fetch(request) {
+      const name = new URL(request.url).pathname.slice(1);
+      const first = log.append(name + ' first');
+      await new Promise((resolve) => setTimeout(resolve, 1));
+      const [a, b] = await Promise.all([first, log.append(name + ' second'), log.stream('named').append([name])]);
+      return Response.json(a.id < b.id);
+    },
+  };
+`;
+const configuration = (port: number): string => `
+  using Workerd = import "/workerd/workerd.capnp";
+  const config :Workerd.Config = (
+    services = [
+      (name = "main", worker = (modules = [(name = "main", esModule = embed "worker.js")], compatibilityDate = "2025-01-01")),
+      (name = "internet", network = (allow = ["local"])),
+    ],
+    sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")],
+  );
+`;
+
+Runtimes('a Cloudflare Worker shares one client between concurrent requests, and keeps the order of each', () =>
+  withTestCluster({}, async ({ urls }) => {
+    const port = await freePort();
+    const stdin = { contents: worker(urls), resolveDir: root };
+    buildSync({ stdin, bundle: true, format: 'esm', outfile: join(tools, 'worker.js') });
+    writeFileSync(join(tools, 'config.capnp'), configuration(port));
+    const args = ['serve', join(tools, 'config.capnp')];
+    const workerd = spawn(executable('@cloudflare', 'bin/workerd'), args, { stdio: 'inherit' });
+    const ask = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
+    const log = connect(urls);
+    try {
+      const together = (round: number) => Promise.all(Array.from({ length: 20 }, (_, i) => ask(`${round}.${i}`)));
+      const answers = await until('workerd to listen', () => together(1).catch(() => undefined));
+      assert.equal([...answers, ...(await together(2))], Array(40).fill('true'));
+      assert.is(new Set((await all(log.read({ linearizable: true }))).map(({ value }) => value)).size, 80);
+    } finally {
+      workerd.kill();
+      await log.close();
+    }
+  }),
+);
+
+Runtimes.run();

@@ -1,0 +1,220 @@
+/** What workflows promise beyond XState's own behaviour, which the property test compares. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  assign,
+  createMachine,
+  emit,
+  enqueueActions,
+  fromCallback,
+  fromObservable,
+  fromPromise,
+  fromTransition,
+  sendTo,
+  setup,
+  spawnChild,
+} from 'xstate';
+import { type Log, RetryLater } from '../../../client/node.ts';
+import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
+import { until } from '../../support/waiting.ts';
+import { failureOf } from '../outcomes.ts';
+import { clientTests } from '../world.ts';
+
+const Workflows = suite('client: workflows');
+const test = clientTests(Workflows, { nodes: 1 });
+const v1 = { version: 'v1' };
+
+/** Runs one task with the input, and ends with its output. `stop` leaves the task early. */
+const withTask = (run: (task: Task, input: number) => Promise<unknown>) =>
+  setup({
+    types: { input: {} as number, context: {} as { value: unknown }, events: {} as { type: 'stop' } },
+    actors: { task: fromPromise<unknown, number>((args) => run(taskOf(args), args.input)) },
+  }).createMachine({
+    context: ({ input }) => ({ value: input }),
+    initial: 'busy',
+    states: {
+      busy: {
+        invoke: {
+          src: 'task',
+          input: ({ context }) => context.value as number,
+          onDone: { target: 'done', actions: assign({ value: ({ event }) => event.output }) },
+        },
+        on: { stop: 'done' },
+      },
+      done: { type: 'final' },
+    },
+    output: ({ context }) => context.value,
+  });
+
+test('starts an instance once, and takes only the events that the machine can', async ({ log, values }) => {
+  const flow = workflows(
+    log,
+    'once',
+    withTask(async () => 0),
+    v1,
+  );
+  for (const call of [() => flow.open('a'), () => flow.result('a'), () => flow.send('a', { type: 'stop' })])
+    assert.is((await failureOf(call())).code, 'STREAM_NOT_FOUND');
+  assert.equal((await Promise.all([flow.start('a', 1), flow.start('a', 1)])).sort(), [false, true]);
+  assert.is(await flow.start('a', 2), false);
+  assert.match((await failureOf(flow.result('a', { timeoutMs: 1 }))).message, 'is a worker running?');
+  const [{ run }] = (await values('once/a')) as [{ run: string }];
+  const forged = { type: 'xstate.done.actor.0.(machine).busy', cause: `${run}.0.000` };
+  for (const event of [{ type: 'go' }, forged]) {
+    // @ts-expect-error The machine's types allow neither event.
+    assert.is((await failureOf(flow.send('a', event))).code, 'EVENT_REFUSED');
+  }
+  assert.is((await flow.send('a', { type: 'stop' })).value, 'done');
+  assert.equal([await flow.result('a'), (await values('once/a')).length], [1, 2]);
+});
+
+test('repeats a task that asks for it with the same key, and fails with what a task throws', async ({ log }) => {
+  const keys: string[] = [];
+  const machine = withTask(async ({ key, retries }, input) => {
+    if (input === 0) throw Object.assign(new RangeError('no card'), { status: 402 });
+    if (input === 1) return 1n;
+    keys.push(key);
+    if (retries < 2) throw new RetryLater({ afterMs: 0 });
+    return retries;
+  });
+  const flow = workflows(log, 'tasks-of', machine, v1);
+  flow.work();
+  for (const input of [0, 1, 2, 3]) await flow.start(`${input}`, input);
+  const { code, message, cause } = await failureOf(flow.result('0'));
+  assert.equal(
+    [code, message, { ...(cause as Error) }],
+    ['WORKFLOW_FAILED', 'tasks-of/0 has failed: no card', { name: 'RangeError', status: 402 }],
+  );
+  assert.match((await failureOf(flow.result('1'))).message, 'BigInt');
+  assert.equal([await flow.result('2'), await flow.result('3'), keys.length, new Set(keys).size], [2, 2, 6, 2]);
+});
+
+test('aborts a running task when its state is left', async ({ log }) => {
+  let signal: AbortSignal | undefined;
+  const flow = workflows(
+    log,
+    'left',
+    withTask((task) => new Promise(() => (signal = task.signal))),
+    v1,
+  );
+  const pool = flow.work();
+  await flow.start('a', 1);
+  await until('the task', () => signal);
+  await flow.send('a', { type: 'stop' });
+  await pool.stop();
+  assert.equal([signal?.aborted, await flow.result('a')], [true, 1]);
+});
+
+test('does not begin a task that timed out while its instance was read', async ({ client }) => {
+  let runs = 0;
+  const { log, notices } = client({
+    fetch: async (url, init) => {
+      const isRetryReading = runs === 1 && `${url}`.includes('/stream/late/a');
+      if (isRetryReading) await until('the timeout', () => notices.find((text) => text.includes('took more than')));
+      return fetch(url, init);
+    },
+  });
+  const machine = withTask(async () => (++runs === 1 ? Promise.reject(new RetryLater({ afterMs: 0 })) : runs));
+  const flow = workflows(log, 'late', machine, v1);
+  await flow.start('a', 1);
+  flow.work({ taskMs: 200, crashes: 100 });
+  assert.is(await flow.result('a'), 2);
+});
+
+test('runs an instance only with the machine of its version', async ({ log, notices }) => {
+  const [old, current] = ['old', 'new'].map((output) => withTask(async () => output)) as [never, never];
+  await workflows(log, 'versions', old, v1).start('a', 1 as never);
+  const unaware = workflows(log, 'versions', current, { version: 'v2' });
+  const pool = unaware.work();
+  await until('the complaint', () => notices.find((text) => text.includes('no machine for the version "v1"')));
+  await pool.stop();
+  assert.match((await failureOf(unaware.result('a'))).message, 'add it to `older`');
+  const flow = workflows(log, 'versions', current, { version: 'v2', older: { v1: old } });
+  await log.group('versions').retry({ stream: 'versions/a' });
+  flow.work();
+  await flow.start('b', 1 as never);
+  assert.equal([await flow.result('a'), await flow.result('b')], ['old', 'new']);
+});
+
+test('leaves no stream behind if finished instances have a time to live', async ({ log, cluster }) => {
+  const flow = workflows(
+    log,
+    'brief',
+    withTask(async () => 1),
+    { ...v1, finishedTtlSeconds: 5 },
+  );
+  const pool = flow.work();
+  await flow.start('a', 1);
+  await flow.result('a');
+  await until('the last event', async () => (await log.describeGroup('brief')).lag === 0 || undefined);
+  await pool.stop();
+  await cluster.advance(80_000);
+  for (const prefix of ['brief/', 'tasks/brief/', 'snapshots/brief/'])
+    assert.equal(await log.listStreams({ prefix }), []);
+});
+
+test('records each state, and lets the records expire even if all events came in one lease', async ({
+  log,
+  cluster,
+}) => {
+  const machine = createMachine({
+    initial: 'open',
+    states: { open: { on: { end: 'over' } }, over: { type: 'final' } },
+  });
+  const flow = workflows(log, 'quick', machine, { ...v1, finishedTtlSeconds: 0 });
+  await flow.start('a', undefined);
+  await flow.send('a', { type: 'end' });
+  const pool = flow.work();
+  await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/' }))[0]);
+  await pool.stop();
+  for await (const { value } of log.stream('snapshots/quick/a').read({ last: 1 }))
+    assert.equal({ ...Object(value), offset: '' }, { offset: '', state: 'over', status: 'done', tasks: [] });
+  await cluster.advance(80_000);
+  assert.equal(await log.listStreams({ prefix: 'snapshots/quick/' }), []);
+});
+
+test('gives a new instance nothing from the task of a deleted one that had its id', async ({ log }) => {
+  let finish: ((output: string) => void) | undefined;
+  const machine = withTask((_, input) =>
+    input === 1 ? new Promise((resolve) => (finish = resolve)) : Promise.resolve('second'),
+  );
+  const flow = workflows(log, 'again', machine, v1);
+  flow.work({ concurrency: 1 });
+  await flow.start('a', 1);
+  await until('the task', () => finish);
+  await log.stream('again/a').delete();
+  await flow.start('a', 2);
+  finish?.('first');
+  assert.is(await flow.result('a'), 'second');
+});
+
+test('refuses what cannot be durable, also where only running the machine shows it', async ({ log, values }) => {
+  const promise = fromPromise(async () => 1);
+  const flowOf = (config: object) => workflows(log as Log<string>, 'refused', createMachine(config), v1);
+  const others = [
+    fromCallback(() => {}),
+    fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })),
+    fromTransition(() => 1, 1),
+    createMachine({}),
+  ];
+  for (const [state, what] of [
+    ...others.map((src) => [{ invoke: { src } }, 'an actor that is not a promise'] as const),
+    [{ invoke: { src: 'missing' } }, 'an actor without an implementation'],
+    [{ exit: () => {} }, 'an inline action'],
+    [{ after: { 5: { actions: sendTo('x', { type: 'x' }) } } }, 'sendTo'],
+    [{ always: { actions: emit({ type: 'x' }) } }, 'emit'],
+    [{ on: { go: { actions: spawnChild(promise) } } }, 'spawn'],
+  ] as const)
+    assert.throws(
+      () => flowOf({ id: 'm', initial: 'a', states: { a: state } }),
+      new RegExp(`the state m.a uses ${what}, which`),
+    );
+  const spawns = assign({ child: ({ spawn }) => spawn(promise) });
+  assert.match((await failureOf(flowOf({ entry: spawns }).start('a'))).message, 'uses spawn');
+  const flow = flowOf({ on: { go: { actions: enqueueActions(({ enqueue }) => enqueue(() => {})) } } });
+  await flow.start('a');
+  assert.match((await failureOf(flow.send('a', { type: 'go' }))).message, 'uses an inline action');
+  assert.is((await values('refused/a')).length, 1);
+});
+
+Workflows.run();
