@@ -37,7 +37,7 @@ export interface AppendRequest {
   /** How long the caller waits, in milliseconds. */
   readonly timeoutMs: number;
   /**
-   * Per-producer ordering. Writes that pass the same lane object enter the log in the order of their calls. After one of them
+   * Per-producer ordering. Writes that pass the same object enter the log in the order of their calls. After one of them
    * fails, those still waiting fail as `not_done`.
    */
   readonly lane?: object;
@@ -91,9 +91,13 @@ export type RequestErrorCode =
   | 'STOPPING'
   | 'STARTING';
 
+/** The `kind` of every `RequestError`. Programs see it through the facade that `serve` returns, so its value cannot change. */
+export const errorKind = 'trouble';
+export const isError = (result: { readonly kind: string } | null | undefined): result is RequestError =>
+  result?.kind === errorKind;
+
 export interface RequestError {
-  /** Marks an error. The value is public, through the facade that `serve` returns. */
-  readonly kind: 'trouble';
+  readonly kind: typeof errorKind;
   readonly code: RequestErrorCode;
   /** `not_done`: the write is definitely not in the log, so a retry is safe. `unknown`: it may be committed, now or later. */
   readonly outcome: 'not_done' | 'unknown';

@@ -1,7 +1,15 @@
 /** Implements the facade of a running node: each call becomes an event, and the reply resolves the call's promise. */
 
 import type { AnyStateMachine } from 'xstate';
-import type { Appended, AppendRequest, NodeFacade, ReadPoint, RequestError, StreamsFacade } from './facade.ts';
+import {
+  type Appended,
+  type AppendRequest,
+  errorKind,
+  type NodeFacade,
+  type ReadPoint,
+  type RequestError,
+  type StreamsFacade,
+} from './facade.ts';
 import { chartsOf } from './observer/chart.ts';
 import type { StateReader } from './observer/stateReader.ts';
 import { formatOfArchives } from './protocol/archive/state.ts';
@@ -26,21 +34,21 @@ function mustBeEncodable({ contents, key }: AppendRequest): void {
 }
 
 const tableIncomplete: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'LOG_NOT_CAUGHT_UP',
   outcome: 'not_done',
   detail: 'this node is still copying the log, and does not know all streams yet',
 };
 
 const noArchiveUrl: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'ARCHIVE_UNAVAILABLE',
   outcome: 'not_done',
   detail: 'this node has no ARCHIVE_URL',
 };
 
 const trimUnknown: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'LOG_NOT_CAUGHT_UP',
   outcome: 'not_done',
   detail: 'this node is still copying the log, and does not know yet whether older messages are archived or trimmed',

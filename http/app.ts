@@ -86,8 +86,8 @@ export interface Handlers {
 }
 
 export function createHandlers(edge: Edge): Handlers {
-  const care = createRequestWrapper(edge);
-  const answerByKoa = createApp(edge, care).callback();
+  const wrap = createRequestWrapper(edge);
+  const answerByKoa = createApp(edge, wrap).callback();
   const needs = rightsFor('POST', '/');
   const optionErrorOf = optionCheck('POST', '/');
   const root: DirectRoute = {
@@ -103,7 +103,7 @@ export function createHandlers(edge: Edge): Handlers {
     return path === '/' ? root : directStreamRoute(edge, path);
   };
   const post: Handlers['post'] = ({ pattern, handle }, req, res, whole) =>
-    void care(new DirectExchange(req, res, edge.node, whole), handle, () => pattern);
+    void wrap(new DirectExchange(req, res, edge.node, whole), handle, () => pattern);
   const handle: Handlers['handle'] = (req, res) => {
     const route = req.method === 'POST' ? directRouteOf(req.url ?? '') : undefined;
     if (route) post(route, req, res);
@@ -112,7 +112,7 @@ export function createHandlers(edge: Edge): Handlers {
   return { handle, directRouteOf, post };
 }
 
-export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
+export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   const app = new Koa();
   app.context.logId = () => edge.node.logId();
   const router = new Router();
@@ -127,7 +127,7 @@ export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
     const path = withoutQuery(req.url ?? '');
     const { pattern, handle } = socketRouteOf(req, path);
     const exchange = new DirectExchange(req, res, edge.node, body);
-    return care(
+    return wrap(
       exchange,
       () => handle(edge, exchange, path),
       () => pattern,
@@ -141,7 +141,7 @@ export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
   add('GET', '/docs', (ctx) => docs.page(ctx));
 
   app.use((ctx, next) =>
-    care(
+    wrap(
       ctx,
       async () => {
         await next();

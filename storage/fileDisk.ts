@@ -34,7 +34,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskCallback, DiskError, DiskFile, DiskOutcome } from '../actors/ports.ts';
 import { explainDiskError, kindOf } from './diskErrors.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
-import { open } from './patientOpen.ts';
+import { open } from './retryingOpen.ts';
 import { SpareFiles } from './spareFiles.ts';
 
 const pieceBytes = 1024 * 1024;

@@ -7,7 +7,7 @@
  *
  * No write waits for this actor. The only thing that does is a trim (R64).
  */
-import type { RequestError } from '../facade.ts';
+import { errorKind, type RequestError } from '../facade.ts';
 import type { Clock, LogLines, ObjectStore } from '../ports.ts';
 import type { ArchiveSizes } from '../protocol/archive/sizes.ts';
 import { formatOfArchives, type Timeline } from '../protocol/archive/state.ts';
@@ -47,13 +47,13 @@ const timelinePollMs = 100;
 /** The last error is part of this node's view, whose size is limited. */
 const maxErrorLength = 500;
 const stopping: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'STOPPING',
   outcome: 'not_done',
   detail: 'this node has stopped',
 };
 const unavailable = ({ message }: ArchiveError): RequestError => ({
-  kind: 'trouble',
+  kind: errorKind,
   code: 'ARCHIVE_UNAVAILABLE',
   outcome: 'not_done',
   detail: message,

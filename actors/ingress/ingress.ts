@@ -7,12 +7,12 @@
  * newer connection shows that it never arrived.
  *
  * - Each request is settled exactly once, no later than its deadline.
- * - Writes in one lane keep their order (ingress/lane.ts): a write that must be resent goes ahead of later ones.
+ * - The writes of one producer keep their order (writeOrder.ts): a write that must be resent goes ahead of later ones.
  * - Writes linger briefly for clients that have just been answered, and are then sent together (ingress/linger.ts).
  * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
  */
 
-import type { Appended, AppendRequest, RequestError, RunRequest } from '../facade.ts';
+import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
 import type { Clock, WallClock } from '../ports.ts';
 import { formatOfRuns } from '../protocol/dedup/keys.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
@@ -28,11 +28,11 @@ import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
 import { Admission } from './admission.ts';
-import { Lane, type Route } from './lane.ts';
 import { Linger } from './linger.ts';
 import { numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
 import { Sends } from './sends.ts';
 import { formatTooOld, refused, stopped, stopping, tooLate } from './writeErrors.ts';
+import { type Route, WriteOrder } from './writeOrder.ts';
 
 export interface IngressInput {
   readonly self: NodeId;
@@ -60,7 +60,7 @@ export class Ingress {
   readonly #held = new SortedNumberMap<Pending>();
   #arrivals = 0;
   readonly #linger = new Linger();
-  readonly #lanes = new WeakMap<object, Lane>();
+  readonly #orders = new WeakMap<object, WriteOrder>();
   /** Writes that have been sent and whose outcome is still open. */
   readonly #sends: Sends;
   readonly #connections = new Map<NodeId, ConnectionKey>();
@@ -159,20 +159,20 @@ export class Ingress {
     const { clock, wallClock } = this.#input;
     const waitsFor = request.lamportTime ?? 0;
     const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
-    const lane = this.#laneOf(request.lane);
+    const order = this.#orderOf(request.lane);
     const isTooEarly = request.isStreams && this.#format < (request.format ?? formatOfStreams);
     const refusal =
       (isTooEarly ? formatTooOld(this.#format) : null) ??
-      lane?.failure ??
+      order?.failure ??
       this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0));
     if (refusal) {
-      lane?.failed(refusal);
+      order?.failed(refusal);
       return settle(refusal);
     }
     const pending: Pending = {
       request,
       run,
-      lane,
+      order,
       arrival: this.#arrivals + 1,
       settle,
       bytes,
@@ -205,13 +205,13 @@ export class Ingress {
     this.#admission.went(whole.bytes);
   }
 
-  #laneOf(name: object | undefined): Lane | null {
+  #orderOf(name: object | undefined): WriteOrder | null {
     if (!name) return null;
-    const known = this.#lanes.get(name);
+    const known = this.#orders.get(name);
     if (known) return known;
-    const lane = new Lane();
-    this.#lanes.set(name, lane);
-    return lane;
+    const order = new WriteOrder();
+    this.#orders.set(name, order);
+    return order;
   }
 
   /** Returns why a write with this size and Lamport token would be refused now. Without arguments, why any write would be. */
@@ -240,7 +240,7 @@ export class Ingress {
     const sendAt = this.#linger.sendAt(this.#held.size, now);
     if (sendAt > now) return this.#wake.by(sendAt);
     this.#linger.sent(this.#held.size, now);
-    const late = new Set<Lane>();
+    const late = new Set<WriteOrder>();
     let writes: ForwardedWrite[] = [];
     let bytes = 0;
     const flush = (): void => {
@@ -249,14 +249,14 @@ export class Ingress {
       bytes = 0;
     };
     for (const pending of this.#held.inOrder()) {
-      const { lane } = pending;
-      const failure = lane?.failure;
+      const { order } = pending;
+      const failure = order?.failure;
       if (failure) {
         this.#settle(pending, failure);
         continue;
       }
-      if (this.#mustWait(pending, now) || (lane && (late.has(lane) || !lane.isFree(route)))) {
-        if (lane) late.add(lane);
+      if (this.#mustWait(pending, now) || (order && (late.has(order) || !order.isFree(route)))) {
+        if (order) late.add(order);
         continue;
       }
       if (leader !== self && !this.#sends.hasRoomFor(pending.bytes)) break;
@@ -428,9 +428,8 @@ export class Ingress {
   #settle(pending: Pending, outcome: Appended | RequestError): void {
     this.#forget(pending);
     this.#admission.went(pending.bytes);
-    const told =
-      pending.isDoubtful && outcome.kind === 'trouble' ? { ...outcome, outcome: 'unknown' as const } : outcome;
-    if (told.kind === 'trouble') pending.lane?.failed(told);
+    const told = pending.isDoubtful && isError(outcome) ? { ...outcome, outcome: 'unknown' as const } : outcome;
+    if (isError(told)) pending.order?.failed(told);
     pending.settle(told);
     if (this.#stopping) this.#tellSettled();
   }

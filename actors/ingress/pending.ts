@@ -3,7 +3,7 @@ import type { Appended, AppendRequest, RequestError, RunOutcomes } from '../faca
 import { bodyHashOf, type KeyRun, keyIn } from '../protocol/dedup/keys.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { FirstTry } from '../protocol/formats/frames.ts';
-import type { Lane, Route } from './lane.ts';
+import type { Route, WriteOrder } from './writeOrder.ts';
 
 export interface Send extends Route {
   readonly n: number;
@@ -22,7 +22,7 @@ export interface PendingRun {
 export interface Pending {
   readonly request: AppendRequest;
   readonly run: PendingRun | null;
-  readonly lane: Lane | null;
+  readonly order: WriteOrder | null;
   /** The write's sequence number in order of arrival. */
   readonly arrival: number;
   readonly settle: (outcome: Appended | RequestError) => void;

@@ -11,8 +11,8 @@ import type { Greeted } from '../protocol/formats/frames.ts';
 import { SortedNumberMap } from '../protocol/numbered.ts';
 import { Window } from '../protocol/window.ts';
 import type { ConnectionKey } from '../runtime/events.ts';
-import type { Route } from './lane.ts';
 import { numbersFor, type Pending, type Send } from './pending.ts';
+import type { Route } from './writeOrder.ts';
 
 export class Sends {
   readonly #self: NodeId;
@@ -58,7 +58,7 @@ export class Sends {
   }
   #add(pending: Pending, send: Send): void {
     pending.send = send;
-    pending.lane?.sent(send);
+    pending.order?.sent(send);
     this.#byN.set(send.n, pending);
     if (send.provenAt !== null) this.#provable.add(pending);
     if (send.to !== this.#self) this.#forwardedBytes += send.bytes;
@@ -69,7 +69,7 @@ export class Sends {
     if (!send) return;
     this.#byN.delete(send.n);
     if (send.provenAt !== null) this.#provable.delete(pending);
-    pending.lane?.resolved();
+    pending.order?.resolved();
     if (send.to !== this.#self) this.#forwardedBytes -= send.bytes;
     pending.send = null;
   }

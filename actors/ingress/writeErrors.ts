@@ -1,5 +1,5 @@
 /** The errors that a client gets when its write failed or has an unknown outcome. */
-import type { RequestError, RequestErrorCode } from '../facade.ts';
+import { errorKind, type RequestError, type RequestErrorCode } from '../facade.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Refusal } from '../protocol/formats/frames.ts';
 import { notCaughtUp } from '../runtime/lamportToken.ts';
@@ -13,7 +13,7 @@ const requestError = (
   detail: string,
   retryAfterMs?: number,
 ): RequestError => ({
-  kind: 'trouble',
+  kind: errorKind,
   code,
   outcome,
   detail,

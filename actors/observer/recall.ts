@@ -24,7 +24,7 @@ export interface RecallInput {
 }
 
 /** The timeout for a query. A live peer answers much sooner. */
-const patienceMs = 2000;
+const answerTimeoutMs = 2000;
 
 interface Answering {
   readonly parts: Buffer[];
@@ -58,7 +58,7 @@ export class Recall {
   }
 
   ask(question: string, settle: Asked['settle']): void {
-    const until = this.#input.clock.now() + patienceMs;
+    const until = this.#input.clock.now() + answerTimeoutMs;
     const asked: Asked = { question, until, settle, open: new Map(), done: [] };
     const nonce = ++this.#nonce;
     this.#asked.set(nonce, asked);

@@ -7,7 +7,7 @@ import type { SnapshotFrom } from 'xstate';
 import type { Archive } from '../archive/archive.ts';
 import type { LamportClock } from '../clock.ts';
 import type { election } from '../election/election.ts';
-import type { MetricsReading, RequestError } from '../facade.ts';
+import { errorKind, type MetricsReading, type RequestError } from '../facade.ts';
 import type { Ingress } from '../ingress/ingress.ts';
 import { type formation, identityProblem, refusedLately } from '../membership/formation.ts';
 import { type LinkView, maxLinks, type StatusView } from '../observation.ts';
@@ -68,7 +68,7 @@ interface System {
 }
 
 const starting: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'STARTING',
   outcome: 'not_done',
   detail: 'this node is reading its log',
@@ -78,7 +78,7 @@ const starting: RequestError = {
 const copying: RequestError = { ...starting, detail: 'this node is a learner: it copies the log and does not vote' };
 const leftBehind: RequestError = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
 const stopped: RequestError = {
-  kind: 'trouble',
+  kind: errorKind,
   code: 'STOPPING',
   outcome: 'not_done',
   detail: 'this node is stopping',

@@ -11,7 +11,7 @@
  *   may be replaced. So committing an entry of a later epoch also satisfies the read.
  */
 
-import type { ReadPoint, ReadRequest, RequestError } from '../facade.ts';
+import { errorKind, type ReadPoint, type ReadRequest, type RequestError } from '../facade.ts';
 import type { Clock } from '../ports.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { BatchesListener, SessionsEvent } from '../runtime/events.ts';
@@ -147,7 +147,7 @@ export class Sessions {
     this.#wake.cancel();
     for (const waiting of this.#waiting.values())
       this.#settle(waiting, {
-        kind: 'trouble',
+        kind: errorKind,
         code: 'STOPPING',
         outcome: 'not_done',
         detail: 'this node has stopped',
@@ -161,7 +161,7 @@ export class Sessions {
     if (absurd) return settle(absurd);
     if (this.#waiting.size >= maxWaiting)
       return settle({
-        kind: 'trouble',
+        kind: errorKind,
         code: 'OVERLOADED',
         outcome: 'not_done',
         detail: `${this.#waiting.size} reads are waiting`,
@@ -239,7 +239,7 @@ export class Sessions {
   }
 
   #tooLate({ index, request }: Waiting): RequestError {
-    const failure = { kind: 'trouble', outcome: 'not_done', retryAfterMs: 200 } as const;
+    const failure = { kind: errorKind, outcome: 'not_done', retryAfterMs: 200 } as const;
     if (index === null && this.#leader === null)
       return { ...failure, code: 'NO_LEADER', detail: 'no leader has been elected by a majority' };
     if (index === null)

@@ -3,7 +3,7 @@
  * node serves the client once it has committed up to that time, and refuses a token that is implausibly far ahead. A token
  * never advances the clock (PROTOCOL §8).
  */
-import type { RequestError } from '../facade.ts';
+import { errorKind, type RequestError } from '../facade.ts';
 import type { Lamport } from '../protocol/epoch.ts';
 
 /** No real log gets this far ahead of another. */
@@ -16,10 +16,10 @@ const detailOf = (token: Lamport, commitLamport: Lamport): string =>
 export function absurdToken(token: Lamport, commitLamport: Lamport): RequestError | null {
   if (token <= commitLamport + lamportGuard) return null;
   const detail = detailOf(token, commitLamport);
-  return { kind: 'trouble', code: 'LAMPORT_TIME_ABSURD', outcome: 'not_done', detail };
+  return { kind: errorKind, code: 'LAMPORT_TIME_ABSURD', outcome: 'not_done', detail };
 }
 
 export function notCaughtUp(token: Lamport, commitLamport: Lamport): RequestError {
   const detail = detailOf(token, commitLamport);
-  return { kind: 'trouble', code: 'LOG_NOT_CAUGHT_UP', outcome: 'not_done', detail, retryAfterMs };
+  return { kind: errorKind, code: 'LOG_NOT_CAUGHT_UP', outcome: 'not_done', detail, retryAfterMs };
 }

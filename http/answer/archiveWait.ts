@@ -1,5 +1,5 @@
 /** Bounds how long a request waits for the archive, so that a bucket which hangs gives the same 503 as one that fails (R67). */
-import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import { errorKind, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
@@ -23,7 +23,7 @@ export async function archiveRead<Part extends Batch | StreamChunk>(
   let timer: NodeJS.Timeout;
   const late = new Promise<RequestError>((resolve) => {
     const detail = `the object store did not answer within ${waitMs} ms`;
-    timer = setTimeout(resolve, waitMs, { kind: 'trouble', code: 'ARCHIVE_UNAVAILABLE', outcome: 'not_done', detail });
+    timer = setTimeout(resolve, waitMs, { kind: errorKind, code: 'ARCHIVE_UNAVAILABLE', outcome: 'not_done', detail });
   });
   const parts = await Promise.race([read, late]).finally(() => clearTimeout(timer));
   if (!('kind' in parts)) await pacing.pay(parts.reduce((sum, part) => sum + sizeOf(part), 0));

@@ -4,7 +4,7 @@
  * The leader decides which changes are allowed, and when (actors/protocol/membership/changes.ts).
  */
 import type { Context } from 'koa';
-import type { OrderOutcome, RequestError } from '../../actors/facade.ts';
+import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
 import { changeIn } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { abandon, refuse, sendJson } from '../answer/answer.ts';
@@ -69,7 +69,7 @@ function revisionIn(header: string | undefined): number | null | HttpError {
 }
 
 function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): HttpError {
-  if (outcome.kind === 'trouble') return refusalOf(outcome);
+  if (isError(outcome)) return refusalOf(outcome);
   if (outcome.kind === 'refused') return new HttpError(outcome.code, outcome.reason);
   const hint =
     'The change may have been applied, or may still be. Check GET /cluster. It is safe to repeat the request.';

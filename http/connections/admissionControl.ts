@@ -59,7 +59,7 @@ interface Client {
   readonly later: (() => void)[];
   isStopped: boolean;
   /** Whether the client had received all earlier responses when its latest request was read. */
-  isPatient: boolean;
+  awaitsResponses: boolean;
   /** Browsers are shed without a response. */
   isBrowser: boolean;
   /** The `performance.now()` time since which the client has had unread data. */
@@ -109,7 +109,7 @@ export class AdmissionControl {
     const client = this.#clientOf(req.socket);
     const isHealthCall = isHealth(req);
     if (this.#isFull && !isHealthCall) this.#stopBehind(req, client);
-    client.isPatient = client.waiting === 0;
+    client.awaitsResponses = client.waiting === 0;
     client.lately++;
     const { maxRequests, maxPipelined } = this.#limits;
     const requests = this.#all - this.#tails();
@@ -157,7 +157,7 @@ export class AdmissionControl {
       mayBegin: initialWindow,
       later: [],
       isStopped: false,
-      isPatient: true,
+      awaitsResponses: true,
       isBrowser: false,
       behindSince: 0,
       wentOnAt: Number.NEGATIVE_INFINITY,
@@ -229,22 +229,22 @@ export class AdmissionControl {
     if (this.#turn || this.#stopped.size === 0 || this.#isFull) return;
     this.#turn = setImmediate(() => {
       this.#turn = undefined;
-      this.#takeTurn(this.#patientFirst());
+      this.#takeTurn(this.#pipeliningLast());
       this.#callTurn();
     });
   }
 
-  *#patientFirst(): Iterable<Socket> {
-    for (const isPatient of [true, false])
-      for (const socket of this.#stopped) if (this.#clientOf(socket).isPatient === isPatient) yield socket;
+  *#pipeliningLast(): Iterable<Socket> {
+    for (const awaitsResponses of [true, false])
+      for (const socket of this.#stopped) if (this.#clientOf(socket).awaitsResponses === awaitsResponses) yield socket;
   }
 
   #takeTurn(sockets: Iterable<Socket>): void {
     let expected = 0;
     for (const socket of sockets) {
       if (expected >= turnRequests) break;
-      const { isPatient, lately } = this.#clientOf(socket);
-      expected += Math.max(isPatient ? 1 : pipelinedRequests, lately);
+      const { awaitsResponses, lately } = this.#clientOf(socket);
+      expected += Math.max(awaitsResponses ? 1 : pipelinedRequests, lately);
       this.#goOn(socket);
     }
     if (this.#stopped.size > 0) this.#waitOn();

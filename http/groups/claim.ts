@@ -4,7 +4,7 @@
  *
  * It reaches the node and time only through `ClaimPorts`, so the HTTP route (claimRoute.ts) and the simulator run the same code.
  */
-import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
 import { expectedBytesOf, type Outcome } from '../../actors/protocol/groups/delivery.ts';
@@ -175,7 +175,7 @@ export class Claim {
   *#use(group: GroupRow, position: Position): Task<Attempt> {
     const ports = this.#ports;
     const view = ports.view();
-    if (view.kind === 'trouble') return refusalOf(view);
+    if (isError(view)) return refusalOf(view);
     const stream = view.table.get(position.stream);
     if (!stream) return null;
     const lease = new GrantedLease(group, stream, position);
@@ -188,14 +188,14 @@ export class Claim {
     }
     this.#held.delete(lease);
     if (!outcome) return null;
-    if (outcome.kind === 'trouble' && outcome.code === 'ARCHIVE_UNAVAILABLE') {
+    if (isError(outcome) && outcome.code === 'ARCHIVE_UNAVAILABLE') {
       const logged = yield* ports.write(lease.request('postpone'));
       return logged instanceof HttpError ? refusalOf(outcome) : { postponedBy: refusalOf(outcome) };
     }
     if (outcome.kind !== 'dead' && outcome.kind !== 'lost') {
       yield* ports.write(lease.release()); // If this fails, the lease runs out instead.
       if (outcome.kind === 'deliver') return null;
-      return outcome.kind === 'trouble' ? refusalOf(outcome) : unreadable;
+      return isError(outcome) ? refusalOf(outcome) : unreadable;
     }
     // If the dead letter is refused, the lease stays, so that this stream fails only one claim in each lease time (R56).
     const skip = lease.skip(outcome, view.table.named(deadLettersOf(group.name))?.settings.keep ?? true);
@@ -213,7 +213,7 @@ export class Claim {
     const beganAt = clock.now();
     const waitMs = beganAt < queue.archiveHungAt + afterHang.forMs ? afterHang.waitMs : archiveWaitMs;
     const outcome = yield* lease.read(ports, (range) => ports.read(range, waitMs));
-    if (outcome?.kind === 'trouble' && clock.now() - beganAt > archiveWaitMs / 2) queue.archiveHungAt = clock.now();
+    if (isError(outcome) && clock.now() - beganAt > archiveWaitMs / 2) queue.archiveHungAt = clock.now();
     return outcome;
   }
 }

@@ -1,5 +1,5 @@
 /** A committed lease at the node that claimed it: reads its messages, and encodes them for the worker or as a dead letter. */
-import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
 import { Delivery, type LeasedMessage, type Outcome } from '../../actors/protocol/groups/delivery.ts';
 import { mustRunAlone, pointAfterLetter } from '../../actors/protocol/groups/leases.ts';
 import {
@@ -41,7 +41,7 @@ export class GrantedLease {
     for (let failedAt = -1; ; ) {
       const view = streams.view();
       // A trim may overtake a read, so a failed read is repeated if the log's start has moved since.
-      if (view.kind === 'trouble' || view.start === failedAt) return { kind: 'unreadable' };
+      if (isError(view) || view.start === failedAt) return { kind: 'unreadable' };
       const own = view.table.get(this.#stream.id);
       if (!own || own.isDeleted) return null;
       const { letter } = this.#position;

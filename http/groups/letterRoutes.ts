@@ -1,5 +1,5 @@
 /** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
-import type { StreamsFacade } from '../../actors/facade.ts';
+import { isError, type StreamsFacade } from '../../actors/facade.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
@@ -19,7 +19,7 @@ import { type Letter, OpenLetters, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
 
-const patient = ({ node }: WriteNeeds): StreamsFacade =>
+const streamsWithArchiveWait = ({ node }: WriteNeeds): StreamsFacade =>
   withArchiveWait(node.streams, archiveWaitFor(defaultTimeoutMs));
 
 function lineOf({ message, members }: Letter): string {
@@ -43,7 +43,7 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
   const denial = denialToLook(edge, ctx, group.row) ?? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]);
   if (denial) return refuse(ctx, denial);
-  const streams = patient(edge);
+  const streams = streamsWithArchiveWait(edge);
   const open = new OpenLetters(streams, view, group, { stream: query.get('stream') ?? null, letter: null }, after);
   const text = query.get('contains')?.toLowerCase() ?? '';
   // Inside a JSON string, quotes and backslashes are escaped.
@@ -69,9 +69,9 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   if (choice instanceof HttpError) return refuse(ctx, choice);
   const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs, linearizable: true });
   if (group instanceof HttpError) return refuse(ctx, group);
-  const streams = patient(edge);
+  const streams = streamsWithArchiveWait(edge);
   const view = streams.view();
-  if (view.kind === 'trouble') return refuse(ctx, refusalOf(view));
+  if (isError(view)) return refuse(ctx, refusalOf(view));
   let [count, token] = [0, view.commit];
   const fail = (error: HttpError): void => {
     const detail = `${error.detail}; ${count} letters were taken before that`;

@@ -10,7 +10,7 @@
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
  * - The exception is a stream's only pending frame. It has nothing to wait for, so it is submitted and acknowledged immediately.
  */
-import type { Appended, RequestError, RunOutcomes } from '../../actors/facade.ts';
+import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
@@ -313,7 +313,7 @@ export class AppendStream {
       this.#webSocket.say(lines + lineOf(last, firstId, count, firstLamport), this.#taken);
     }
     const failed = this.#asked[0];
-    if (failed?.outcome?.kind === 'trouble') this.#endFor(failed.first, failed.outcome);
+    if (isError(failed?.outcome)) this.#endFor(failed.first, failed.outcome);
   }
 
   #endFor(n: number, failure: RequestError): void {
@@ -330,7 +330,7 @@ export class AppendStream {
 
   /** The error covers all later frames too, so it is `not_done` only if every write in flight is known to be. */
   #refusalOfFailed(failure: RequestError): HttpError {
-    const isSure = this.#asked.every(({ outcome }) => outcome?.kind === 'trouble' && outcome.outcome === 'not_done');
+    const isSure = this.#asked.every(({ outcome }) => isError(outcome) && outcome.outcome === 'not_done');
     return refusalOf(isSure ? failure : { ...failure, outcome: 'unknown' });
   }
 

@@ -1,6 +1,6 @@
 /** `GET /messages`, `/messages/:id` and `/messages/:a/relation/:b`. They serve committed messages in log order. */
 import type { Context } from 'koa';
-import type { Message, NodeFacade, ReadPoint } from '../../actors/facade.ts';
+import { isError, type Message, type NodeFacade, type ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { refuse, sendMessages, sendNothing } from '../answer/answer.ts';
 import { archiveRead, archiveWaitFor } from '../answer/archiveWait.ts';
@@ -46,7 +46,7 @@ async function open(
     ...(lamportTime !== undefined && { lamportTime }),
     ...(linearizable && { linearizable }),
   });
-  if (point.kind === 'trouble') return refusalOf(await checkForReplacedLog(edge.node, lamportTime, point));
+  if (isError(point)) return refusalOf(await checkForReplacedLog(edge.node, lamportTime, point));
   return {
     query,
     point,

@@ -1,5 +1,5 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
-import type { Appended } from '../../actors/facade.ts';
+import { type Appended, isError } from '../../actors/facade.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
 import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
@@ -94,9 +94,9 @@ async function append(
     key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) },
     keySince,
   });
-  const outcome = said.kind === 'trouble' ? await checkForReplacedLog(node, lamportTime, said) : said;
+  const outcome = isError(said) ? await checkForReplacedLog(node, lamportTime, said) : said;
   return edge.turns.run(() => {
-    if (outcome.kind === 'trouble') {
+    if (isError(outcome)) {
       // An idempotency key makes a retry safe even if the outcome is unknown.
       refuse(ctx, refusalOf(outcome), outcome.outcome === 'not_done' || key !== undefined);
     } else sendMessages(ctx, encode(outcome), nextToken(lamportTime, outcome.firstLamport + outcome.count - 1));

@@ -9,7 +9,7 @@
  * Only the leader decides whether the log ever reached the client's time.
  */
 import type { IncomingMessage } from 'node:http';
-import type { NodeFacade, RequestError } from '../../actors/facade.ts';
+import { errorKind, isError, type NodeFacade, type RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError } from '../answer/errors.ts';
 import { parseInteger } from './query.ts';
@@ -46,9 +46,9 @@ export async function checkForReplacedLog(
 ): Promise<RequestError> {
   if (failure.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return failure;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });
-  if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return failure;
+  if (isError(now) || now.lastLamport >= lamportTime) return failure;
   const view = node.streams.view();
   if (view.kind === 'view' && view.table.size > 0 && view.commit >= lamportTime) return failure; // It may be a stream's time.
   const detail = `you have seen Lamport-Time ${lamportTime}, but this log has only reached ${now.lastLamport}`;
-  return { kind: 'trouble', code: 'LOG_REPLACED', outcome: 'not_done', detail };
+  return { kind: errorKind, code: 'LOG_REPLACED', outcome: 'not_done', detail };
 }

@@ -1,4 +1,5 @@
 /** Sends a write to streams or groups to the leader. */
+import { isError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
@@ -36,7 +37,7 @@ export async function write(
   if (view instanceof HttpError) return view;
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
-  if (outcome.kind === 'trouble') return refusalOf(outcome);
+  if (isError(outcome)) return refusalOf(outcome);
   const head = outcome.steps?.[0]?.head;
   const last = outcome.firstLamport + (head?.kind === 'refused' ? 0 : outcome.count - 1);
   return { head, steps: outcome.steps, at: outcome.firstLamport, token: nextToken(options.lamportTime, last) };

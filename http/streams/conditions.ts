@@ -1,7 +1,7 @@
 /** What a write's node checks in its own table, before or after the leader decides. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeFacade, StreamsView } from '../../actors/facade.ts';
+import { isError, type NodeFacade, type StreamsView } from '../../actors/facade.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
@@ -68,7 +68,7 @@ export async function isForgotten(
   const deadline = performance.now() + Math.min(timeoutMs, firstRequestWaitMs);
   for (; ; await sleep(pollMs)) {
     const view = node.streams.view();
-    if (view.kind === 'trouble') return false;
+    if (isError(view)) return false;
     const known = view.table.producersOf(id);
     const fill = Math.max(
       known.size / streamLimits.producersInStream,

@@ -1,5 +1,6 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
 
+import { isError } from '../../actors/facade.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
@@ -173,7 +174,7 @@ export function sendEvents(
 /** The last bytes before a message. There are none if they have been trimmed. */
 async function bytesBefore({ node }: LiveNeeds, { row, offset }: StreamMessage): Promise<Buffer | HttpError> {
   const view = node.streams.view();
-  if (view.kind === 'trouble') return refusalOf(view);
+  if (isError(view)) return refusalOf(view);
   const streams = withArchiveWait(node.streams, defaultTimeoutMs);
   const found = await messagesBefore(streams, view, view.table.get(row.id) ?? row, offset, maxCarriedBytes);
   if (found instanceof HttpError) return found.code === 'OFFSET_GONE' ? Buffer.alloc(0) : found;

@@ -4,7 +4,7 @@
  * would have returned. Truncated messages are left out, like those of deleted streams.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Index, Lamport } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { streamSizes } from '../../actors/protocol/streams/limits.ts';
@@ -57,7 +57,7 @@ export class PrefixReader implements Reader {
   }
   refresh(): HttpError | undefined {
     const view = this.#streams.view();
-    if (view.kind === 'trouble') return refusalOf(view);
+    if (isError(view)) return refusalOf(view);
     this.#view = view;
     return undefined;
   }

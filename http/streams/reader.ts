@@ -1,5 +1,5 @@
 /** One client's position in a stream. It returns every message once and in order, or says that some are gone (R50). */
-import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import {
@@ -81,7 +81,7 @@ export class StreamReader implements Reader {
   }
   get mayNeedArchive(): boolean {
     const view = this.#streams.view();
-    if (view.kind === 'trouble' || this.offset + 1 >= view.localStart) return false;
+    if (isError(view) || this.offset + 1 >= view.localStart) return false;
     const row = this.#parts.find(({ upTo }) => upTo > this.offset)?.row;
     return row !== undefined && !this.#freshOf(row) && beginsInArchive(view, rangeFor(row, this.offset, view.start, 1));
   }
@@ -99,7 +99,7 @@ export class StreamReader implements Reader {
 
   refresh(): HttpError | undefined {
     const view = this.#streams.view();
-    if (view.kind === 'trouble') return refusalOf(view);
+    if (isError(view)) return refusalOf(view);
     const row = this.#rowIn(view);
     if (row instanceof HttpError) return row;
     this.row = row;
@@ -153,12 +153,12 @@ export class StreamReader implements Reader {
   /** Loss is judged by the committed start, and never by which files this node happens to have. */
   *#read(row: StreamRow): Reading<readonly StreamChunk[]> {
     const before = this.#streams.view();
-    if (before.kind === 'trouble') return refusalOf(before);
+    if (isError(before)) return refusalOf(before);
     const range = rangeFor(before.table.get(row.id) ?? row, this.offset, before.start, this.#readBytes);
     const chunks = range.after < range.tail ? yield range : [];
     if (!hasGapBefore(chunks[0], this.offset)) return chunks;
     const view = this.#streams.view();
-    if (view.kind === 'trouble') return refusalOf(view);
+    if (isError(view)) return refusalOf(view);
     // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must hear of the deletion.
     const current = this.#rowIn(view);
     if (current instanceof HttpError) return current;

@@ -1,5 +1,5 @@
 /** Reports reads of streams that have a time to live to the leader, at most once within each stream's slack (R47). */
-import type { StreamsFacade } from '../../actors/facade.ts';
+import { errorKind, type StreamsFacade } from '../../actors/facade.ts';
 import { slackMsOf } from '../../actors/protocol/streams/expiry.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
@@ -29,7 +29,7 @@ export class Touches {
     this.#sentAt.set(id, now);
     const touch = { head: { kind: 'touch', id }, messages: [] } as const;
     void this.#streams.write([touch], { timeoutMs: defaultTimeoutMs }).then(({ kind }) => {
-      if (kind === 'trouble') this.#sentAt.delete(id);
+      if (kind === errorKind) this.#sentAt.delete(id);
     });
   }
 }

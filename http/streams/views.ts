@@ -1,7 +1,7 @@
 /** Waits until this node may answer a stream call from its table (R46). */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeFacade, ReadRequest, StreamsView } from '../../actors/facade.ts';
+import { isError, type NodeFacade, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
@@ -23,9 +23,9 @@ export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<St
   for (let { linearizable = false } = request; ; linearizable = true) {
     const timeoutMs = Math.max(1, deadline - performance.now());
     const point = await node.readPoint({ ...request, linearizable, timeoutMs });
-    if (point.kind === 'trouble') return refusalOf(point);
+    if (isError(point)) return refusalOf(point);
     const view = node.streams.view();
-    if (view.kind === 'trouble') return refusalOf(view);
+    if (isError(view)) return refusalOf(view);
     if (view.format >= formatOfStreams) return view;
     const hasAgreed = point.lastId > 0 || view.format >= formatOfTrims;
     if (linearizable && (hasAgreed || performance.now() + formatPollMs >= deadline))

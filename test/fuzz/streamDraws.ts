@@ -47,7 +47,7 @@ const takenLetters = {
   group: number,
   stream: number,
   passed: record(point),
-  taken: list(record({ lane: number, ...point })),
+  taken: list(record({ waitsIn: number, ...point })),
 };
 const position = record({
   group: number,

@@ -20,7 +20,7 @@ export interface VoterState {
   runsLast(now: number): boolean;
 }
 
-const patienceDoublingsMax = 6;
+const timeoutDoublingsMax = 6;
 /** A higher node may preempt the candidate that it voted for (R14), but only until this many votes have produced no leader. */
 const fruitlessVotesMax = 3;
 /** How long a new cluster's first candidate waits for higher nodes that it has not seen yet, in multiples of TS. */
@@ -116,8 +116,8 @@ export class Schedule {
    */
   get campaignMs(): number {
     const { candidateMs, handoverMs } = this.#voter.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns);
-    return this.#voter.token === null ? patientMs : Math.max(patientMs, 2 * handoverMs);
+    const timeoutMs = candidateMs * 2 ** Math.min(timeoutDoublingsMax, this.#failedCampaigns);
+    return this.#voter.token === null ? timeoutMs : Math.max(timeoutMs, 2 * handoverMs);
   }
   /**
    * Gives the candidate that we voted for time to win, since our own pre-vote would disrupt it (R15). The time doubles after each
@@ -126,8 +126,8 @@ export class Schedule {
   awaitCandidate(now: number, { epoch, handover }: Prepare): void {
     if (this.#wasRemoved(ownerOf(epoch))) return;
     const { candidateMs, handoverMs } = this.#voter.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns++);
-    const until = now + (handover === null ? patientMs : Math.max(patientMs, handoverMs));
+    const timeoutMs = candidateMs * 2 ** Math.min(timeoutDoublingsMax, this.#failedCampaigns++);
+    const until = now + (handover === null ? timeoutMs : Math.max(timeoutMs, handoverMs));
     if (this.#failedCampaigns > fruitlessVotesMax) this.#awaitsUntil = until;
     this.nextTryAt = Math.max(this.nextTryAt, until);
   }

@@ -3,7 +3,7 @@ import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
 import { grant, type Moment, settle } from './leases.ts';
-import { noLane } from './letters.ts';
+import { noStream } from './letters.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
 import { covers, defaultSettings, groupLimits } from './rows.ts';
@@ -74,14 +74,18 @@ function control(table: StreamTable, group: Group, { action, stream }: ControlRe
 function takeLetters(table: StreamTable, { row, letters }: Group, request: LettersRequest, time: number): Decision {
   const dead = table.get(request.stream);
   if (!dead || dead.isDeleted) return 'streamNotInGroup';
-  const laneOf = (name: string): number => {
+  const replayStreamOf = (name: string): number => {
     const origin = covers(row.streams, name) ? table.named(name) : undefined;
     return origin && !origin.isDeleted ? origin.id : dead.id;
   };
   const passed = dead.cut.count > letters.passed.count ? dead.cut : letters.passed;
   const taken = request.letters
     .filter(({ count }) => count > passed.count && letters.isOpen(count))
-    .map(({ offset, count, origin }) => ({ lane: origin === null ? noLane : laneOf(origin), offset, count }));
+    .map(({ offset, count, origin }) => ({
+      waitsIn: origin === null ? noStream : replayStreamOf(origin),
+      offset,
+      count,
+    }));
   // The oldest letter can always be taken, because only that makes room.
   const held = table.groups.all.reduce((sum, group) => sum + group.letters.taken.size, taken.length);
   if (held > groupLimits.takenLetters && taken[0] && taken[0].count > passed.count + 1) return 'tooManyLetters';

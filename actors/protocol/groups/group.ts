@@ -102,7 +102,7 @@ export class Group {
     return isPassed && row.name !== this.#deadLetters ? atTailOf(id, row) : undefined;
   }
   lagOf(stream: Stream): number {
-    return this.#ownLagOf(stream, this.positionOf(stream)) + (this.letters.lanes.get(stream.row.id)?.size ?? 0);
+    return this.#ownLagOf(stream, this.positionOf(stream)) + (this.letters.waiting.get(stream.row.id)?.size ?? 0);
   }
   #ownLagOf({ row }: Stream, position: Position | undefined): number {
     return row.isDeleted || row.name === this.#deadLetters ? 0 : row.count - (position?.count ?? 0);
@@ -150,7 +150,7 @@ export class Group {
     if (isHeld) this.#held.set(id, position);
     else this.#held.delete(id);
 
-    const lag = after && !after.row.isDeleted ? own + (this.letters.lanes.get(id)?.size ?? 0) : 0;
+    const lag = after && !after.row.isDeleted ? own + (this.letters.waiting.get(id)?.size ?? 0) : 0;
     const hasRoom = this.#ready.size < this.#sizes.readyStreams || this.#ready.has(id);
     const isTracked = lag > 0 && (hasRoom || mustTrack || isHeld || lag > own || !!position?.backoff);
     if (isTracked) this.#lags.set(id, lag);
@@ -176,14 +176,14 @@ export class Group {
     this.#refresh(this.letters.take(letters));
   }
   replaceLetters(row?: LettersRow): void {
-    const lanes = [...this.letters.lanes.keys()];
+    const before = [...this.letters.waiting.keys()];
     this.letters = new Letters(row);
-    this.#refresh([...lanes, ...this.letters.lanes.keys()]);
+    this.#refresh([...before, ...this.letters.waiting.keys()]);
   }
   /** Call this before a stream is deleted. */
   forgetLettersOf(stream: StreamId): void {
     if (stream === this.letters.stream) this.replaceLetters();
-    else this.letters.closeLane(stream);
+    else this.letters.reopenWaitingIn(stream);
   }
   #refresh(ids: readonly StreamId[]): void {
     for (const stream of ids.flatMap((id) => this.#streams.get(id) ?? [])) this.changed(stream, stream);

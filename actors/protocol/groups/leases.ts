@@ -23,9 +23,9 @@ export function grant(group: Group, { worker, max }: ClaimRequest, at: Lamport):
   if (stream === undefined) return 'nothingReady';
   let position = group.positionIn(stream);
   if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...withoutFailures };
-  const [next] = group.letters.lanes.get(stream) ?? [];
+  const [next] = group.letters.waiting.get(stream) ?? [];
   const letter = position.failures > 0 ? position.letter : next ? { offset: next.offset, count: next.count } : null;
-  const lag = (group.lags.get(stream) ?? 1) - (group.letters.lanes.get(stream)?.size ?? 0);
+  const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
   const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag);
   return placed({ ...position, lease: { number: at, size, worker }, letter, backoff: null });
 }

@@ -1,21 +1,21 @@
 /**
  * What has become of a group's dead letters (R74). The letters themselves stay in `dead/GROUP`, and are named by their place there.
  *
- *   open --replay--> waits in a lane --acknowledged, or dead again as a new letter--> finished
+ *   open --replay--> waits in a stream --acknowledged, or dead again as a new letter--> finished
  *   open --discard--> finished
  *
- * A letter's *lane* is the stream under whose leases it is replayed: the one that it came from or, if that is gone, `dead/GROUP`.
+ * A letter is replayed under the leases of a stream: the one that it came from or, if that is gone, `dead/GROUP`.
  * Nothing here depends on another row, so it is right even at a node that knows only some streams (R49).
  */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { readList, type StreamId, writeList } from '../streams/rows.ts';
 import { type GroupId, type Point, readPoint, writePoint } from './rows.ts';
 
-/** A letter that is no longer open. A finished one has no lane. */
+/** A letter that is no longer open. A finished one waits in `noStream`. */
 export interface TakenLetter extends Point {
-  readonly lane: StreamId;
+  readonly waitsIn: StreamId;
 }
-export const noLane = 0;
+export const noStream = 0;
 
 /** Some letters of the stream with this id. All letters up to `passed` are finished. */
 export interface LettersRow {
@@ -36,11 +36,11 @@ export class Letters {
   stream: StreamId = 0;
   /** All letters up to here are finished. */
   passed: Point = { offset: 0, count: 0 };
-  /** The number of letters that wait in lanes. */
+  /** The number of letters that wait for their replay. */
   replaying = 0;
   /** The later letters that have been taken, by their count. */
   readonly taken = new Map<number, TakenLetter>();
-  readonly lanes = new Map<StreamId, Set<TakenLetter>>();
+  readonly waiting = new Map<StreamId, Set<TakenLetter>>();
 
   constructor(row?: Omit<LettersRow, 'group'>) {
     if (row) this.take(row);
@@ -50,17 +50,17 @@ export class Letters {
     return { stream: this.stream, passed: this.passed, taken: [...this.taken.values()] };
   }
   isFinished(count: number): boolean {
-    return count <= this.passed.count || this.taken.get(count)?.lane === noLane;
+    return count <= this.passed.count || this.taken.get(count)?.waitsIn === noStream;
   }
   isOpen(count: number): boolean {
     return count > this.passed.count && !this.taken.has(count);
   }
   isReplaying({ offset, count }: Point): boolean {
     const letter = this.taken.get(count);
-    return letter?.offset === offset && letter.lane !== noLane;
+    return letter?.offset === offset && letter.waitsIn !== noStream;
   }
 
-  /** Returns the lanes that have changed. */
+  /** Returns the streams whose waiting letters have changed. */
   take({ stream, passed, taken }: Omit<LettersRow, 'group'>): StreamId[] {
     this.stream = stream;
     // Somebody may have truncated the stream beyond the finished letters.
@@ -69,37 +69,37 @@ export class Letters {
     if (passed.count > this.passed.count) this.passed = passed;
     for (const letter of taken) {
       this.taken.set(letter.count, letter);
-      if (letter.lane === noLane) continue;
-      this.lanes.set(letter.lane, (this.lanes.get(letter.lane) ?? new Set<TakenLetter>()).add(letter));
+      if (letter.waitsIn === noStream) continue;
+      this.waiting.set(letter.waitsIn, (this.waiting.get(letter.waitsIn) ?? new Set<TakenLetter>()).add(letter));
       this.replaying++;
     }
     this.#pass();
-    return [...gone, ...taken].map(({ lane }) => lane);
+    return [...gone, ...taken].map(({ waitsIn }) => waitsIn);
   }
 
   finish(point: Point): void {
     if (!this.isReplaying(point)) return;
     this.#reopen(this.taken.get(point.count) as TakenLetter);
-    this.taken.set(point.count, { lane: noLane, offset: point.offset, count: point.count });
+    this.taken.set(point.count, { waitsIn: noStream, offset: point.offset, count: point.count });
     this.#pass();
   }
 
   /** The letters that wait in a deleted stream are open again. */
-  closeLane(stream: StreamId): void {
-    for (const letter of this.lanes.get(stream) ?? []) this.#reopen(letter);
+  reopenWaitingIn(stream: StreamId): void {
+    for (const letter of this.waiting.get(stream) ?? []) this.#reopen(letter);
   }
 
   #reopen(letter: TakenLetter): void {
-    const lane = this.lanes.get(letter.lane);
-    lane?.delete(letter);
-    if (lane?.size === 0) this.lanes.delete(letter.lane);
+    const letters = this.waiting.get(letter.waitsIn);
+    letters?.delete(letter);
+    if (letters?.size === 0) this.waiting.delete(letter.waitsIn);
     this.taken.delete(letter.count);
-    if (lane) this.replaying--;
+    if (letters) this.replaying--;
   }
   #pass(): void {
     for (
       let next = this.taken.get(this.passed.count + 1);
-      next?.lane === noLane;
+      next?.waitsIn === noStream;
       next = this.taken.get(next.count + 1)
     ) {
       this.taken.delete(next.count);
@@ -112,11 +112,11 @@ export class Letters {
 
 export function writeLettersRow(out: ByteWriter, { group, stream, passed, taken }: LettersRow): void {
   writePoint(out.varint(group).varint(stream), passed);
-  writeList(out, taken, (_, letter) => writePoint(out.varint(letter.lane), letter));
+  writeList(out, taken, (_, letter) => writePoint(out.varint(letter.waitsIn), letter));
 }
 export const readLettersRow = (from: ByteReader): LettersRow => ({
   group: from.varint(),
   stream: from.varint(),
   passed: readPoint(from),
-  taken: readList(from, () => ({ lane: from.varint(), offset: from.varint(), count: from.varint() })),
+  taken: readList(from, () => ({ waitsIn: from.varint(), offset: from.varint(), count: from.varint() })),
 });

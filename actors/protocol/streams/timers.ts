@@ -43,11 +43,11 @@ function sortable(value: number): string {
 export const timerKeyOf = ({ stream, name }: Pick<Timer, 'stream' | 'name'>): string => sortable(stream) + name;
 
 /** A place in the queue: the due time and the time of the write, followed by the timer's key. */
-interface Turn {
+interface QueueEntry {
   readonly key: string;
   readonly timerAt: number;
 }
-function turnOf(timer: Timer): Turn {
+function queueEntryOf(timer: Timer): QueueEntry {
   const order = sortable(timer.dueAt) + sortable(timer.setAt);
   return { key: order + timerKeyOf(timer), timerAt: order.length };
 }
@@ -63,7 +63,7 @@ const timerPacking: Packing<string, Timer> = {
     return { stream, name, dueAt: from.varint(), setAt: from.varint(), value: from.text() };
   },
 };
-const turnPacking: Packing<string, Turn> = {
+const queuePacking: Packing<string, QueueEntry> = {
   keyOf: ({ key }) => key,
   keyAt: textAt,
   write: (out, { key, timerAt }) => void out.text(key).u8(timerAt),
@@ -83,13 +83,13 @@ export const timerCountOf = (timers: SortedMap<string, Timer>, stream: StreamId)
 export class TimerTable {
   /** By stream and name. */
   readonly all: SortedMap<string, Timer>;
-  readonly #queue: SortedMap<string, Turn>;
+  readonly #queue: SortedMap<string, QueueEntry>;
   size: number;
 
   /** With `base`, this is a draft of that table. */
   constructor(base?: TimerTable) {
     this.all = base ? new Overlay(base.all, timerPacking) : new PackedMap(timerPacking);
-    this.#queue = base ? new Overlay(base.#queue, turnPacking) : new PackedMap(turnPacking);
+    this.#queue = base ? new Overlay(base.#queue, queuePacking) : new PackedMap(queuePacking);
     this.size = base?.size ?? 0;
   }
   begin(at: Lamport, appliedTo: Lamport): void {
@@ -111,17 +111,17 @@ export class TimerTable {
   set(timer: Timer): void {
     const known = this.all.get(timerKeyOf(timer));
     if (known?.setAt === timer.setAt) return;
-    if (known) this.#queue.delete(turnOf(known).key);
+    if (known) this.#queue.delete(queueEntryOf(known).key);
     else this.size++;
     this.all.set(timer);
-    this.#queue.set(turnOf(timer));
+    this.#queue.set(queueEntryOf(timer));
   }
   remove(stream: StreamId, name: string): void {
     const known = this.get(stream, name);
     if (!known) return;
     this.size--;
     this.all.delete(timerKeyOf(known));
-    this.#queue.delete(turnOf(known).key);
+    this.#queue.delete(queueEntryOf(known).key);
   }
   removeAll(stream: StreamId): void {
     if (this.size > 0) for (const { name } of [...timersOf(this.all, stream)]) this.remove(stream, name);

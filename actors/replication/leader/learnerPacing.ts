@@ -18,7 +18,7 @@ const restMsMax = 500;
 /** Clients count as idle after this long without a write. */
 const calmMs = 100;
 
-interface Turn {
+interface Transfer {
   readonly beganAt: number;
   readonly written: number;
   /** Null until the chunk is acknowledged. */
@@ -27,7 +27,7 @@ interface Turn {
 
 export class LearnerPacing {
   readonly #pieceBytes: number;
-  readonly #turns = new Map<NodeId, Turn>();
+  readonly #transfers = new Map<NodeId, Transfer>();
   /** The total bytes that clients have written. */
   #written = 0;
   #writtenAt = Number.NEGATIVE_INFINITY;
@@ -41,22 +41,22 @@ export class LearnerPacing {
     this.#writtenAt = now;
   }
   disconnected(peer: NodeId): void {
-    this.#turns.delete(peer);
+    this.#transfers.delete(peer);
   }
 
   /** Returns whether the next chunk may be read for this learner and, if so, records that it has started. */
   begins(peer: NodeId, { idle, quickestMs }: Pick<Progress, 'idle' | 'quickestMs'>, now: number): boolean {
-    const turn = this.#turns.get(peer);
-    if (turn && now - this.#writtenAt < calmMs && !this.#isOver(turn, idle, quickestMs, now)) return false;
-    this.#turns.set(peer, { beganAt: now, written: this.#written, restsUntil: null });
+    const transfer = this.#transfers.get(peer);
+    if (transfer && now - this.#writtenAt < calmMs && !this.#isOver(transfer, idle, quickestMs, now)) return false;
+    this.#transfers.set(peer, { beganAt: now, written: this.#written, restsUntil: null });
     return true;
   }
 
-  #isOver(turn: Turn, idle: boolean, quickestMs: number, now: number): boolean {
+  #isOver(transfer: Transfer, idle: boolean, quickestMs: number, now: number): boolean {
     if (!idle) return false;
     // Subtract the round trip, because time in transit costs the leader nothing.
-    const tookMs = Math.max(0, now - turn.beganAt - quickestMs);
-    turn.restsUntil ??= now + Math.min(restMsMax, restFactor * tookMs);
-    return now >= turn.restsUntil || this.#written - turn.written > this.#pieceBytes / 2;
+    const tookMs = Math.max(0, now - transfer.beganAt - quickestMs);
+    transfer.restsUntil ??= now + Math.min(restMsMax, restFactor * tookMs);
+    return now >= transfer.restsUntil || this.#written - transfer.written > this.#pieceBytes / 2;
   }
 }

@@ -8,7 +8,7 @@ export const decideForGroup: typeof real.decideForGroup = (table, request, momen
   const decided = real.decideForGroup(table, request, moment);
   if (typeof decided === 'string' || decided.kind !== 'letters' || request.kind !== 'takeLetters') return decided;
   const taken = request.letters.map(({ offset, count, origin }) => ({
-    lane: table.named(origin ?? '')?.id ?? 0,
+    waitsIn: table.named(origin ?? '')?.id ?? 0,
     offset,
     count,
   }));

@@ -121,7 +121,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['greetingForgets', 'R10a, R24', 'replication/leader/leader', ['reset', 'strand'], 2, /^H2/]),
   bug(['forwardsKept', 'R24', 'replication/leader/submissions', ['reset', 'slow disk'], 8, /^H2/]),
   bug(['anyEpochForwards', 'R24', 'replication/leader/leader', ['stall', 'pause', 'strand'], 35, /^H2/]),
-  bug(['laneOvertakes', 'R10a, R24', 'ingress/lane', ['stop'], 16, /^H21/]),
+  bug(['laneOvertakes', 'R10a, R24', 'ingress/writeOrder', ['stop'], 16, /^H21/]),
   bug(['keysForgotten', 'PROTOCOL §8', 'store/startup', ['blackout', 'failpoint', 'power'], 5, /^H2/], { seeds: 140 }),
   bug(
     ['keysNotAdopted', 'PROTOCOL §8', 'replication/leader/deduplicator', ['power', 'isolate', 'failpoint'], 21, /^H2/],

@@ -18,7 +18,7 @@ export class LetterLedger {
   readonly #invariants: Pick<Invariants, 'report' | 'gaps'>;
   readonly #subjects = new Map<Lamport, string>();
   /** For each letter that a group has taken, the stream in which it waits, or 0 once it is finished. */
-  readonly #lanes = new Map<`${GroupId} ${Lamport}`, StreamId>();
+  readonly #waiting = new Map<`${GroupId} ${Lamport}`, StreamId>();
   /** The last truncated letter in each stream, and the stream of each group's letters. */
   readonly #cuts = new Map<StreamId, Lamport>();
   readonly #streams = new Map<GroupId, StreamId>();
@@ -31,19 +31,20 @@ export class LetterLedger {
     const wrong = (words: string): void => this.#invariants.report('I37', `at ${at}, the letter ${words}`);
     if (head.kind === 'append' && head.name.startsWith('dead/'))
       for (const [i, message] of messages.entries()) this.#subjects.set(at + 1 + i, subjectOf(message));
-    if (head.kind === 'delete') for (const [key, lane] of this.#lanes) if (lane === head.id) this.#lanes.delete(key);
+    if (head.kind === 'delete')
+      for (const [key, waitsIn] of this.#waiting) if (waitsIn === head.id) this.#waiting.delete(key);
     if (head.kind === 'truncate') this.#cuts.set(head.id, head.cut.offset);
     if (head.kind === 'letters') this.#streams.set(head.group, head.stream);
     if (head.kind === 'letters')
-      for (const { offset, lane } of head.taken) {
-        if (this.#lanes.has(`${head.group} ${offset}`)) wrong(`${offset} is taken twice`);
-        this.#lanes.set(`${head.group} ${offset}`, lane);
-        if (lane === 0) this.counts.lettersDiscarded++;
+      for (const { offset, waitsIn } of head.taken) {
+        if (this.#waiting.has(`${head.group} ${offset}`)) wrong(`${offset} is taken twice`);
+        this.#waiting.set(`${head.group} ${offset}`, waitsIn);
+        if (waitsIn === 0) this.counts.lettersDiscarded++;
       }
     if (head.kind !== 'position' || !head.finished) return;
     const [{ offset }, { group, stream }] = [head.finished, head.position];
-    if (this.#lanes.get(`${group} ${offset}`) !== stream) wrong(`${offset} is handled, but was not waiting for that`);
-    this.#lanes.set(`${group} ${offset}`, 0);
+    if (this.#waiting.get(`${group} ${offset}`) !== stream) wrong(`${offset} is handled, but was not waiting for that`);
+    this.#waiting.set(`${group} ${offset}`, 0);
     this.counts.lettersReplayed++;
     const outcomes = steps.flatMap(({ messages }) => messages).map(subjectOf);
     const isTruncated = offset <= (this.#cuts.get(this.#streams.get(group) ?? 0) ?? 0);

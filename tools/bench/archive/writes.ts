@@ -47,16 +47,16 @@ interface Side {
   readonly running: OwnRunning;
   readonly reader?: Reader;
 }
-interface Turn {
+interface Sample {
   readonly rate: number;
   /** The CPU time of all nodes for each message, without that of the S3 server. */
   readonly cpuUs: number;
   readonly readRate: number;
 }
 
-async function turnOf({ running, reader }: Side, load: LoadProcess, ms: number): Promise<Turn> {
+async function sampleOf({ running, reader }: Side, load: LoadProcess, ms: number): Promise<Sample> {
   const cpu = (): number => running.processes().reduce((sum, { pid }) => sum + cpuMs(pid), 0);
-  const measure = async (): Promise<Turn> => {
+  const measure = async (): Promise<Sample> => {
     await pause(ms);
     await load.mark();
     const [cpuBefore, readBefore] = [cpu(), reader?.messages ?? 0];
@@ -70,7 +70,7 @@ async function turnOf({ running, reader }: Side, load: LoadProcess, ms: number):
   return (await Promise.all([turn, reader?.readUntil(turn)]))[0];
 }
 
-async function turnsOf(stage: Stage, load: NamedLoad, sides: readonly Side[]): Promise<Turn[][]> {
+async function samplesOf(stage: Stage, load: NamedLoad, sides: readonly Side[]): Promise<Sample[][]> {
   const { wanted, book, system, say } = stage;
   const turnMs = Math.min(archiveSizes.deltaEveryMs, 1000 * wanted.seconds);
   const writers = new Map<OwnRunning, LoadProcess>();
@@ -78,9 +78,9 @@ async function turnsOf(stage: Stage, load: NamedLoad, sides: readonly Side[]): P
     for (const running of new Set(sides.map((side) => side.running))) {
       const job = { ...load, at: [(await running.endpoints()).leader], bytes: textBytes, patienceMs: 120_000 };
       writers.set(running, await LoadProcess.start(ours.name, load.way, job));
-      await turnOf({ name: 'warm-up', running }, writers.get(running)!, wanted.warmMs / 2);
+      await sampleOf({ name: 'warm-up', running }, writers.get(running)!, wanted.warmMs / 2);
     }
-    const all = await inTurns(sides, wanted.runs + 1, (side) => turnOf(side, writers.get(side.running)!, turnMs));
+    const all = await inTurns(sides, wanted.runs + 1, (side) => sampleOf(side, writers.get(side.running)!, turnMs));
     for (const [i, { name, reader }] of sides.entries()) {
       const [title, turns = []] = [`${load.name}, ${name}`, all[i]];
       for (const { rate, cpuUs, readRate } of turns) {
@@ -96,8 +96,8 @@ async function turnsOf(stage: Stage, load: NamedLoad, sides: readonly Side[]): P
   }
 }
 
-function compare(own: readonly Turn[] = [], others: readonly Turn[] = []): { part: number; text: string } {
-  const ratioOf = (key: keyof Turn): number => median(own.map((turn, pair) => turn[key] / others[pair]![key]));
+function compare(own: readonly Sample[] = [], others: readonly Sample[] = []): { part: number; text: string } {
+  const ratioOf = (key: keyof Sample): number => median(own.map((turn, pair) => turn[key] / others[pair]![key]));
   const part = ratioOf('rate');
   return {
     part,
@@ -122,7 +122,7 @@ export async function measureWrites(stage: Stage, judge: VerdictBuilder): Promis
       { name: 'no archive', running: plain },
       { name: 'uploads', running: archived },
     ];
-    const [without, uploads, archiveReads, diskReads] = await turnsOf(stage, singleWrites, [
+    const [without, uploads, archiveReads, diskReads] = await samplesOf(stage, singleWrites, [
       ...alone,
       { name: 'archive reads', running: archived, reader: new Reader(await archived.cluster.leader(), lastIds[1]) },
       { name: 'disk reads', running: plain, reader: new Reader(await plain.cluster.leader(), lastIds[0]) },
@@ -130,7 +130,7 @@ export async function measureWrites(stage: Stage, judge: VerdictBuilder): Promis
     look(`${singleWrites.name} during uploads`, compare(uploads, without));
     look(`${singleWrites.name} during archive reads`, compare(archiveReads, without));
     judge.tell(`that is ${compare(archiveReads, diskReads).text} while the same client reads from the disk`);
-    const [batchesWithout, batches] = await turnsOf(stage, batchedWrites, alone);
+    const [batchesWithout, batches] = await samplesOf(stage, batchedWrites, alone);
     look(`${batchedWrites.name} during uploads`, compare(batches, batchesWithout));
   } finally {
     await plain.stop();

@@ -17,9 +17,9 @@ const maxOrders = 40_000;
 let turns = 0;
 
 /** Handles `count` orders, and returns the figure and the milliseconds that count towards a turn's time. */
-type Turn = (books: Books, count: number) => Promise<{ readonly figure: number; readonly ms: number }>;
+type Measure = (books: Books, count: number) => Promise<{ readonly figure: number; readonly ms: number }>;
 
-function contest(id: string, words: string, unit: 'orders/s' | 'ms', turn: Turn): Contest {
+function contest(id: string, words: string, unit: 'orders/s' | 'ms', turn: Measure): Contest {
   const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
   const run = async (bench: Bench, clusters: readonly Cluster[]): Promise<void> => {
     const { runs, seconds, warmMs } = bench.wanted;

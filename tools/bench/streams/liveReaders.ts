@@ -28,7 +28,7 @@ interface Audience {
   readonly streams: number;
   readonly readersPerStream: number;
 }
-interface Turn {
+interface Sample {
   readonly latencyMs: Percentiles;
   readonly writesPerSecond: number;
 }
@@ -59,7 +59,7 @@ const timedWay = (streams: number, sentAt: Float64Array): WritePath => ({
   },
 });
 
-async function turnOf({ running, wanted }: Stage, { streams, readersPerStream }: Audience): Promise<Turn> {
+async function sampleOf({ running, wanted }: Stage, { streams, readersPerStream }: Audience): Promise<Sample> {
   const { leader, others } = await running.endpoints();
   const warmUps = Math.ceil((wanted.warmMs / 1000) * rate);
   const messages = warmUps + Math.ceil(Math.min(wanted.seconds, maxTurnSeconds) * rate);
@@ -106,7 +106,7 @@ async function run(stage: Stage): Promise<void> {
   const audiences = [many, { name: 'a single reader', streams: 1, readersPerStream: 1 }];
   await createStreams((await running.endpoints()).leader, times(streams).map(roomOf));
   const [crowd = [], single = []] = await inTurns(audiences, wanted.runs, async (audience) => {
-    const turn = await turnOf(stage, audience);
+    const turn = await sampleOf(stage, audience);
     for (const part of ['p50', 'p99'] as const) {
       const row = { id: `${scenario} ${audience.name} ${part}`, words: `delivery to ${audience.name}, ${part}` };
       book.add({ ...row, scenario, unit: 'ms', best: 'low' }, ours.name, turn.latencyMs[part]);

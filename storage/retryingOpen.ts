@@ -4,17 +4,17 @@
  */
 import { open as openAtOnce } from 'node:fs';
 
-const patienceMs = 30_000;
-const againMs = 50;
+const retryForMs = 30_000;
+const retryEveryMs = 50;
 
 type Opened = (error: NodeJS.ErrnoException | null, fd: number) => void;
 
 export function open(path: string, flags: string | number, done: Opened): void {
-  const giveUpAt = performance.now() + patienceMs;
+  const giveUpAt = performance.now() + retryForMs;
   const attempt = (): void =>
     openAtOnce(path, flags, (error, fd) => {
       const isShortage = error?.code === 'EMFILE' || error?.code === 'ENFILE';
-      if (isShortage && performance.now() < giveUpAt) setTimeout(attempt, againMs);
+      if (isShortage && performance.now() < giveUpAt) setTimeout(attempt, retryEveryMs);
       else done(error, fd);
     });
   attempt();

@@ -1,5 +1,5 @@
 /**
- * A lane provides per-producer ordering: it keeps the writes of one client in order.
+ * Per-producer ordering: a `WriteOrder` keeps the writes of one client in order.
  *
  * - A write may be sent only if all earlier unresolved writes took the same route: the same leader, epoch and connection. A
  *   leader appends the writes from one route in order, or not at all (R24).
@@ -16,7 +16,7 @@ export interface Route {
   readonly connection: ConnectionKey;
 }
 
-export class Lane {
+export class WriteOrder {
   #unresolved = 0;
   #route: Route | null = null;
   #failure: RequestError | null = null;
