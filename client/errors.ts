@@ -16,6 +16,7 @@ export interface LogErrorDetails extends ErrorOptions {
   readonly lastId?: number | undefined;
   readonly stream?: string | undefined;
   readonly tail?: string | undefined;
+  readonly proxyStatus?: number | undefined;
 }
 
 /** The error with which the client's calls reject. */
@@ -37,12 +38,14 @@ export class LogError extends Error {
   declare readonly stream?: string;
   /** For OFFSET_CONFLICT, the offset at which the stream ended when the append was refused. */
   declare readonly tail?: string;
+  /** For UNREACHABLE, the HTTP status with which something other than a node answered. */
+  declare readonly proxyStatus?: number;
 
   constructor(code: string, message: string, details: LogErrorDetails = {}) {
     super(message, 'cause' in details ? { cause: details.cause } : undefined);
     this.name = code === 'ABORTED' ? 'AbortError' : 'LogError';
     this.code = code;
-    for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail'] as const)
+    for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail', 'proxyStatus'] as const)
       if (details[field] !== undefined) Object.assign(this, { [field]: details[field] });
   }
 }
@@ -54,9 +57,18 @@ export class InvalidAnswer extends Error {
   }
 }
 
+// These marks identify subclasses too, also those of another copy of this library. Copies up to 0.9.0 have only the names.
+const retryLaterMark = /* @__PURE__ */ Symbol.for('distributed-log.RetryLater');
+const permanentMark = /* @__PURE__ */ Symbol.for('distributed-log.PermanentFailure');
+
+export const isRetryLater = (error: unknown): error is RetryLater =>
+  retryLaterMark in Object(error) || Object(error).name === 'RetryLater';
+export const isPermanentFailure = (error: unknown): boolean =>
+  permanentMark in Object(error) || Object(error).name === 'PermanentFailure';
+
 /** A handler throws this to get its message again after exactly this wait, instead of the back-off. It counts as a failure. */
 export class RetryLater extends Error {
-  override readonly name = 'RetryLater';
+  override readonly name: string = 'RetryLater';
   readonly afterMs: number;
 
   /** @param options `afterMs` is cut to the range from 0 to 30 days, because it often comes from another server. */
@@ -67,11 +79,17 @@ export class RetryLater extends Error {
     if (typeof afterMs !== 'number' || Number.isNaN(afterMs))
       throw new TypeError(`afterMs must be a number, not ${afterMs}`);
     super(reason);
+    Object.defineProperty(this, retryLaterMark, {});
     this.afterMs = Math.min(Math.max(Math.ceil(afterMs), 0), 30 * 86_400_000);
   }
 }
 
 /** A handler throws this to make its message a dead letter at once. */
 export class PermanentFailure extends Error {
-  override readonly name = 'PermanentFailure';
+  override readonly name: string = 'PermanentFailure';
+
+  constructor(message?: string, options?: ErrorOptions) {
+    super(message, options);
+    Object.defineProperty(this, permanentMark, {});
+  }
 }

@@ -8,14 +8,24 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
+import type { LibraryFaultName } from './library/plan.ts';
+import { type LibraryResult, runLibrary } from './library/run.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 
+/** With `library`, the seed is one of the library's simulation, which has faults of its own. */
+export type SeedOptions = RunOptions & { readonly library?: { readonly faults?: readonly LibraryFaultName[] } };
+
+export const runSeed = async (options: SeedOptions): Promise<Result | LibraryResult> =>
+  options.library
+    ? runLibrary({ seed: options.seed, story: options.story ?? 0, ...options.library })
+    : runSimulation(options);
+
 export interface TimedResult {
-  readonly result: Result;
+  readonly result: Result | LibraryResult;
   /** The CPU time of the run. Unlike wall time, it does not depend on other load on the machine. */
   readonly coreMs: number;
 }
-export type SeedRunner = (options: RunOptions) => Promise<TimedResult>;
+export type SeedRunner = (options: SeedOptions) => Promise<TimedResult>;
 
 const cpuMs = (): number => {
   const { user, system } = process.cpuUsage();
@@ -25,7 +35,7 @@ const cpuMs = (): number => {
 export const runInProcess: SeedRunner = async (options) => {
   await setImmediate(); // Yield, so that Ctrl-C is handled.
   const before = cpuMs();
-  const result = runSimulation(options);
+  const result = await runSeed(options);
   return { result, coreMs: cpuMs() - before };
 };
 
@@ -49,7 +59,7 @@ export function startWorker(script: string): SeedRunner {
 
 export function serveParent(): void {
   process.on('SIGINT', () => {}); // A terminal signals the whole process group. Only the parent reacts.
-  process.on('message', async (options: RunOptions) => {
+  process.on('message', async (options: SeedOptions) => {
     const played = await runInProcess(options);
     process.send?.(played, undefined, undefined, () => {}); // Ignore the error if the parent has exited.
   });

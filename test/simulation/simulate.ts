@@ -1,9 +1,10 @@
 /**
  * `npm run simulate` runs whole clusters in virtual time, one seed after another, each with its own mix of faults. The
- * invariants are checked continuously. See `--help` (commandLine.ts).
+ * invariants are checked continuously. With `--library`, it runs an application on them (library/run.ts). See `--help` (commandLine.ts).
  *
  * It stops at the first violation, and prints the events that led up to it and the command that replays the run.
  */
+
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -13,9 +14,16 @@ import { groupInvariants } from '../history/groupCheckers.ts';
 import { streamInvariants } from '../history/streamCheckers.ts';
 import { invariants } from '../support/invariants.ts';
 import { parseArguments, replayCommand, runArguments, type SimulateOptions, usage } from './commandLine.ts';
-import { distributeSeeds, isJob, runInProcess, serveParent, startWorker } from './player.ts';
-import { type Result, runSimulation } from './run.ts';
+import { promises } from './library/promises.ts';
+import { LibraryTotals } from './library/totals.ts';
+import { distributeSeeds, isJob, runInProcess, runSeed, serveParent, startWorker, type TimedResult } from './player.ts';
 import { Totals } from './totals.ts';
+
+type Result = TimedResult['result'];
+/** The totals of either simulation. */
+interface AnyTotals extends Pick<Totals, 'progress' | 'lines' | 'json'> {
+  add(result: Result, coreMs: number): void;
+}
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const isTerminal = process.stderr.isTTY === true;
@@ -27,9 +35,10 @@ const rules = new Map<string, string>([
   ...historyInvariants.map(({ id, name, says }) => [id, `${name}: ${says}`] as const),
   ...Object.entries(streamInvariants),
   ...Object.entries(groupInvariants),
+  ...Object.entries(promises),
 ]);
 
-function printViolation(result: Result, wanted: SimulateOptions): void {
+async function printViolation(result: Result, wanted: SimulateOptions): Promise<void> {
   const { seed, broken, hash } = result;
   say(`\nVIOLATION with seed ${seed} (hash ${hash})`);
   for (const { invariant, words } of broken.slice(0, maxPrintedViolations)) say(`  ${invariant}  ${words}`);
@@ -39,7 +48,7 @@ function printViolation(result: Result, wanted: SimulateOptions): void {
     say(`  ${invariant}: ${rules.get(invariant) ?? ''}`);
   if (wanted.storyLines > 0) {
     // Replay the run with tracing on. This way, runs that pass do not pay for tracing.
-    const told = runSimulation({ ...wanted, seed, story: wanted.storyLines });
+    const told = await runSeed({ ...wanted, seed, story: wanted.storyLines });
     if (told.hash !== hash) say(`  (the replay took a different course: hash ${told.hash})`);
     say(`\n${told.story.join('\n')}`);
   }
@@ -61,9 +70,9 @@ class Progress {
   }
 }
 
-function finish(totals: Totals, wanted: SimulateOptions, violation: Result | null): never {
+async function finish(totals: AnyTotals, wanted: SimulateOptions, violation: Result | null): Promise<never> {
   say(totals.lines.join('\n'));
-  if (violation) printViolation(violation, wanted);
+  if (violation) await printViolation(violation, wanted);
   if (wanted.json !== undefined) {
     const { seed, hash, broken } = violation ?? { seed: null, hash: null, broken: [] };
     const asked = { from: wanted.from, jobs: wanted.jobs, options: runArguments(wanted) };
@@ -76,7 +85,8 @@ function finish(totals: Totals, wanted: SimulateOptions, violation: Result | nul
 }
 
 async function main(wanted: SimulateOptions): Promise<never> {
-  const totals = new Totals();
+  const totals: AnyTotals = wanted.library ? new LibraryTotals() : new Totals();
+  let finishing: Promise<never> | undefined;
   const progress = new Progress();
   let isInterrupted = false;
   process.once('SIGINT', () => {
@@ -91,16 +101,18 @@ async function main(wanted: SimulateOptions): Promise<never> {
   if (wanted.seed === undefined) say(`seeds from ${wanted.from}`);
   await distributeSeeds(players, seeds, goesOn, async (play, n) => {
     const { result, coreMs } = await play({ ...wanted, seed: wanted.seed ?? String(wanted.from + n) });
+    if (finishing) return finishing; // Another worker has found a violation.
     totals.add(result, coreMs);
     progress.tell(() => totals.progress);
     if (result.broken.length > 0) {
       progress.end();
-      finish(totals, wanted, result);
+      finishing = finish(totals, wanted, result);
+      return finishing;
     }
     if (wanted.seed !== undefined) say(`seed ${result.seed}: hash ${result.hash}, nothing was violated`);
   });
   progress.end();
-  finish(totals, wanted, null);
+  return finish(totals, wanted, null);
 }
 
 async function begin(): Promise<void> {

@@ -500,6 +500,9 @@ export class SimulatedCluster {
   slots(id: NodeId): PlatterAudit['slots'] {
     return this.#machine(id).audit.slots;
   }
+  processOf(id: NodeId): SimulatedProcess {
+    return this.#machine(id).process;
+  }
   disk(id: NodeId): CrashDisk {
     return this.#machine(id).disk;
   }

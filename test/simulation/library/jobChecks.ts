@@ -1,0 +1,132 @@
+/** Checks what became of the jobs (L1 to L3), the order in which they began (L5, L6), and that workers keep their leases (L9). */
+import type { DeadLetter } from '../../../client/types.ts';
+import type { Job, Jobs, JobValue, Result, Run } from './jobs.ts';
+import { recoveryMs } from './machine.ts';
+import type { LostLease } from './nodes.ts';
+import type { Operator } from './operator.ts';
+import type { Plan } from './plan.ts';
+import type { Journal } from './promises.ts';
+
+/** While a job waits, other work may get ahead of it for this long: a lease lasts a second, and it may be given back a few times. */
+const overtakingMs = 4_000;
+
+const machineOf = ({ worker }: LostLease): string => worker.slice(0, worker.indexOf('.'));
+
+export class JobChecks {
+  readonly #plan: Plan;
+  readonly #jobs: Jobs;
+  readonly #journal: Journal;
+  /** The streams that have lost a lease. */
+  readonly #interrupted = new Set<string>();
+  /** The streams that have lost a lease to an outage, while their worker ran nothing else. */
+  readonly #unlucky = new Set<string>();
+
+  constructor(plan: Plan, jobs: Jobs, journal: Journal) {
+    this.#plan = plan;
+    this.#jobs = jobs;
+    this.#journal = journal;
+  }
+
+  isUnlucky(stream: string): boolean {
+    return this.#unlucky.has(stream);
+  }
+
+  ranOut(lease: LostLease): void {
+    const journal = this.#journal;
+    const { stream, worker, grantedAt, endedAt } = lease;
+    const isFirst = journal.counts.leasesRunOut++ === 0;
+    const hasCrashed = this.#jobs.crashed.has(worker);
+    journal.tell(`the lease of ${worker} on ${stream} runs out`);
+    this.#interrupted.add(stream);
+    const disturbances = journal.disturbances(machineOf(lease), grantedAt - recoveryMs);
+    const hadOutage = disturbances.some(({ kind }) => kind === 'outage');
+    const isBeside = (run: Run): boolean =>
+      run.process.name === worker && run.job.stream !== stream && !run.endedAt && !run.process.isAlive;
+    if (hadOutage && !hasCrashed && !this.#jobs.runs.some(isBeside)) this.#unlucky.add(stream);
+
+    // One lost lease can cause others, because a worker that gets a suspect ends its claims. So only the first needs a cause.
+    const { leaseMs } = this.#plan.settings;
+    const isCause = ({ kind, ms }: (typeof disturbances)[number]): boolean => kind !== 'delay' || ms > leaseMs / 2;
+    if (isFirst && !hasCrashed && !disturbances.some(isCause))
+      journal.report('L9', `${worker} has lost its lease on ${stream} after ${Math.round(endedAt - grantedAt)} ms`);
+  }
+
+  /** L3. Call it when a run begins. */
+  checkTries({ job, delivery: { failures, replayed } }: Run): void {
+    if (replayed || this.#unlucky.has(job.stream) || job.kind === 'crashing') return;
+    const ownFailures = job.kind === 'healthy' ? 0 : job.runs.length - 1;
+    const isHopeless = job.kind === 'declined' || job.kind === 'malformed' || job.kind === 'misaddressed';
+    if (failures > (isHopeless ? 0 : ownFailures))
+      this.#journal.report(
+        'L3',
+        `the ${job.kind} job ${job.id} has used ${failures} tries before its run ${job.runs.length}`,
+      );
+  }
+
+  /** L1 and L2. `letters` are all that were ever written, and `open` those that have not been replayed. */
+  checkOutcomes(
+    results: readonly Result[],
+    letters: readonly DeadLetter<JobValue>[],
+    open: readonly DeadLetter<JobValue>[],
+    operator: Operator,
+  ): void {
+    const journal = this.#journal;
+    const { all } = this.#jobs;
+    const outcomes = all.map(() => 0);
+    for (const id of [...results.map(({ id }) => id), ...open.flatMap(({ value }) => value?.id ?? [])]) outcomes[id]!++;
+    for (const job of all) {
+      const count = outcomes[job.id] as number;
+      const isDue = job.outcome === 'done' && !operator.mayHaveRemoved(job);
+      if (count > (job.outcome === 'not_done' ? 0 : 1) || (isDue && count === 0))
+        journal.report('L1', `job ${job.id} has ${count} outcomes, and its append was ${job.outcome}`);
+    }
+
+    const lastOffsets = new Map<string, string>();
+    for (const { id } of results.filter(({ replayed }) => !replayed)) {
+      const { stream, runs } = all[id] as Job;
+      const { offset } = (runs[0] as Run).delivery;
+      if (offset < (lastOffsets.get(stream) ?? '')) journal.report('L1', `the result of job ${id} is out of order`);
+      lastOffsets.set(stream, offset);
+    }
+
+    for (const { value, error } of letters) {
+      const job = value && all[value.id];
+      if (!job) continue;
+      journal.counts.deadLetters++;
+      if (job.kind !== 'healthy' && job.kind !== 'flaky' && job.kind !== 'crashesOnce') continue;
+      if (this.#unlucky.has(job.stream)) journal.counts.unluckyJobs++;
+      else journal.report('L2', `the ${job.kind} job ${job.id} has died after ${job.runs.length} runs: ${error}`);
+    }
+    journal.counts.results = results.length;
+  }
+
+  /** L5 and L6. They concern streams that never failed or waited for an operator, at times without disturbances. */
+  checkOrder(operator: Operator): void {
+    const { all, runs } = this.#jobs;
+    const irregular = new Set([...this.#interrupted, ...operator.paused]);
+    for (const job of all) if (job.kind !== 'healthy' || operator.mayHaveRemoved(job)) irregular.add(job.stream);
+    const regular = runs.filter(({ job }) => !irregular.has(job.stream));
+    for (const [place, { job, beganAt }] of regular.entries()) {
+      const { addedAt = beganAt } = job;
+      if (!job.isFirst || job.runs.length > 1 || beganAt - addedAt < overtakingMs) continue;
+      if (this.#journal.disturbances('any', addedAt - recoveryMs, beganAt).length > 0) continue;
+      const meanwhile = regular.slice(0, place).filter((run) => run.beganAt > addedAt);
+      if (this.#isKeptWaiting(job, meanwhile)) return;
+    }
+  }
+
+  #isKeptWaiting(waiting: Job, meanwhile: readonly Run[]): boolean {
+    /** When each stream first began a job, and under the key `later`, when the first of the later streams did. */
+    const since = new Map<string, number>();
+    for (const { job, beganAt } of meanwhile) {
+      const key = job.isFirst && job.addingAt >= (waiting.addedAt as number) ? 'later' : job.stream;
+      if (!since.has(key)) since.set(key, beganAt);
+      const ms = Math.round(beganAt - (since.get(key) as number));
+      if (ms < overtakingMs) continue;
+      if (key === 'later') this.#journal.report('L6', `later jobs have overtaken job ${waiting.id} for ${ms} ms`);
+      else this.#journal.report('L5', `${key} has been worked on for ${ms} ms while job ${waiting.id} waited`);
+      return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,203 @@
+/** An application's machine, and the processes that run the real library on it. Checks deadlines (L7, L8) and `close()` (L11). */
+import { type IncomingMessage, request } from 'node:http';
+import type { Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { LogError } from '../../../client/errors.ts';
+import { connectIn } from '../../../client/full.ts';
+import { socketOpener } from '../../../client/runtime/nodeSocket.ts';
+import type { Runtime } from '../../../client/runtime/runtime.ts';
+import type { Log } from '../../../client/types.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
+import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { type End, Link, type LinkShape } from './link.ts';
+import type { Nodes } from './nodes.ts';
+import type { Journal } from './promises.ts';
+import { Host } from './scheduler.ts';
+
+export interface World {
+  readonly nodes: Nodes;
+  readonly journal: Journal;
+}
+
+/** A link that delivers later than this is disturbed. */
+const usualDelayMs = 150;
+const deadlineSlackMs = 20;
+/** With a timeout of this length, a small call has the time to find a way that works. */
+export const ampleMs = 20_000;
+/** For this long after an outage, clients may still be finding out that it is over, or that a connection is dead. */
+export const recoveryMs = 35_000;
+
+export class Machine {
+  readonly name: string;
+  readonly link: Link;
+  readonly world: World;
+  readonly #random: SeededRandom;
+  #starts = 0;
+
+  constructor(name: string, world: World, shape: LinkShape, random: SeededRandom) {
+    const { nodes, journal } = world;
+    this.name = name;
+    this.world = world;
+    this.#random = random;
+    this.link = new Link(nodes.cluster.clock, shape, {
+      delayed: (ms) => ms > usualDelayMs && journal.disturb('delay', name, ms),
+      cutSocket: () => {
+        journal.tell(`the gateway of ${name} cuts a socket`);
+        journal.disturb('lostAnswer', name);
+      },
+    });
+    nodes.links.add(this.link);
+  }
+
+  /** Starts a process, which then runs `main`. */
+  start(main: (process: AppProcess) => unknown): AppProcess {
+    const name = `${this.name}.${++this.#starts}`;
+    const process = new AppProcess(name, this, this.#random.fork(name));
+    process.host.soon(() => main(process));
+    return process;
+  }
+}
+
+export class AppProcess {
+  readonly name: string;
+  readonly machine: Machine;
+  readonly host: Host;
+  readonly log: Log<string>;
+  readonly random: SeededRandom;
+  isClosing = false;
+  readonly #journal: Journal;
+  readonly #ends = new Set<End>();
+  /** The total length of its pauses. */
+  #pausedMs = 0;
+
+  constructor(name: string, machine: Machine, random: SeededRandom) {
+    const { nodes, journal } = machine.world;
+    this.name = name;
+    this.machine = machine;
+    this.random = random;
+    this.#journal = journal;
+    this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
+    const dice = random.fork('library');
+    const runtime: Runtime = {
+      now: this.host.now,
+      monotonicNow: this.host.monotonicNow,
+      setTimer: this.host.setTimer,
+      random: () => dice.next(),
+      fetch: (url, init) => this.#fetch(`${url}`, init),
+      openSocket: socketOpener({ createConnection: this.#connect as never }),
+    };
+    const notice = (text: string): void => journal.tell(`${name} notices: ${text}`);
+    this.log = connectIn(runtime, () => name)(random.shuffle(nodes.urls), { notice });
+  }
+
+  get isAlive(): boolean {
+    return this.host.process.alive;
+  }
+
+  /** Ends the process as kill -9 does. */
+  kill(): void {
+    this.host.process.kill();
+    for (const connection of this.machine.link.connections) {
+      if (!this.#ends.has(connection.client)) continue;
+      connection.resetBy('client');
+      this.machine.link.connections.delete(connection);
+    }
+  }
+
+  pause(ms: number): void {
+    const { process } = this.host;
+    if (process.paused) return;
+    this.#pausedMs += ms;
+    process.pause();
+    this.machine.world.nodes.cluster.clock.setTimeout(() => process.resume(), ms);
+  }
+
+  /** Makes a call, and resolves with its result or its error. With an ample timeout, the call must be a small one. */
+  async call<T>(
+    what: string,
+    timeoutMs: number,
+    call: (options: { timeoutMs: number }) => Promise<T>,
+  ): Promise<T | LogError> {
+    const journal = this.#journal;
+    const beganAt = journal.now;
+    const pausedBefore = this.#pausedMs;
+    journal.counts.calls++;
+    const cancelCheck = this.#whenLate(timeoutMs, () =>
+      journal.report('L7', `${what} of ${this.name} has not ended after its ${timeoutMs} ms`),
+    );
+    try {
+      return await call({ timeoutMs });
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error;
+      journal.tell(`${what} of ${this.name} fails: ${error.code} ${error.message}`);
+      const isExcused =
+        timeoutMs < ampleMs ||
+        this.isClosing ||
+        this.#pausedMs > pausedBefore ||
+        journal.disturbances(this.machine.name, beganAt - recoveryMs).some(({ kind }) => kind === 'outage');
+      if (!isExcused && /^(TIMEOUT|UNREACHABLE)/.test(error.code))
+        journal.report('L8', `${what} of ${this.name} has failed without an outage: ${error.message}`);
+      return error;
+    } finally {
+      cancelCheck();
+    }
+  }
+
+  /** The time for which the process is paused does not count. */
+  #whenLate(ms: number, late: () => void): () => void {
+    const { clock } = this.host.process;
+    let pausedBefore = this.#pausedMs;
+    const check = (): void => {
+      if (this.#pausedMs === pausedBefore) return late();
+      pausedBefore = this.#pausedMs;
+      timer = clock.setTimeout(check, deadlineSlackMs);
+    };
+    let timer = clock.setTimeout(check, ms + deadlineSlackMs);
+    return () => clock.clearTimeout(timer);
+  }
+
+  /** Closes the client, checks that the process could end by itself, and ends it. */
+  async close(timeoutMs: number): Promise<void> {
+    const journal = this.#journal;
+    this.isClosing = true;
+    journal.tell(`${this.name} closes its client`);
+    journal.disturb('lostAnswer', this.machine.name, timeoutMs);
+    await this.call('close()', timeoutMs, (options) => this.log.close(options));
+    await this.host.sleep(deadlineSlackMs);
+    journal.counts.closes++;
+    const timers = [...this.host.timers].map(({ ms }) => `a timer of ${Math.round(ms)} ms`);
+    const left = [...timers, ...[...this.#ends].map(() => 'a connection')];
+    if (left.length > 0) journal.report('L11', `${this.name} still has ${left.join(', ')}`);
+    this.kill();
+  }
+
+  readonly #connect = ({ port }: { readonly port?: string | number | null | undefined }): Socket => {
+    const { link, world } = this.machine;
+    const end = link.connect(this.host, world.nodes.serverAt(Number(port)));
+    this.#ends.add(end);
+    end.once('close', () => this.#ends.delete(end));
+    return end as unknown as Socket;
+  };
+
+  /** Node's own `fetch` cannot be given a connection, so this makes the same request with `node:http`. */
+  #fetch(url: string, { method, headers, body, signal }: RequestInit = {}): Promise<Response> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const options = { method, headers: headers as Record<string, string>, createConnection: this.#connect };
+      const outgoing = request(url, options, (answer) => resolve(responseOf(answer)));
+      const abort = (): unknown => outgoing.destroy(new Error('the request was aborted'));
+      signal?.addEventListener('abort', abort);
+      outgoing.on('close', () => signal?.removeEventListener('abort', abort));
+      outgoing.on('error', (cause) => reject(new TypeError('fetch failed', { cause })));
+      if (body !== undefined) outgoing.setHeader('Content-Length', Buffer.byteLength(body as string));
+      outgoing.end(body);
+    });
+  }
+}
+
+function responseOf(answer: IncomingMessage): Response {
+  const { statusCode: status = 0, headers } = answer;
+  if (status === 204) answer.resume();
+  const body = status === 204 ? null : (Readable.toWeb(answer) as ReadableStream);
+  return new Response(body, { status, headers: headers as Record<string, string> });
+}

@@ -1,0 +1,73 @@
+/** What a seed decides before its run begins. Each run has only some kinds of faults, so that one kind does not hide the others. */
+import type { WorkerOptions } from '../../../client/types.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
+
+/** These strike again and again. */
+export const strikeNames = [
+  'kill',
+  'pause',
+  'deploy',
+  'silence',
+  'forget',
+  'nodeKill',
+  'nodePower',
+  'nodeStop',
+  'nodePause',
+  'nodeCut',
+] as const;
+export type StrikeName = (typeof strikeNames)[number];
+
+/** These are properties of the links, the jobs and the operator, and last until the faults heal. */
+const conditionNames = ['slowLink', 'frameCap', 'noSockets', 'failingJobs', 'crashingJobs', 'operator'] as const;
+
+export const libraryFaultNames = [...strikeNames, ...conditionNames] as const;
+export type LibraryFaultName = (typeof libraryFaultNames)[number];
+
+/**
+ * How jobs arrive:
+ *
+ * - `trickle`: one by one, in a few streams;
+ * - `burst`: hundreds at once, each in a stream of its own, with a slow one among them;
+ * - `backlog`: hundreds in one stream, and now and then one in another;
+ * - `bulky`: about a megabyte at once.
+ */
+export const arrivals = ['trickle', 'burst', 'backlog', 'bulky'] as const;
+export type Arrival = (typeof arrivals)[number];
+
+export interface Plan {
+  readonly faults: readonly LibraryFaultName[];
+  readonly faultEveryMs: number;
+  /** How long the faults last. */
+  readonly faultyMs: number;
+  readonly workers: number;
+  readonly settings: WorkerOptions & Record<'leaseMs' | 'tries' | 'concurrency', number>;
+  readonly arrivals: readonly Arrival[];
+  readonly hasReplicas: boolean;
+  readonly hasWorkflows: boolean;
+  /** The latency between the nodes. */
+  readonly peerLatencyMs: number;
+}
+
+export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
+  const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
+  const drawn = random.shuffle(libraryFaultNames).slice(0, count);
+  return {
+    faults: wanted ?? drawn,
+    faultEveryMs: random.pick([1500, 4000]),
+    faultyMs: random.pick([10_000, 20_000]),
+    workers: random.pick([1, 1, 2, 3]),
+    settings: {
+      streams: 'jobs/*',
+      leaseMs: random.pick([1000, 3000, 15_000]),
+      backoffMs: random.pick([0, 100]),
+      maxBackoffMs: 1000,
+      tries: random.pick([2, 2, 3, 5]),
+      concurrency: random.pick([1, 1, 4, 16]),
+      max: random.pick([undefined, undefined, undefined, 1, 10]),
+    },
+    arrivals: random.shuffle(arrivals).slice(0, random.pick([1, 2, 4])),
+    hasReplicas: random.chance(0.3),
+    hasWorkflows: random.chance(0.3),
+    peerLatencyMs: random.pick([0.25, 2, 15]),
+  };
+}

@@ -1,0 +1,98 @@
+/** What the library promises to applications, and what the checks need to know about the faults. */
+import type { VirtualClock } from '../../../testing/virtualClock.ts';
+import type { Broken } from '../../support/invariants.ts';
+import { EventTrace } from '../spaceTime.ts';
+
+export const promises = {
+  L1: 'each job has one outcome: its result is written once and in order, or it is a dead letter, or it was withdrawn',
+  L2: 'a healthy job never dies, unless a fault hits it in a run of its own',
+  L3: 'a job uses a try only by its own failure, and one that can never succeed dies at once',
+  L4: 'work that an operator has withdrawn does not begin more than about a second later',
+  L5: 'no stream keeps a worker from the others for much more than a second',
+  L6: 'jobs begin in about the order in which they became ready',
+  L7: 'every call ends by its deadline',
+  L8: 'a small call succeeds on any link that carries HTTP',
+  L9: 'a healthy worker keeps its leases',
+  L10: 'after the faults have healed, all work finishes',
+  L11: 'close() leaves no timer or connection behind',
+  L12: 'replicas agree, and each accepted event is in their stream once',
+  L13: 'a workflow takes each step once, and ends as its events say',
+  L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
+} as const;
+export type PromiseId = keyof typeof promises;
+
+export const noCounts = {
+  jobsAdded: 0,
+  jobsRun: 0,
+  results: 0,
+  deadLetters: 0,
+  /** Healthy jobs that a fault killed in a run of their own. */
+  unluckyJobs: 0,
+  lettersReplayed: 0,
+  withdrawals: 0,
+  leases: 0,
+  leasesRunOut: 0,
+  calls: 0,
+  replicaEvents: 0,
+  workflows: 0,
+  closes: 0,
+};
+export type Counts = typeof noCounts;
+
+/**
+ * Something that may excuse a delay or a lost lease:
+ *
+ * - `outage`: a process, its link or a node was down, paused or cut off;
+ * - `delay`: the link delivered something late;
+ * - `lostAnswer`: a gateway cut a socket, or the process closed its client.
+ */
+interface Disturbance {
+  readonly kind: 'outage' | 'delay' | 'lostAnswer';
+  /** The application's machine, or null for the nodes, which concern everyone. */
+  readonly machine: string | null;
+  readonly from: number;
+  readonly to: number;
+  /** For a delay, how long it was. */
+  readonly ms: number;
+}
+
+/** The record of one run. */
+export class Journal {
+  readonly broken: Broken[] = [];
+  readonly counts: Counts = { ...noCounts };
+  readonly story: EventTrace;
+  /** A hash of all events and their times. */
+  hash = 0;
+  readonly #clock: VirtualClock;
+  readonly #disturbances: Disturbance[] = [];
+
+  constructor(clock: VirtualClock, storyLines: number) {
+    this.#clock = clock;
+    this.story = new EventTrace(storyLines);
+  }
+
+  get now(): number {
+    return this.#clock.now();
+  }
+
+  tell(words: string): void {
+    this.hash = Math.imul(this.hash ^ (this.now * 1000) ^ words.length, 0x01000193);
+    if (this.broken.length === 0) this.story.tell(this.now, null, words);
+  }
+  report(invariant: PromiseId, words: string): void {
+    this.tell(`BROKEN ${invariant}: ${words}`);
+    this.broken.push({ invariant, words });
+  }
+
+  /** Notes a disturbance that lasts from now on for `ms`. A delay has just ended instead. */
+  disturb(kind: Disturbance['kind'], machine: string | null, ms = 0): void {
+    const from = kind === 'delay' ? this.now - ms : this.now;
+    this.#disturbances.push({ kind, machine, from, to: from + ms, ms });
+  }
+  /** The disturbances of the nodes and of this machine, or of all machines, that overlap a span of time. */
+  disturbances(machine: string | 'any', from: number, to = this.now): Disturbance[] {
+    return this.#disturbances.filter(
+      (each) => each.to >= from && each.from <= to && (machine === 'any' || (each.machine ?? machine) === machine),
+    );
+  }
+}

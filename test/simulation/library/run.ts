@@ -1,0 +1,242 @@
+/**
+ * One run of the library's simulation. An application uses the real library against the real HTTP servers of three simulated nodes,
+ * and the run reports which promises (promises.ts) were broken.
+ *
+ *   start    The nodes elect a leader, and the workers start.
+ *   faults   A producer adds jobs, starts workflows and sends to replicas, while faults strike and an operator interferes.
+ *   healing  No more faults strike, and all workers get the newest code. All work must finish.
+ *   checks   An observer reads what was written. Then every process closes its client.
+ *
+ * The same seed and options give the same run, event for event. The hash in the result verifies that.
+ */
+import type { DeadLetter } from '../../../client/types.ts';
+import { all } from '../../client/outcomes.ts';
+import type { Broken } from '../../support/invariants.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
+import { healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
+import { JobChecks } from './jobChecks.ts';
+import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
+import { type AppProcess, Machine, recoveryMs } from './machine.ts';
+import { Nodes } from './nodes.ts';
+import { Operator } from './operator.ts';
+import { drawPlan, type LibraryFaultName, type Plan, strikeNames } from './plan.ts';
+import { type Counts, Journal } from './promises.ts';
+import { Replicas } from './replicas.ts';
+import { runSteps } from './scheduler.ts';
+import { type Application, catalogue, WorkerMachine } from './workers.ts';
+import { Workflows } from './workflows.ts';
+
+export interface LibraryOptions {
+  readonly seed: string | number;
+  /** Default: each seed chooses some. */
+  readonly faults?: readonly LibraryFaultName[] | undefined;
+  /** Overrides parts of what the seed has chosen. */
+  readonly adjust?: (plan: Plan) => Plan;
+  /** How many lines of the event trace to keep. Default: 0. */
+  readonly story?: number;
+  /** Ends the run at the first violation that this accepts. Default: any. */
+  readonly stopsAt?: (broken: Broken) => boolean;
+}
+
+export interface LibraryResult {
+  readonly seed: string;
+  readonly hash: string;
+  readonly broken: readonly Broken[];
+  readonly counts: Readonly<Counts>;
+  /** How often each fault struck. A lasting one counts once. */
+  readonly faults: ReadonlyMap<LibraryFaultName, number>;
+  readonly simulatedMs: number;
+  readonly steps: number;
+  readonly story: readonly string[];
+}
+
+const startMs = 3_000;
+/** After healing, the group's lag must fall within this time. A call may still wait on a dead connection, and a lease after that. */
+const stallMs = 3 * recoveryMs;
+const newestVersion = 2;
+
+export const runLibrary = (options: LibraryOptions): Promise<LibraryResult> => new Run(options).run();
+
+class Run implements Application, Target {
+  readonly plan: Plan;
+  readonly random: SeededRandom;
+  readonly nodes: Nodes;
+  readonly journal: Journal;
+  readonly jobs: Jobs;
+  readonly replicas: Replicas;
+  readonly workflows: Workflows;
+  readonly workers: WorkerMachine[] = [];
+  readonly machines: Machine[] = [];
+  version = 1;
+  isBusy = true;
+  readonly #options: LibraryOptions;
+  readonly #root: SeededRandom;
+  readonly #checks: JobChecks;
+  readonly #faults = new Map<LibraryFaultName, number>();
+  #isOver = false;
+
+  constructor(options: LibraryOptions) {
+    this.#options = options;
+    this.#root = new SeededRandom(`library ${options.seed}`);
+    const drawn = drawPlan(this.#root.fork('plan'), options.faults);
+    this.plan = options.adjust?.(drawn) ?? drawn;
+    this.random = this.#root.fork('faults');
+    const sizes = { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
+    this.nodes = new Nodes(
+      { ...sizes, seed: this.#root.seed, latencyMs: this.plan.peerLatencyMs },
+      {
+        granted: () => this.journal.counts.leases++,
+        ranOut: (lease) => this.#checks.ranOut(lease),
+        ended: (id, how) => {
+          const { cluster } = this.nodes;
+          const downMs = this.random.between(100, 3000);
+          if (how === 'failure') cluster.invariants.failed(id, cluster.failures.at(-1)?.reason ?? '', false);
+          this.journal.disturb('outage', null, downMs + startMs);
+          cluster.clock.setTimeout(() => cluster.start(id), downMs);
+        },
+      },
+    );
+    this.journal = new Journal(this.nodes.cluster.clock, options.story ?? 0);
+    this.jobs = new Jobs(this.plan, this.journal);
+    this.replicas = new Replicas(this.journal);
+    this.workflows = new Workflows(this.journal);
+    this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
+  }
+
+  release(): void {
+    this.version = newestVersion;
+  }
+
+  async run(): Promise<LibraryResult> {
+    const { journal } = this;
+    const { cluster } = this.nodes;
+    const { stopsAt = () => true } = this.#options;
+    const failed = (error: unknown): void => {
+      journal.report('L14', `${Object(error).stack ?? error}`);
+      this.#isOver = true;
+    };
+    journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
+    cluster.clock.setTimeout(() => cluster.start(), 0);
+    this.#machine('observer').start((observer) => this.#play(observer).catch(failed));
+    const isOver = (): boolean => this.#isOver || journal.broken.some(stopsAt) || cluster.invariants.broken.length > 0;
+    await runSteps(cluster.clock, isOver, failed);
+    return {
+      seed: `${this.#options.seed}`,
+      hash: ((journal.hash ^ cluster.trace ^ cluster.clock.fired) >>> 0).toString(16).padStart(8, '0'),
+      broken: [...cluster.invariants.broken, ...journal.broken],
+      counts: journal.counts,
+      faults: this.#faults,
+      simulatedMs: cluster.clock.now(),
+      steps: cluster.clock.fired,
+      story: journal.story.isWanted ? journal.story.lines([]) : [],
+    };
+  }
+
+  #machine(name: string, shapeOf = healthyLink): Machine {
+    const random = this.#root.fork(name);
+    return new Machine(name, this, shapeOf(random), random);
+  }
+
+  /** The observer is also the operator. No fault hits its link. */
+  async #play(observer: AppProcess): Promise<void> {
+    const { plan, jobs, journal } = this;
+    await observer.host.sleep(startMs);
+    await observer.log.appendAll([catalogue]);
+    const operator = new Operator(observer, jobs, journal);
+    jobs.began = (run) => {
+      operator.check(run);
+      this.#checks.checkTries(run);
+    };
+    for (let i = 1; i <= plan.workers; i++) {
+      const machine = this.#machine(`worker${i}`, (random) => workerLink(random, plan));
+      this.machines.push(machine);
+      this.workers.push(new WorkerMachine(machine, this));
+    }
+    const shop = this.#machine('producer');
+    this.machines.push(shop);
+
+    let isProducing = true;
+    const goesOn = (): boolean => this.isBusy;
+    const producer = shop.start(async (process) => {
+      await Promise.all([
+        ...plan.arrivals.map((arrival) => jobs.produce(process, arrival, goesOn)),
+        plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
+        plan.hasReplicas && this.replicas.use(process, goesOn),
+      ]);
+      isProducing = false;
+    });
+    const operating = plan.faults.includes('operator') && operator.work(goesOn);
+    await this.#strike(observer);
+
+    this.isBusy = false;
+    journal.tell('no more faults strike');
+    await operating;
+    // A worker may be closed while a fault lasts, but the rest needs all faults to have ended.
+    while (isProducing || journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage'))
+      await observer.host.sleep(200);
+    for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
+    if (await this.#finishes(observer)) await this.#check(observer, operator);
+
+    const processes = [producer, ...this.workers.map(({ process }) => process)];
+    for (const process of processes) process.host.soon(() => void process.close(5000));
+    while (processes.some(({ isAlive }) => isAlive)) await observer.host.sleep(200);
+    await observer.close(5000);
+    this.#isOver = true;
+  }
+
+  async #strike({ host }: AppProcess): Promise<void> {
+    const { plan, random, journal } = this;
+    const names = strikeNames.filter((name) => plan.faults.includes(name));
+    for (const name of plan.faults) this.#faults.set(name, names.some((each) => each === name) ? 0 : 1);
+    for (const until = journal.now + plan.faultyMs; journal.now < until; ) {
+      await host.sleep(random.between(0, 2 * plan.faultEveryMs));
+      if (names.length === 0) continue;
+      const name = random.pick(names);
+      // A fault may run a node's code, so it takes a step of its own.
+      this.nodes.cluster.clock.setTimeout(() => {
+        const what = strikes[name](this);
+        if (what === null) return;
+        journal.tell(what);
+        this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
+      }, 0);
+    }
+  }
+
+  /** L10. Waits until the group has no lag. */
+  async #finishes({ log, host }: AppProcess): Promise<boolean> {
+    const { journal } = this;
+    let least = { lag: Number.POSITIVE_INFINITY, at: journal.now };
+    while (journal.now < least.at + stallMs) {
+      const { lag = Number.POSITIVE_INFINITY } = (await log.listGroups()).find((each) => each.group === group) ?? {};
+      if (lag === 0) return true;
+      if (lag < least.lag) least = { lag, at: journal.now };
+      await host.sleep(500);
+    }
+    journal.report('L10', `the lag has not fallen below ${least.lag} for ${stallMs} ms`);
+    return false;
+  }
+
+  async #check(observer: AppProcess, operator: Operator): Promise<void> {
+    const { log } = observer;
+    const valuesOf = async <V>(stream: string): Promise<V[]> => {
+      const messages = await all(log.stream<V>(stream).read()).catch((error) => {
+        if (error.code !== 'STREAM_NOT_FOUND') throw error;
+        return [];
+      });
+      return messages.map(({ value }) => value);
+    };
+    if (this.plan.faults.includes('operator')) {
+      await operator.replay();
+      if (!(await this.#finishes(observer))) return;
+    }
+    this.#checks.checkOutcomes(
+      await valuesOf<Result>(resultsStream),
+      await valuesOf<DeadLetter<JobValue>>(`dead/${group}`),
+      await all(log.group(group).deadLetters<JobValue>()),
+      operator,
+    );
+    this.#checks.checkOrder(operator);
+    if (this.plan.hasReplicas) await this.replicas.check(observer);
+    if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
+  }
+}

@@ -1,0 +1,47 @@
+/** Sums up the statistics of many runs of the library's simulation, and formats them. */
+import { libraryFaultNames } from './plan.ts';
+import { type Counts, noCounts } from './promises.ts';
+import type { LibraryResult } from './run.ts';
+
+export class LibraryTotals {
+  readonly #sums = { seeds: 0, steps: 0, simulatedMs: 0, coreMs: 0 };
+  readonly #counts: Counts = { ...noCounts };
+  readonly #faults = new Map(libraryFaultNames.map((name) => [name, 0]));
+
+  add({ counts, faults, steps, simulatedMs }: LibraryResult, coreMs: number): void {
+    this.#sums.seeds++;
+    this.#sums.steps += steps;
+    this.#sums.simulatedMs += simulatedMs;
+    this.#sums.coreMs += coreMs;
+    for (const name of Object.keys(counts) as (keyof Counts)[]) this.#counts[name] += counts[name];
+    for (const [name, count] of faults) this.#faults.set(name, (this.#faults.get(name) ?? 0) + count);
+  }
+
+  get progress(): string {
+    const { seeds, simulatedMs } = this.#sums;
+    return `${seeds} seeds, ${(simulatedMs / 3.6e6).toFixed(2)} h simulated, ${this.#counts.results} jobs done`;
+  }
+
+  get lines(): readonly string[] {
+    const { seeds, steps, simulatedMs, coreMs } = this.#sums;
+    const n = (name: keyof Counts): string => this.#counts[name].toLocaleString('en');
+    const faults = [...this.#faults].flatMap(([name, count]) => (count > 0 ? `${name} ${count}` : []));
+    return [
+      `simulated    ${(simulatedMs / 3.6e6).toFixed(2)} hours, ${steps.toLocaleString('en')} steps, ${seeds} seeds, ` +
+        `in ${(coreMs / 60_000).toFixed(1)} minutes of CPU time`,
+      `jobs         ${n('jobsAdded')} added, ${n('jobsRun')} runs, ${n('results')} results, ` +
+        `${n('deadLetters')} dead letters (${n('unluckyJobs')} healthy jobs that a fault hit in a run of their own)`,
+      `leases       ${n('leases')}, of which ${n('leasesRunOut')} ran out`,
+      `operator     ${n('withdrawals')} pauses, truncations and deletions, ${n('lettersReplayed')} letters replayed`,
+      `calls        ${n('calls')} with a deadline, ${n('closes')} clients closed`,
+      `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
+      `faults       ${faults.join(', ') || 'none'}`,
+    ];
+  }
+
+  get json(): Readonly<Record<string, unknown>> {
+    const { seeds, steps, simulatedMs, coreMs } = this.#sums;
+    const times = { simulatedHours: simulatedMs / 3.6e6, coreSeconds: coreMs / 1000 };
+    return { seeds, steps, ...times, ...this.#counts, faults: Object.fromEntries(this.#faults) };
+  }
+}
