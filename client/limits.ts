@@ -76,6 +76,9 @@ export const repeatWindow = 10_000;
 export const frameLength = 43_000;
 /** Calls wait this long for a socket to open, and then go over HTTP. */
 export const handshakeWaitMs = 1_500;
-/** If HTTP works and a socket does not, the next one is tried after this long. */
-export const noSocketMs = 30_000;
-export const socketIdleMs = 2_000;
+/** If HTTP works and a socket does not, the next one is tried after this long. It doubles with each failure in a row. */
+export const noSocketMsMin = 30_000;
+export const noSocketMsMax = 600_000;
+/** An idle socket is closed after this long. If it keeps its program alive, the shorter time applies. */
+export const socketIdleMs = 60_000;
+export const foregroundSocketIdleMs = 2_000;

@@ -12,7 +12,7 @@ import { type Busy, Writer } from './messages/writer.ts';
 import { type Runtime, runtimeKey } from './runtime/runtime.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
-import { appendAll, deleteStream, type StreamSource, truncateStream } from './streams/calls.ts';
+import { appendAll, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
@@ -190,15 +190,16 @@ class ClientSession<T> implements Session<T> {
   }
 
   async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (answer: unknown) => R): Promise<R> {
-    const { signal, timeoutMs = this.#shared.timeoutMs } = options ?? {};
-    return this.#source().nodes.ask({
-      memory: this.#memory,
-      until: this.#shared.runtime.now() + timeoutMs,
-      signal,
-      tries: new Attempts('read'),
-      call: (tryMs) => ({ path: `${path}?timeout=${tryMs}` }),
-      read: async ({ response }) => resultOf(await response.json()),
-    });
+    const source = this.#source();
+    return tracked(source, options ?? {}, (bounds) =>
+      source.nodes.ask({
+        ...bounds,
+        memory: this.#memory,
+        tries: new Attempts('read'),
+        call: (tryMs) => ({ path: `${path}?timeout=${tryMs}` }),
+        read: async ({ response }) => resultOf(await response.json()),
+      }),
+    );
   }
 
   #writer(): Writer {
@@ -247,6 +248,6 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
       signal,
     );
     for (const each of busy) each.abandon(new Error('the client was closed'));
-    this.#shared.nodes.closeSockets();
+    this.#shared.nodes.close();
   }
 }

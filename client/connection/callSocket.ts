@@ -4,7 +4,7 @@
  */
 
 import { InvalidAnswer } from '../errors.ts';
-import { frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
+import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import type { Reply } from './request.ts';
@@ -17,10 +17,10 @@ const separator = '\x1e';
 const soon = (globalThis as { process?: { nextTick?(run: () => void): void } }).process?.nextTick ?? queueMicrotask;
 
 export class CallSocket {
-  /** Whether it takes no more calls. */
-  isOver = false;
-  /** When the last frame arrived, by the monotonic clock. */
-  heardAt = 0;
+  takesCalls = true;
+  /** The number of frames that have arrived. */
+  frames = 0;
+  readonly #open: Set<CallSocket>;
   readonly #runtime: Runtime;
   readonly #socket: Socket | undefined;
   /** A long-lived Map with this turnover would keep finished calls alive through garbage collections, so it is often replaced. */
@@ -32,7 +32,9 @@ export class CallSocket {
   #isDue = false;
   #cancelTimer: () => void;
 
-  constructor(url: string, runtime: Runtime) {
+  /** It is in `open` until it closes. */
+  constructor(url: string, runtime: Runtime, open: Set<CallSocket>) {
+    this.#open = open.add(this);
     this.#runtime = runtime;
     this.#cancelTimer = runtime.setTimer(handshakeWaitMs, () => this.close());
     try {
@@ -60,14 +62,25 @@ export class CallSocket {
     this.#unsent.set(id, `{"id":${id},${head}}\n${body}`);
     this.#flushSoon();
     return () => {
-      if (!this.#calls.delete(id) || this.#unsent.delete(id)) return;
-      this.#cancels.push(`{"cancel":${id}}`);
+      if (!this.#calls.delete(id)) return;
+      if (!this.#unsent.delete(id)) this.#cancels.push(`{"cancel":${id}}`);
       this.#flushSoon();
+      this.#closeIfDrained();
     };
   }
 
+  /** Takes no more calls, and closes when those in flight have ended. */
+  retire(): void {
+    this.takesCalls = false;
+    this.#closeIfDrained();
+  }
+  #closeIfDrained(): void {
+    if (!this.takesCalls && this.#calls.size === 0) this.close();
+  }
+
   close(error = new Error('the connection was closed')): void {
-    this.isOver = true;
+    if (!this.#open.delete(this)) return;
+    this.takesCalls = false;
     this.#cancelTimer();
     this.#socket?.close();
     for (const [id, settle] of this.#calls) {
@@ -76,12 +89,12 @@ export class CallSocket {
     }
   }
 
-  /** Only Node lets a program end while a socket is open. Elsewhere, this timer decides how soon it can. */
   #closeWhenIdle(): void {
     const lastId = this.#lastId;
     const check = (): void =>
       this.#calls.size === 0 && this.#lastId === lastId ? this.close() : this.#closeWhenIdle();
-    this.#cancelTimer = this.#runtime.setTimer(socketIdleMs, check, true);
+    const idleMs = this.#socket?.isInBackground ? socketIdleMs : foregroundSocketIdleMs;
+    this.#cancelTimer = this.#runtime.setTimer(idleMs, check, true);
   }
 
   #flushSoon(): void {
@@ -92,7 +105,7 @@ export class CallSocket {
   readonly #flush = (): void => {
     this.#isDue = false;
     const socket = this.#socket;
-    if (this.isOver || socket?.readyState !== 1) return;
+    if (socket?.readyState !== 1) return;
     let frame = '';
     for (const record of [...this.#cancels, ...this.#unsent.values()]) {
       if (frame.length + record.length < frameLength) frame += frame ? separator + record : record;
@@ -107,7 +120,7 @@ export class CallSocket {
   };
 
   #take(frame: string): void {
-    this.heardAt = this.#runtime.monotonicNow();
+    this.frames++;
     try {
       for (const record of frame.split(separator)) {
         const headEnd = record.indexOf('\n');
@@ -120,6 +133,7 @@ export class CallSocket {
         this.#calls.delete(id);
         settle?.(reply);
       }
+      this.#closeIfDrained();
     } catch {
       this.close(new InvalidAnswer('from the API'));
     }

@@ -1,6 +1,6 @@
 /** What a try that failed means: its error, what became of a write, and whether another try can help. */
 import { InvalidAnswer, LogError } from '../errors.ts';
-import type { Reply } from './request.ts';
+import type { Reply, ReplyHeaders } from './request.ts';
 
 export interface Failure {
   readonly error: LogError;
@@ -24,8 +24,8 @@ export function objectIn(text: string): ReturnType<typeof JSON.parse> {
   }
 }
 
-/** An error answer from a node or a proxy. */
-export async function failureOfAnswer(response: Reply): Promise<Failure> {
+/** An error answer from a node or a proxy. `now` is the wall time. */
+export async function failureOfAnswer(response: Reply, now: number): Promise<Failure> {
   const { status, statusText, headers } = response;
   const said: Record<string, unknown> = objectIn(await response.text());
   const { code, outcome, hint, detail, stream, tail, retry_after_ms: retryAfterMs, first_id: firstId } = said;
@@ -39,12 +39,20 @@ export async function failureOfAnswer(response: Reply): Promise<Failure> {
     lastId: typeof said.last_id === 'number' ? said.last_id : undefined,
     stream: typeof stream === 'string' ? stream : undefined,
     tail: typeof tail === 'string' ? tail : undefined,
+    proxyStatus: isOurs ? undefined : status,
   });
   return {
     error,
     retry: willPass ? 'anywhere' : retryAfterRefusal(error),
-    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after')) * 1000 || 0,
+    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : retryAfterMsIn(headers, now),
   };
+}
+
+/** Retry-After has seconds or a date (RFC 9110 §10.2.3). A date is by the sender's clock, which may differ from ours. */
+function retryAfterMsIn(headers: ReplyHeaders, now: number): number {
+  const value = headers.get('retry-after') ?? '';
+  const ms = Number.isNaN(+value) ? Date.parse(value) - (Date.parse(headers.get('date') ?? '') || now) : +value * 1000;
+  return ms > 0 ? ms : 0;
 }
 
 /** A try that threw. `isAccepted`: a node's headers had already announced success. `lateAfterMs`: the try timed out. */

@@ -18,13 +18,13 @@ import {
   shortestTryMs,
 } from '../limits.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
-import { onAbort, type Signal, sleep, within } from '../runtime/waiting.ts';
+import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
 import type { Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
-import type { Cancel, Sockets } from './sockets.ts';
+import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
 
 export interface Call {
   readonly path: string;
@@ -83,6 +83,7 @@ export class Nodes {
   readonly #options: Options;
   readonly #transport: Transport;
   readonly #sockets: Sockets | undefined;
+  readonly #closed = new Stop();
   #keyPrefix: string | undefined;
   #keys = 0;
   readonly #noticed = new Set<string>();
@@ -110,7 +111,9 @@ export class Nodes {
     this.#keyPrefix ??= randomName(this.runtime);
     return `${this.#keyPrefix}:${++this.#keys}`;
   }
-  closeSockets(): void {
+  /** Ends the health checks and the sockets. The calls must have ended before. */
+  close(): void {
+    this.#closed.abort();
     this.#sockets?.close();
   }
 
@@ -141,6 +144,10 @@ export class Nodes {
       if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
         isTokenNew = true;
         this.forgetToken();
+        continue;
+      }
+      if (error instanceof SocketBroken) {
+        this.notice(`${node.url}: ${error.message}; trying HTTP`, error);
         continue;
       }
       if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
@@ -179,14 +186,18 @@ export class Nodes {
     const known = this.#health.get(url);
     if (known && this.runtime.monotonicNow() - known.askedAt < healthFreshMs) return known.answer;
     const stop = new AbortController();
-    const cancelTimer = this.runtime.setTimer(firstTryMs, () => stop.abort(), true);
+    const abort = (): void => stop.abort();
+    const cancelTimer = this.runtime.setTimer(firstTryMs, abort, true);
+    const unsubscribe = onAbort(this.#closed, abort);
+    if (this.#closed.aborted) abort();
     const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
         await response.text(); // Reading the body keeps the connection for the next request.
         return { status: response.status, lamport: Number(response.headers.get('lamport-time')) };
       })
       .catch(() => ({ status: 0, lamport: 0 }))
-      .finally(cancelTimer);
+      .finally(cancelTimer)
+      .finally(unsubscribe);
     this.#health.set(url, { askedAt: this.runtime.monotonicNow(), answer });
     return answer;
   }
@@ -258,14 +269,15 @@ export class Nodes {
       cancel?.(isLate);
     };
     const unsubscribe = onAbort(signal, end);
-    const cancelTimer = this.runtime.setTimer(tryMs + networkAllowanceMs, () => {
+    const waitMs = Math.min(tryMs + networkAllowanceMs, question.until - this.runtime.now());
+    const cancelTimer = this.runtime.setTimer(waitMs, () => {
       isLate = true;
       end();
     });
     let isAccepted = false;
     try {
       if (this.#token === undefined && this.#options.auth !== undefined) {
-        await this.#tokenNow();
+        await within(this.runtime, Infinity, this.#tokenNow(), stop.signal);
         stop.signal.throwIfAborted();
       }
       const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
@@ -278,7 +290,7 @@ export class Nodes {
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
-      if (!response.ok) return await failureOfAnswer(response);
+      if (!response.ok) return await failureOfAnswer(response, this.runtime.now());
       if (response.status !== question.bareStatus && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.

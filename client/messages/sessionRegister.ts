@@ -28,10 +28,10 @@ export async function register(
     const [offset] = await appendAll(source, [{ stream, values: [session], keep: true }], options);
     return { since: timeOf(offset), isNew: true };
   } catch (error) {
-    const { code, message } = error as LogError;
+    const { code, message, proxyStatus = 0 } = error as LogError;
     if (code === 'FORMAT_TOO_OLD') return undefined;
     // A token or a proxy may allow plain messages, but no streams.
-    if (!/^(RIGHT_MISSING|TOKEN_|REDIRECTED|STREAM_|OFFSET_)/.test(code) && !message.startsWith('HTTP 4'))
+    if (!/^(RIGHT_MISSING|TOKEN_|REDIRECTED|STREAM_|OFFSET_)/.test(code) && !(proxyStatus >= 400 && proxyStatus < 500))
       throw Object.assign(error as LogError, { outcome: 'not_done' });
     source.nodes.notice(`running the session ${session} again is safe only for ten minutes: ${message}`, error);
     return undefined;

@@ -12,15 +12,27 @@ takeBackRequire();
 /** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
 const maxHeld = 64;
 
+/** A node that has gone silent never answers a close frame, and `ws` would wait 30 s for that. Its types lack this option. */
+const closing = { closeTimeout: 0 };
+
 /** `options` can replace the way in which `ws` connects. */
 export const socketOpener =
   (options?: ClientOptions): OpenSocket =>
   (url, headers, isShared) => {
-    const webSocket = new WebSocket(url, { ...options, headers, perMessageDeflate: false, handshakeTimeout: 5_000 });
+    const webSocket = new WebSocket(url, {
+      ...options,
+      ...closing,
+      headers,
+      perMessageDeflate: false,
+      handshakeTimeout: 5_000,
+    });
     webSocket.once('upgrade', ({ socket }) => {
       if (!socket) return; // Bun has its own `ws`, which does not hand over the socket.
       // Each call has a timer that keeps the program alive, and the calls of a tick share a frame already.
-      if (isShared) return void socket.unref();
+      if (isShared) {
+        socket.unref();
+        return void Object.assign(webSocket, { isInBackground: true });
+      }
       const send = webSocket.send.bind(webSocket);
       let held = 0;
       const letGo = (): void => {

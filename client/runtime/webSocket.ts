@@ -4,6 +4,8 @@
 export interface Socket {
   readonly readyState: number;
   readonly bufferedAmount: number;
+  /** Set once it is open, if the program can end without closing it. */
+  readonly isInBackground?: boolean;
   onopen: unknown;
   onmessage: unknown;
   onclose: unknown;
@@ -18,6 +20,11 @@ export type OpenSocket = (
   isShared?: boolean,
 ) => Socket | undefined;
 
+/** A page and its workers end whether or not a socket is open. The other runtimes wait for it. */
+const isBrowser = !('process' in globalThis || 'Deno' in globalThis);
+
 /** It cannot carry a token, so with `auth` there is no socket, and `appendFrom` uses POST. */
 export const openWebSocket: OpenSocket = (url, { Authorization: token }) =>
-  token === undefined && 'WebSocket' in globalThis ? new WebSocket(url) : undefined;
+  token === undefined && 'WebSocket' in globalThis
+    ? Object.assign(new WebSocket(url), { isInBackground: isBrowser })
+    : undefined;

@@ -53,22 +53,20 @@ export const ask = <R>(
       : error;
   });
 
-/** Sends a write that `close()` waits for. */
-export function write<R>(
+/** The deadline of a call, and the signal that ends it early. */
+type Bounds = Pick<RetriedCall<unknown>, 'until' | 'signal'>;
+
+/** Makes a call that `close()` waits for, and ends if it takes too long. */
+export function tracked<R>(
   source: StreamSource,
   { signal, timeoutMs = source.timeoutMs }: CallOptions,
-  question: Pick<RetriedCall<R, Reply>, 'call' | 'read'> & { readonly overHttp?: true },
+  call: (bounds: Bounds) => Promise<R>,
 ): Promise<R> {
   const stop = new Stop();
   const abandon = (reason: unknown): void => stop.abort(reason);
   const unsubscribe = onAbort(signal, () => abandon(signal?.reason));
   if (signal?.aborted) abandon(signal.reason);
-  const idle = ask(source, {
-    until: source.runtime.now() + timeoutMs,
-    signal: stop,
-    tries: new Attempts('write'),
-    ...question,
-  });
+  const idle = call({ until: source.runtime.now() + timeoutMs, signal: stop });
   const busy = { idle, abandon };
   source.busy.add(busy);
   return idle.finally(() => {
@@ -76,6 +74,15 @@ export function write<R>(
     unsubscribe();
   });
 }
+
+export const write = <R>(
+  source: StreamSource,
+  options: CallOptions,
+  question: Pick<RetriedCall<R, Reply>, 'call' | 'read' | 'firstTryMs'> & { readonly overHttp?: true },
+): Promise<R> =>
+  tracked(source, options, ({ until, signal }) =>
+    ask(source, { until, signal, tries: new Attempts('write'), ...question }),
+  );
 
 export const jsonType = { 'Content-Type': 'application/json' };
 export const jsonHeaders = ({ nodes, memory }: StreamSource, key = nodes.newKey()): Record<string, string> =>

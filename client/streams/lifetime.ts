@@ -1,9 +1,8 @@
 /** Changes a stream's settings, and deletes streams by prefix. Only the full client has these calls, and sockets do not carry them. */
 
-import { Attempts } from '../connection/attempts.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
-import { ask, confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
+import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
 
 function configureStream(source: StreamSource, name: string, options: ConfigureOptions): Promise<void> {
   const path = pathOf(name);
@@ -21,17 +20,12 @@ interface Step {
 }
 
 async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptions): Promise<number> {
-  const { prefix, dryRun, signal, timeoutMs = sourceNow().timeoutMs } = options;
+  const { prefix, dryRun, timeoutMs = sourceNow().timeoutMs } = options;
   // An idle time that is present but undefined is a mistake, and must not choose every stream. The node refuses it as null.
   const fields = { prefix, dry_run: dryRun, ...('idleMs' in options && { idle_ms: options.idleMs ?? null }) };
   const step = async (from: string) =>
-    ask(sourceNow(), {
-      ...{
-        signal,
-        until: sourceNow().runtime.now() + timeoutMs,
-        firstTryMs: timeoutMs / 2,
-        tries: new Attempts('write'),
-      },
+    write(sourceNow(), options, {
+      firstTryMs: timeoutMs / 2,
       overHttp: true,
       call: (tryMs) => ({
         path: `/v1/delete?timeout=${tryMs}`,

@@ -12,7 +12,7 @@ import type {
   PendingTimer,
 } from '../types.ts';
 import { groupPathOf } from '../workers/groupCalls.ts';
-import { ask, pathOf, type StreamSource } from './calls.ts';
+import { ask, pathOf, type StreamSource, tracked } from './calls.ts';
 
 /** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
 export function askLines<T>(
@@ -21,20 +21,22 @@ export function askLines<T>(
   options: CallOptions & { readonly parse?: (line: string) => unknown },
   ...names: string[]
 ): Promise<T[]> {
-  return ask(source, {
-    overHttp: true,
-    until: source.runtime.now() + (options.timeoutMs ?? source.timeoutMs),
-    signal: options.signal,
-    tries: new Attempts('read'),
-    call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
-    read: async ({ response }) => {
-      const lines = (await response.text()).split('\n');
-      const isComplete = lines.pop() === '';
-      const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
-      if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string'))) return entries;
-      throw new InvalidAnswer(`a list of ${names[0]}s`);
-    },
-  });
+  return tracked(source, options, (bounds) =>
+    ask(source, {
+      ...bounds,
+      overHttp: true,
+      tries: new Attempts('read'),
+      call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
+      read: async ({ response }) => {
+        const lines = (await response.text()).split('\n');
+        const isComplete = lines.pop() === '';
+        const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
+        if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string')))
+          return entries;
+        throw new InvalidAnswer(`a list of ${names[0]}s`);
+      },
+    }),
+  );
 }
 
 function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {

@@ -1,38 +1,31 @@
 /**
- * Implements `consume()`: a worker of a consumer group.
+ * Implements `consume()`: a worker of a consumer group, with its pool of slots.
  *
  *   claim --> waiting jobs --a free slot--> running (job.ts) --> settling: ack or fail, with all results
  *
- * - Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
- *   of a message are in the log once, and the next job need not wait for an acknowledgement.
- * - A worker claims ahead only what it can start within `aheadMs`, and gives back what waits much longer. So slow jobs spread over
- *   all workers.
- * - A job that is suspected of killing its workers runs while this one holds no other lease (R70).
+ * Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
+ * of a message are in the log once, and the next job need not wait for an acknowledgement.
+ *
+ * lookAhead.ts decides how much to claim, suspects.ts when a job must run alone, and yielding.ts when the event loop gets its turn.
  */
-
 import { Attempts } from '../connection/attempts.ts';
 import type { LogError } from '../errors.ts';
 import type { Busy } from '../messages/writer.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
+import { onAbort, repeat, Stop, sleep } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
 import { Job, type JobContext } from './job.ts';
+import { LookAhead, maxWaitingMs } from './lookAhead.ts';
+import { type Neighbour, Suspects } from './suspects.ts';
+import { Yielding } from './yielding.ts';
 
-const aheadMs = 100;
-const maxAhead = 256;
-const averagedJobs = 16;
-const maxLeasesInClaim = 128;
-/** Handlers that never wait would starve the event loop, and with it the renewals, so a worker yields this often. */
-const yieldEveryMs = 20;
 /** One timer checks the deadlines of all jobs. */
 const checkEveryMs = 25;
+/** After a worker has left a suspect to others, it rests for at most this long. Its next claim might bring the same lease. */
+const restMs = 1_000;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
 const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_LIMIT|BODY_TOO_LARGE)/;
-
-/** A crash ends all consumers of a process, so only one of them may hold a suspect. This resolves when it is settled. */
-const suspects = new WeakMap<Runtime, Promise<void>>();
 
 export type Consume = <V>(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<V>) => Consumer;
 
@@ -50,11 +43,14 @@ export const consumeAs =
     };
   };
 
-class Worker implements Busy {
+class Worker implements Busy, Neighbour {
   readonly idle: Promise<void>;
   readonly #options: WorkerOptions;
   readonly #concurrency: number;
   readonly #context: JobContext;
+  readonly #lookAhead: LookAhead;
+  readonly #suspects: Suspects;
+
   readonly #stopping = new Stop();
   /** Aborts when `close()` has waited long enough. */
   readonly #abandoned = new Stop();
@@ -62,22 +58,17 @@ class Worker implements Busy {
   #claiming = new Stop();
   /** The number of leases that those ask for. */
   #asked = 0;
-  /** Nodes of 0.8.0 answer a claim with one lease. */
-  #leasesInClaim = maxLeasesInClaim;
+
   /** All jobs whose lease has not been settled. */
   readonly #held = new Set<Job>();
+  /** Those of them that wait for a slot. A suspect is not among them. */
   readonly #waiting = new Set<Job>();
-  /** The jobs that take up a slot, each with the promise of its handlers. */
-  readonly #running = new Map<Job, Promise<void>>();
+  /** Those of them that take up a slot. */
+  readonly #running = new Map<Job, { readonly beganAt: number; readonly handling: Promise<void> }>();
+  /** A suspect that waits until the other leases are settled. */
   #suspect: Job | undefined;
-  #suspectSettled = (): void => {};
-  #isResting = false;
-  #pausing: Promise<void> | undefined;
-  /** The moving average of the time that a job takes up its slot. */
-  #jobMs = 0;
-  /** The number of jobs that it is based on. */
-  #finished = 0;
-  #yieldedAt = 0;
+  #endRest: (() => void) | undefined;
+
   #isDue = false;
   #stopChecking: (() => void) | undefined;
   #failure: Error | undefined;
@@ -91,24 +82,25 @@ class Worker implements Busy {
     const stopping = this.#stopping;
     const report = (error: Error): void => nodes.notice(`group ${group}: ${error.message}`, error);
     const calls = new GroupCalls(source, group, stopping, this.#abandoned);
-    const pause = this.#pause;
-    this.#context = {
-      runtime,
-      calls,
-      handle,
-      handlerMs,
-      stopping,
-      closing,
-      report,
-      pause,
-      yieldIfDue: this.#yieldIfDue,
-    };
+    const yielding = new Yielding(runtime);
+    let pausing: Promise<void> | undefined;
+    // Each refusal is an entry in the log. So all jobs share one pause, and together repeat at most 100 a second.
+    const pause = (): Promise<void> =>
+      (pausing ??= sleep(runtime, 500 + 10 * this.#held.size, stopping).then(() => {
+        pausing = undefined;
+      }));
+    this.#context = { runtime, calls, handle, handlerMs, stopping, closing, yielding, pause, report };
     this.#options = options;
     this.#concurrency = concurrency;
+    this.#lookAhead = new LookAhead(concurrency, options.max);
+    this.#suspects = Suspects.of(runtime);
+
     const unsubscribe = onAbort(closing, () => this.drain());
     busy.add(this);
+    this.#suspects.workers.add(this);
     this.idle = this.#run().finally(() => {
       busy.delete(this);
+      this.#suspects.workers.delete(this);
       unsubscribe();
     });
     this.idle.catch(report); // This also keeps the rejection from being unhandled.
@@ -117,12 +109,20 @@ class Worker implements Busy {
   drain(): Promise<void>[] {
     this.#stopping.abort();
     this.#claiming.abort();
-    this.#advanceSoon();
-    return [...this.#running.values()];
+    this.wake();
+    return [...this.runs()].map(({ handling }) => handling);
   }
   abandon(reason: unknown): void {
     this.#abandoned.abort(new Attempts('read').aborted(reason));
     for (const job of this.#held) job.abort(this.#abandoned.reason as Error);
+  }
+
+  runs(): ReturnType<Neighbour['runs']> {
+    return this.#running.values();
+  }
+  wake(): void {
+    this.#endRest?.();
+    this.#advanceSoon();
   }
 
   async #run(): Promise<void> {
@@ -136,6 +136,8 @@ class Worker implements Busy {
 
   /** The first serious error stops the worker, and is thrown once it has settled its other leases. */
   readonly #failed = (error: LogError): void => {
+    // The worker may have claimed more than its link can bring in time.
+    if (error.code === 'LEASE_LOST') this.#lookAhead.reset();
     if (passingCodes.test(error.code)) return this.#context.report(error);
     this.#failure ??= error;
     this.drain();
@@ -153,31 +155,21 @@ class Worker implements Busy {
     this.#isDue = false;
     if (!this.#ended) return;
     const isStopping = this.#stopping.aborted;
-    const suspect = this.#suspect;
+    const mayBegin = !isStopping && !this.#suspects.holdsBack(this);
     for (const job of this.#waiting) {
-      if (job === suspect && !isStopping) {
-        if (this.#held.size === 1 && this.#asked === 0) this.#start(job);
-      } else if (isStopping || suspect) this.#giveBack(job);
+      if (!mayBegin) this.#giveBack(job);
       else if (this.#running.size < this.#concurrency) this.#start(job);
       else break;
     }
-    if (!isStopping && !suspect && !this.#isResting) this.#claimMore();
-    this.#keepChecking(this.#held.size > 0);
-    if (isStopping && this.#held.size + this.#asked === 0) this.#ended();
+    const held = this.#held.size;
+    if (this.#suspect && (isStopping || (held === 1 && this.#asked === 0))) void this.#startAlone(this.#suspect);
+    if (mayBegin && !this.#endRest) {
+      const load = { unfinished: this.#running.size + this.#waiting.size, held, asked: this.#asked };
+      for (const count of this.#lookAhead.claimsFor(load)) void this.#claim(count);
+    }
+    this.#keepChecking(held > 0);
+    if (isStopping && held + this.#asked === 0) this.#ended();
   };
-
-  #claimMore(): void {
-    const slots = this.#concurrency;
-    // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the jobs that it is based on.
-    const fitting = this.#options.max === 1 ? 0 : Math.floor((slots * aheadMs) / (this.#jobMs || 0.01));
-    const ahead = Math.min(fitting, this.#finished, maxAhead);
-    const unfinished = this.#running.size + this.#waiting.size;
-    // Acknowledgements that cannot be written hold the worker back too.
-    let wanted = Math.min(slots + ahead - unfinished, 2 * (slots + ahead) - this.#held.size) - this.#asked;
-    // Small claims cost more for each lease, so they wait while there is enough to do.
-    if (wanted < Math.min(ahead / 4, this.#leasesInClaim)) return;
-    for (; wanted > 0; wanted -= this.#leasesInClaim) void this.#claim(Math.min(wanted, this.#leasesInClaim));
-  }
 
   #keepChecking(isNeeded: boolean): void {
     if (isNeeded) this.#stopChecking ??= repeat(this.#context.runtime, checkEveryMs, this.#check);
@@ -191,40 +183,28 @@ class Worker implements Busy {
     const now = this.#context.runtime.monotonicNow();
     for (const job of this.#held) job.check(now);
     for (const job of this.#waiting) {
-      if (job === this.#suspect || now - job.receivedAt < 2 * aheadMs) continue;
-      this.#finished = 0; // The jobs have become slower than we thought.
+      if (now - job.receivedAt < maxWaitingMs) continue;
+      this.#lookAhead.reset(); // The jobs have become slower than we thought.
       this.#giveBack(job);
     }
   };
 
-  readonly #yieldIfDue = (): Promise<void> | undefined => {
-    if (this.#context.runtime.monotonicNow() < this.#yieldedAt + yieldEveryMs) return undefined;
-    return sleep(this.#context.runtime, 0).then(() => {
-      this.#yieldedAt = this.#context.runtime.monotonicNow();
-    });
-  };
-
-  /** Each refusal is an entry in the log. So all jobs share one pause, and together repeat at most 100 a second. */
-  readonly #pause = (): Promise<void> =>
-    (this.#pausing ??= sleep(this.#context.runtime, 500 + 10 * this.#held.size, this.#stopping).then(() => {
-      this.#pausing = undefined;
-    }));
-
   // --------------------------------------------------------------------------------------------------------- acting
 
-  async #claim(count: number): Promise<void> {
-    const { worker = '', max } = this.#options;
-    this.#asked += count;
+  async #claim(leases: number): Promise<void> {
+    const { calls, yielding } = this.#context;
+    const { worker = '' } = this.#options;
+    this.#asked += leases;
     try {
-      const first = await this.#context.calls.claim(worker, max, count, this.#claiming);
+      const first = await calls.claim({ worker, max: this.#lookAhead.leaseMessages, leases }, this.#claiming);
       if (!first) return;
-      this.#yieldedAt = this.#context.runtime.monotonicNow();
-      this.#leasesInClaim = first.more ? maxLeasesInClaim : 1;
+      yielding.noteLoopRan();
+      this.#lookAhead.noteAnswer(first.more !== undefined);
       for (const lease of [first, ...(first.more ?? [])]) this.#take(lease);
     } catch (error) {
       this.#failed(error as LogError);
     } finally {
-      this.#asked -= count;
+      this.#asked -= leases;
       this.#advanceSoon();
     }
   }
@@ -232,49 +212,52 @@ class Worker implements Busy {
   #take(lease: Lease): void {
     const job = new Job(lease, this.#context);
     this.#held.add(job);
-    this.#waiting.add(job);
-    if (!lease.alone || this.#suspect) return;
-    const suspectOfProcess = suspects.get(this.#context.runtime);
-    if (suspectOfProcess) return this.#leaveToOthers(job, suspectOfProcess);
-    this.#suspect = job;
-    this.#finished = 0;
-    suspects.set(
-      this.#context.runtime,
-      new Promise((resolve) => {
-        this.#suspectSettled = resolve;
-      }),
-    );
-    this.#claiming.abort();
-    this.#claiming = new Stop();
+    if (!lease.alone || this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(job);
+    else if (this.#suspects.isTaken) this.#leaveToOthers(job);
+    else {
+      this.#suspect = job;
+      this.#suspects.take(this);
+      this.#lookAhead.reset();
+      this.#claiming.abort();
+      this.#claiming = new Stop();
+    }
   }
 
-  /** The next claim might bring the same lease again, so the worker rests for a moment. */
-  #leaveToOthers(job: Job, until: Promise<void>): void {
+  /** The job goes to the back of the queue, so that it does not block this worker. */
+  #leaveToOthers(job: Job): void {
+    job.keepsPlace = false;
     this.#giveBack(job);
-    this.#isResting = true;
-    void within(this.#context.runtime, 1_000, until, this.#stopping).then(() => {
-      this.#isResting = false;
-      this.#advanceSoon();
-    });
+    if (this.#endRest) return;
+    const cancelTimer = this.#context.runtime.setTimer(restMs, () => this.wake());
+    this.#endRest = () => {
+      this.#endRest = undefined;
+      cancelTimer();
+    };
   }
 
-  #start(job: Job): void {
-    const beganAt = this.#context.runtime.monotonicNow();
-    const free = (): void => {
-      this.#jobMs +=
-        (this.#context.runtime.monotonicNow() - beganAt - this.#jobMs) / Math.min(++this.#finished, averagedJobs);
-      this.#running.delete(job);
-      this.#advanceSoon();
-    };
+  async #startAlone(job: Job): Promise<void> {
+    this.#suspect = undefined;
+    await this.#suspects.holdOthers(this.#stopping);
+    const mayRun = await job.confirmAlone().catch(this.#failed);
+    await (mayRun ? this.#start(job) : this.#settle(job));
+    this.#suspects.release();
+  }
+
+  /** Resolves when the lease is settled. */
+  async #start(job: Job): Promise<void> {
+    const { runtime } = this.#context;
+    const beganAt = runtime.monotonicNow();
     const handling = job.run();
     this.#waiting.delete(job);
-    this.#running.set(job, handling);
-    void handling.then(() => {
-      // The next handler may read what this one has written.
-      const keepsSlot = this.#options.max === 1 || job.results.hasConditions;
-      const settling = this.#settle(job);
-      return keepsSlot ? settling.then(free) : free();
-    });
+    this.#running.set(job, { beganAt, handling });
+    await handling;
+    const settling = this.#settle(job);
+    // The next handler may read what this one has written.
+    if (this.#options.max === 1 || job.results.hasConditions) await settling;
+    this.#lookAhead.noteJob(runtime.monotonicNow() - beganAt, job.results.messages);
+    this.#running.delete(job);
+    this.#advanceSoon();
+    await settling;
   }
 
   #giveBack(job: Job): void {
@@ -285,11 +268,6 @@ class Worker implements Busy {
   async #settle(job: Job): Promise<void> {
     await job.settle().catch(this.#failed);
     this.#held.delete(job);
-    if (job === this.#suspect) {
-      this.#suspect = undefined;
-      suspects.delete(this.#context.runtime);
-      this.#suspectSettled();
-    }
     this.#advanceSoon();
   }
 }

@@ -1,8 +1,7 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
-import { Attempts } from '../connection/attempts.ts';
 import { InvalidAnswer } from '../errors.ts';
-import { ask, confirmed, jsonHeaders, jsonType, type StreamSource, write } from '../streams/calls.ts';
+import { confirmed, jsonHeaders, jsonType, type StreamSource, write } from '../streams/calls.ts';
 import { askLines } from '../streams/listings.ts';
 import { envelopeOf } from '../streams/reader.ts';
 import type { DeadLetter, Group, LetterChoice } from '../types.ts';
@@ -32,12 +31,9 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
     (action: string) =>
     async (options: LetterChoice = {}): Promise<number> => {
       const source = sourceNow();
-      const { signal, timeoutMs = source.timeoutMs } = options;
-      return ask(source, {
-        until: source.runtime.now() + timeoutMs,
+      const { timeoutMs = source.timeoutMs } = options;
+      return write(source, options, {
         firstTryMs: timeoutMs / 2, // The node may have many letters to read.
-        signal,
-        tries: new Attempts('write'),
         call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body: bodyOf(options) }),
         read: async ({ response }) => {
           const { letters } = Object(await response.json());

@@ -3,6 +3,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
+import { firstTryMs } from '../limits.ts';
 import { type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import {
   appendsJson,
@@ -28,6 +29,8 @@ export interface Lease {
   readonly lease_ms?: number;
   /** The message may have killed its last workers, so it must run while this one holds no other lease. */
   readonly alone?: true;
+  /** If the lease runs out, that costs no try until the worker has confirmed that it runs alone. It needs log format 7. */
+  readonly shared?: true;
   readonly replayed?: true;
   /** The other leases of the same claim. */
   readonly more?: readonly Lease[];
@@ -39,6 +42,28 @@ export interface FailureFields {
   readonly error: string;
   readonly retry_after_ms?: number | undefined;
   readonly permanent?: true | undefined;
+  /** Like `permanent`, but only if the nodes know that. */
+  readonly isUnwritable: boolean;
+}
+
+/** A worker that gives `leases` may hold several at once, or not begin them at once. */
+export interface ClaimOptions {
+  readonly worker: string;
+  readonly max: number | undefined;
+  readonly leases?: number;
+}
+
+interface Settings {
+  readonly lease_ms: number;
+  readonly tries: number;
+}
+
+interface CallOptions {
+  /** Ends the call. Default: the consumer's `stopping`. */
+  readonly leave?: Signal | undefined;
+  /** Default: the timeout of the attempt. */
+  readonly query?: string;
+  readonly firstTryMs?: number;
 }
 
 export function groupPathOf(group: string): string {
@@ -53,8 +78,8 @@ export class GroupCalls {
   readonly #stopping: Signal;
   readonly #abandoned: Signal;
   readonly #waits: boolean;
-  /** The group's setting when it was put. */
-  #leaseMs = 0;
+  /** The group's settings when it was put. */
+  #settings: Settings | undefined;
 
   /**
    * Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. Without `waits`, a claim does
@@ -78,44 +103,71 @@ export class GroupCalls {
       max_backoff_ms: maxBackoffMs,
       tries,
     });
-    const settings = await this.#call<{ readonly lease_ms: number }>('', body, 'lease_ms');
-    this.#leaseMs = settings?.lease_ms ?? 0;
-    return settings !== undefined;
+    this.#settings = await this.#call<Settings>('', body, 'lease_ms');
+    return this.#settings !== undefined;
   }
 
-  /** Asks for up to `leases` leases. Resolves with undefined if no message came in time, or `until` aborts first. */
-  claim(worker: string, max: number | undefined, leases = 1, until = this.#stopping): Promise<Lease | undefined> {
-    // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
-    const query = `leases=${leases}${this.#waits ? '' : '&timeout=0'}`;
-    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', until, query);
+  /** Whether the group ever gives up on a message by itself. */
+  get limitsTries(): boolean {
+    return this.#settings?.tries !== 0;
   }
 
-  leaseMsOf(granted: Pick<Lease, 'lease_ms'> | undefined, otherwise = this.#leaseMs): number {
+  /** Resolves with undefined if no message came in time, or `leave` aborts first. */
+  claim({ worker, max, leases }: ClaimOptions, leave?: Signal): Promise<Lease | undefined> {
+    // Older nodes ignore an unknown parameter, but would refuse an unknown field.
+    const query = `leases=${leases ? `${leases}&shared=true` : 1}${this.#waits ? '' : '&timeout=0'}`;
+    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', { leave, query, firstTryMs: claimTryMs });
+  }
+
+  leaseMsOf(granted: Pick<Lease, 'lease_ms'> | undefined, otherwise = this.#settings?.lease_ms ?? 0): number {
     return granted?.lease_ms ?? otherwise;
   }
 
   /** Renews the lease now, and again after each third of its time, until the signal aborts. Rejects if a renewal is refused. */
-  async keepRenewing({ receipt }: Lease, until: Signal, leaseMs?: number): Promise<void> {
-    while (!until.aborted) {
-      const granted = await this.#call<Lease>('/renew', JSON.stringify({ receipt }), 'offsets', until);
-      await sleep(this.#source.runtime, this.leaseMsOf(granted, leaseMs) / 3, until);
+  async keepRenewing(lease: Lease, leave: Signal, leaseMs?: number): Promise<void> {
+    const { runtime } = this.#source;
+    const body = JSON.stringify({ receipt: lease.receipt });
+    for (let everyMs = this.leaseMsOf(lease, leaseMs) / 3; !leave.aborted; ) {
+      const sentAt = runtime.monotonicNow();
+      // An attempt that hangs must leave time for another.
+      const granted = await this.#call<Lease>('/renew', body, 'offsets', {
+        leave,
+        firstTryMs: Math.min(everyMs, firstTryMs),
+      });
+      everyMs = this.leaseMsOf(granted, leaseMs) / 3;
+      await sleep(runtime, sentAt + everyMs - runtime.monotonicNow(), leave);
     }
+  }
+
+  /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the work has been withdrawn since the claim. */
+  async confirmAlone({ receipt }: Lease): Promise<boolean> {
+    return (await this.#call('/renew', JSON.stringify({ receipt, alone: true }), 'offsets')) !== undefined;
   }
 
   /** Sends `ack`, or with a failure, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
   settle(receipt: string, results: readonly EncodedAppend[], failure?: FailureFields): Promise<unknown> {
-    const fields = JSON.stringify({ receipt, ...failure });
-    const body = `${fields.slice(0, -1)},${appendsJson(results)}}`;
-    return this.#call(failure ? '/fail' : '/ack', body, 'offsets');
+    const send = (action: string, fields?: object): Promise<unknown> =>
+      this.#call(action, `${JSON.stringify({ receipt, ...fields }).slice(0, -1)},${appendsJson(results)}}`, 'offsets');
+    if (!failure) return send('/ack');
+    const { isUnwritable, ...fields } = failure;
+    if (!isUnwritable) return send('/fail', fields);
+    return send('/fail', { ...fields, permanent: true }).catch((error) =>
+      error.code === 'FORMAT_TOO_OLD' ? send('/fail', fields) : Promise.reject(error),
+    );
+  }
+
+  /** Ends a lease that has not begun. Only a shared one can keep its place in the queue. */
+  giveBack({ receipt, shared }: Lease, keepsPlace: boolean): Promise<unknown> {
+    return this.#call('/ack', JSON.stringify({ receipt, keep_place: keepsPlace ? shared : undefined }), 'offsets');
   }
 
   async #call<R>(
     action: string,
     body: string,
     expectedField: string,
-    leave = this.#stopping,
-    claimQuery?: string,
+    options: CallOptions = {},
   ): Promise<R | undefined> {
+    const { leave = this.#stopping, query } = options;
     const source = this.#source;
     const { runtime } = source;
     const isClaim = action === '/claim';
@@ -129,13 +181,13 @@ export class GroupCalls {
       until: this.#waits || action === '/renew' ? Infinity : runtime.now() + source.timeoutMs,
       signal: cancel,
       tries,
-      firstTryMs: isClaim ? claimTryMs : undefined,
+      firstTryMs: options.firstTryMs,
       bareStatus: isClaim ? 204 : undefined,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = runtime.now();
         return {
-          path: `${this.#path}${action}?${claimQuery ?? `timeout=${tryMs}`}`,
+          path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
           method: action ? 'POST' : 'PUT',
           headers,
           body,

@@ -1,13 +1,21 @@
 /** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
 
-import { LogError } from '../errors.ts';
+import { isPermanentFailure, isRetryLater, LogError } from '../errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { Signal } from '../runtime/waiting.ts';
+import { type Signal, Stop } from '../runtime/waiting.ts';
 import { envelopeOf } from '../streams/reader.ts';
 import type { Delivery, Handler } from '../types.ts';
 import type { FailureFields, GroupCalls, Lease } from './groupCalls.ts';
 import { reasonOf } from './reasons.ts';
+import { type Refusal, refusalOf } from './refusals.ts';
 import { Results } from './results.ts';
+import type { Yielding } from './yielding.ts';
+
+/**
+ * A worker begins the messages of a lease only for this long, and then settles it. So other streams get their turn, and work that an
+ * operator has withdrawn does not begin much later.
+ */
+export const sliceMs = 1_000;
 
 /** What a job needs from its consumer. */
 export interface JobContext {
@@ -17,43 +25,39 @@ export interface JobContext {
   readonly handlerMs: number;
   readonly stopping: Signal;
   readonly closing: AbortSignal;
-  /** Returns a promise if the handlers have kept the event loop for long, so that renewals get their turn. */
-  yieldIfDue(): Promise<void> | undefined;
+  readonly yielding: Yielding;
   /** Waits before an acknowledgement is repeated. */
   pause(): Promise<void>;
   report(error: Error): void;
 }
 
-/** An acknowledgement that is refused with one of these would succeed once an operator has made room. */
-const noRoomCodes = /^(STREAM_LIMIT|STREAM_FULL|TIMER_LIMIT)/;
-/** With these, the results themselves are wrong, or too large for a proxy. No other refusal is the fault of a message. */
-const isAboutResults = ({ code, message }: LogError): boolean =>
-  /^(STREAM_(?!LIMIT|FULL)|OFFSET_|PARAMETER_|MALFORMED_|NOT_UTF8)|_TOO_LARGE/.test(code) ||
-  message.startsWith('HTTP 413');
-
 export class Job {
   readonly lease: Lease;
   readonly receivedAt: number;
+  /** The results of the messages that have succeeded. Those are the first of the lease. */
   readonly results = new Results();
+  /** Whether its stream keeps its place in the queue if the job is given back. */
+  keepsPlace = true;
   readonly #context: JobContext;
-  /** The receipts of the last message whose results count, and of the one that the handler has now. */
-  #handled: string;
-  #current: string;
+  /** The failure of the message after those that have succeeded. */
   #failure: FailureFields | undefined;
+  #cause: unknown;
+  #sliceEndsAt: number;
+  /** When the handler that is running times out. */
   #deadline = Infinity;
   #renewAt: number;
   /** Why the job was cut short. */
   #end: Error | undefined;
   /** It is made only if a handler asks for its signal, because that takes longer than many handlers do. */
   #cancel: AbortController | undefined;
-  #renewals: AbortController | undefined;
+  #renewals: Stop | undefined;
   #leaveHandler: (() => void) | undefined;
 
   constructor(lease: Lease, context: JobContext) {
     this.lease = lease;
     this.#context = context;
     this.receivedAt = context.runtime.monotonicNow();
-    this.#handled = this.#current = lease.receipt;
+    this.#sliceEndsAt = this.receivedAt + sliceMs;
     this.#renewAt = this.receivedAt + context.calls.leaseMsOf(lease) / 3;
   }
 
@@ -72,8 +76,8 @@ export class Job {
     }
     if (now < this.#renewAt) return;
     this.#renewAt = Infinity;
-    this.#renewals = new AbortController();
-    this.#context.calls.keepRenewing(this.lease, this.#renewals.signal).catch((error) => this.abort(error));
+    this.#renewals = new Stop();
+    this.#context.calls.keepRenewing(this.lease, this.#renewals).catch((error) => this.abort(error));
   }
 
   /** A handler that ignores its signal is left behind. */
@@ -83,7 +87,17 @@ export class Job {
     this.#leaveHandler?.();
   }
 
-  /** Resolves when the messages are handled, one has failed, or the job is aborted. */
+  /** Tells the node that this suspect now runs alone, so that a crash counts against it (R70). Resolves with whether it may run. */
+  async confirmAlone(): Promise<boolean> {
+    const { runtime, calls, stopping } = this.#context;
+    if (stopping.aborted || (this.lease.shared && !(await calls.confirmAlone(this.lease)))) return false;
+    this.#sliceEndsAt = runtime.monotonicNow() + sliceMs;
+    return true;
+  }
+
+  // -------------------------------------------------------------------------------------------------------- running
+
+  /** Resolves when the messages are handled, one has failed, the time slice is over, or the job is aborted. */
   run(): Promise<void> {
     return new Promise((resolve) => {
       this.#leaveHandler = resolve;
@@ -92,21 +106,16 @@ export class Job {
   }
 
   async #handleAll(): Promise<void> {
-    const { handle, handlerMs, stopping, closing, yieldIfDue } = this.#context;
-    const { messages, receipt } = this.lease;
+    const { runtime, handle, handlerMs, stopping, closing, yielding } = this.#context;
     try {
-      for (const message of messages) {
-        await yieldIfDue();
-        if (stopping.aborted || this.#end) break;
-        this.#current = message.receipt;
-        this.#deadline = this.#context.runtime.monotonicNow() + handlerMs;
-        const appends = (await handle(deliveryOf(message, this))) ?? [];
+      for (const message of this.lease.messages) {
+        await yielding.ifDue();
+        const now = runtime.monotonicNow();
+        if (stopping.aborted || this.#end || now >= this.#sliceEndsAt) break;
+        this.#deadline = now + handlerMs;
+        const returned = await handle(deliveryOf(message, this));
         this.#deadline = Infinity;
-        if (this.#end) break;
-        if (!Array.isArray(appends)) throw new TypeError('a handler must return a list of appends, or nothing');
-        if (this.results.add(appends)) this.#handled = message.receipt;
-        else if (this.#handled === receipt) throw new Error('the results do not fit in one write');
-        else break;
+        if (this.#end || !this.#keep(returned ?? [])) break;
       }
     } catch (error) {
       // Closing the client makes a handler's own calls fail, and that is not the message's fault.
@@ -114,50 +123,96 @@ export class Job {
     }
   }
 
-  #fail(error: unknown): void {
+  /** Returns false if the lease cannot take these results. */
+  #keep(returned: unknown): boolean {
+    try {
+      if (!Array.isArray(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
+      if (this.results.add(returned)) return true;
+      if (this.results.isEmpty) throw new Error('the results do not fit in one write');
+    } catch (error) {
+      this.#fail(error, true);
+    }
+    return false;
+  }
+
+  /** If its results can never be written, the message would only repeat its effects, so the worker gives up on it. */
+  #fail(error: unknown, isUnwritable = false): void {
     this.#deadline = Infinity;
-    // The names also identify the errors of another copy of this library.
-    const { name, afterMs } = Object(error);
-    const reason = reasonOf(error);
     this.#failure = {
-      error: reason,
-      retry_after_ms: name === 'RetryLater' ? afterMs : undefined,
-      permanent: name === 'PermanentFailure' || undefined,
+      error: reasonOf(error),
+      retry_after_ms: isRetryLater(error) ? error.afterMs : undefined,
+      permanent: isPermanentFailure(error) || undefined,
+      isUnwritable: isUnwritable && this.#context.calls.limitsTries,
     };
-    this.#handled = this.#current;
-    this.#context.report(new Error(`a message of ${this.#stream} failed: ${reason}`, { cause: error }));
+    this.#cause = error;
+  }
+  #reportFailure(): void {
+    if (!this.#failure) return;
+    this.#context.report(
+      new Error(`a message of ${this.#stream} failed: ${this.#failure.error}`, { cause: this.#cause }),
+    );
   }
   get #stream(): string | undefined {
     return this.lease.messages[0]?.stream;
   }
+
+  // ------------------------------------------------------------------------------------------------------- settling
 
   /** Sends `ack` or `fail`. If the job has not run, that gives its messages back. */
   async settle(): Promise<void> {
     const { calls, stopping, report, pause } = this.#context;
     try {
       if (this.#end && this.#failure === undefined) throw this.#end;
+      const ownFailure = this.#failure;
+      this.#reportFailure();
       for (;;) {
         try {
-          return void (await calls.settle(this.#handled, this.results.joined(), this.#failure));
+          await this.#send();
+          if (this.#failure !== ownFailure) this.#reportFailure();
+          return;
         } catch (thrown) {
           const error = thrown as LogError;
-          if (!noRoomCodes.test(error.code) || stopping.aborted) return await this.#settleRefused(error);
-          report(new Error(`the results of ${this.#stream} wait for room: ${error.message}`, { cause: error }));
-          await pause();
+          const refusal = refusalOf(error);
+          if (refusal === 'over') throw error;
+          if (refusal === 'noRoom' && !stopping.aborted) {
+            report(new Error(`the results of ${this.#stream} wait for room: ${error.message}`, { cause: error }));
+            await pause();
+          } else if (refusal === 'noRoom' || refusal === 'other' || this.results.isEmpty) {
+            await calls.settle(this.lease.receipt, []);
+            throw error;
+          } else this.#dropRefused(refusal, error);
         }
       }
     } finally {
-      this.#renewals?.abort(null);
+      this.#renewals?.abort();
     }
   }
 
-  async #settleRefused(error: LogError): Promise<void> {
-    const { calls, report } = this.#context;
-    if (/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)/.test(error.code)) throw error;
-    // Any of the messages may have caused the refusal. The next leases hold one each, which finds the culprit (R55).
-    await calls.settle(this.lease.receipt, [], isAboutResults(error) ? { error: reasonOf(error) } : undefined);
-    if (!isAboutResults(error)) throw error;
-    report(error);
+  #send(): Promise<unknown> {
+    const { calls } = this.#context;
+    const { lease, results } = this;
+    const last = lease.messages[results.messages - (this.#failure ? 0 : 1)];
+    if (!last) return calls.giveBack(lease, this.keepsPlace);
+    return calls.settle(last.receipt, results.joined(), this.#failure);
+  }
+
+  /**
+   * Finds the message whose results are refused, without running a handler again. The write is repeated with fewer and fewer
+   * results, and with a failure of the first message that it leaves out. It succeeds only once that is the culprit.
+   */
+  #dropRefused(refusal: Refusal, error: LogError): void {
+    const { results } = this;
+    const writers = results.writers();
+    const middle = writers[Math.ceil(writers.length / 2)];
+    if (refusal === 'tooLarge' && middle !== undefined) {
+      results.keepBefore(middle);
+      this.#failure = undefined;
+      return;
+    }
+    // A node checks a stream against the first result for it.
+    const [inConflict] = refusal === 'conflict' ? results.writers(error.stream ?? '') : [];
+    results.keepBefore(inConflict ?? (writers.at(-1) as number));
+    this.#fail(error, refusal !== 'conflict' && error.proxyStatus === undefined);
   }
 }
 

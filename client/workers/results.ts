@@ -12,7 +12,8 @@ const maxCount = 9_999;
 const maxTimers = 1_000;
 
 export class Results {
-  readonly #appends: { readonly stream: string; readonly encoded: EncodedAppend }[] = [];
+  /** Each with the place of its message in the lease. */
+  #appends: { readonly message: number; readonly stream: string; readonly encoded: EncodedAppend }[] = [];
   /** Whether each stream gets bytes or JSON. */
   readonly #isBinary = new Map<string, boolean>();
   #bytes = 0;
@@ -20,6 +21,12 @@ export class Results {
   #timers = 0;
   /** Whether any result expects an offset. */
   hasConditions = false;
+  /** The number of messages whose results have been added, even if they had none. */
+  messages = 0;
+
+  get isEmpty(): boolean {
+    return this.#appends.length === 0;
+  }
 
   /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
   add(appends: readonly Append[]): boolean {
@@ -27,9 +34,10 @@ export class Results {
       (values ?? (timers && []))?.length === 0 && expected === undefined && Object.keys(timers ?? {}).length === 0;
     const added = appends
       .filter((append) => !isEmpty(append))
-      .map((append) => ({ stream: append.stream, append, encoded: encodeAppend(append) }));
+      .map((append) => ({ message: this.messages, stream: append.stream, append, encoded: encodeAppend(append) }));
     for (const { stream, append, encoded } of added) {
-      const [{ expected, values }, { head, items, timers }] = [append, encoded];
+      const { expected, values } = append;
+      const { head, items, timers } = encoded;
       const isBinary = values?.[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
@@ -44,7 +52,19 @@ export class Results {
     if (this.#bytes > maxBytes || this.#count > maxCount || this.#isBinary.size > maxStreams) return false;
     if (this.#timers > maxTimers) return false;
     this.#appends.push(...added);
+    this.messages++;
     return true;
+  }
+
+  /** The places of the messages that have results, for any stream or for this one. */
+  writers(stream?: string): number[] {
+    const found = this.#appends.filter((append) => append.stream === (stream ?? append.stream));
+    return [...new Set(found.map(({ message }) => message))];
+  }
+  /** Drops the results of the message at this place, and of all later ones. */
+  keepBefore(place: number): void {
+    this.#appends = this.#appends.filter(({ message }) => message < place);
+    this.messages = place;
   }
 
   /** One append for each stream. The first result for a stream decides `expected` and the settings, and the last one each timer. */

@@ -8,7 +8,7 @@
  */
 
 import { type AnyStateMachine, createActor, toPromise } from 'xstate';
-import type { RetryLater } from '../errors.ts';
+import { isRetryLater } from '../errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { repeat } from '../runtime/waiting.ts';
 import type { Append, Consumer, Delivery, Session } from '../types.ts';
@@ -196,7 +196,7 @@ export class WorkflowWorker {
       return cancel.signal.aborted ? [] : ended('done', { output });
     } catch (error) {
       if (cancel.signal.aborted) return [];
-      if (Object(error).name === 'RetryLater') return again((error as RetryLater).afterMs, retries + 1);
+      if (isRetryLater(error)) return again(error.afterMs, retries + 1);
       return ended('error', { error: storable(storedError(error)) });
     } finally {
       stopWatching();

@@ -1,10 +1,12 @@
 /** Implements `workflows()`. An instance is a kept stream of events, and its state is their fold (fold.ts). */
 
 import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { byteLength } from '../messages/write.ts';
 import { randomName, runtimeOf, standardRuntime } from '../runtime/runtime.ts';
-import type { CallOptions, Logic, Replica, Session } from '../types.ts';
+import { within } from '../runtime/waiting.ts';
+import type { AppendOptions, CallOptions, Logic, Replica, Session } from '../types.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import { checkDurable, checkXState } from './checks.ts';
 import { fold, type Instance, isOver, isReserved, started, startType, stepped } from './fold.ts';
@@ -125,6 +127,24 @@ export function workflows(
     };
   }
 
+  /** The deadline and the signal cover both reading the instance and appending the event. */
+  async function send(id: string, event: AnyEventObject, options: AppendOptions = {}): Promise<AnyMachineSnapshot> {
+    const { signal, timeoutMs } = options;
+    const until = runtime.now() + (timeoutMs ?? Infinity);
+    const opening = open(id);
+    const replica = await within(runtime, until - runtime.now(), opening, signal);
+    if (!replica) {
+      opening.then(
+        (late) => late.close(),
+        () => {},
+      );
+      const tries = new Attempts('write');
+      throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
+    }
+    const rest = timeoutMs === undefined ? options : { ...options, timeoutMs: until - runtime.now() };
+    return replica.send(event, rest).finally(replica.close);
+  }
+
   async function result(id: string, { signal, timeoutMs = Infinity }: CallOptions = {}): Promise<unknown> {
     const stream = streamOf(id);
     const late = new AbortController();
@@ -154,10 +174,7 @@ export function workflows(
     start,
     open,
     result,
-    send: async (id, event, options) => {
-      const replica = await open(id);
-      return replica.send(event, options).finally(replica.close);
-    },
+    send,
     work: (options = {}) => new WorkflowWorker({ runtime, log, name, machineOf, finishedTtlSeconds }, options).consumer,
   } as Workflows<AnyStateMachine>;
 }

@@ -9,6 +9,7 @@
  *   the client has not taken its answers, and while many of its reads are running.
  * - The socket ends in order: no further call starts, those that have started are answered, and the last record says why.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
 import { HttpError } from '../answer/errors.ts';
@@ -18,6 +19,7 @@ import type { AdmissionControl } from '../connections/admissionControl.ts';
 import type { Turns } from '../connections/turns.ts';
 import { ClientRequest, type ServerSocket } from '../connections/upgrades.ts';
 import type { HttpLimits } from '../limits.ts';
+import { parseQuery } from '../request/query.ts';
 import { answerRecord, badFrame, type CallRecord, maxFrameBytes, recordsIn, separator } from './frames.ts';
 import { type AnswerSink, SocketAnswer } from './socketAnswer.ts';
 
@@ -32,7 +34,11 @@ interface Needs {
 
 /** Each read may answer with a megabyte. Long polls do not count, because live readers have a budget of their own. */
 const maxRunningReads = 16;
-const isRead = ({ method, path }: CallRecord): boolean => method === 'GET' && !path.includes('&live=long-poll');
+function isRead({ method, path }: CallRecord): boolean {
+  if (method !== 'GET') return false;
+  const query = parseQuery(path);
+  return query instanceof HttpError || query.get('live') !== 'long-poll';
+}
 const recheckMs = 4;
 
 export class CallSocket implements AnswerSink {

@@ -1,4 +1,5 @@
 /** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
+
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
@@ -9,6 +10,7 @@ import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { groupCalls, inGroup } from '../groups/routes.ts';
 import { optionCheck } from '../request/options.ts';
+import { parseQuery } from '../request/query.ts';
 import { getStream } from '../streams/reads.ts';
 import { named, streamRoute } from '../streams/routes.ts';
 import { postAppend } from '../streams/transactions.ts';
@@ -44,10 +46,12 @@ export interface SocketRoute {
 }
 
 /** Only a page of envelopes has a bounded size and is always JSON. */
-const readPage: typeof getStream = async (edge, ctx, name) =>
-  /^(?!.*[?&]live=(?!long-poll(?:&|$))).*[?&]envelope=true(?:&|$)/.test(ctx.req.url ?? '')
-    ? getStream(edge, ctx, name)
-    : refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
+const readPage: typeof getStream = async (edge, ctx, name) => {
+  const query = parseQuery(ctx.req.url ?? '');
+  if (query instanceof HttpError) return refuse(ctx, query);
+  if (query.get('envelope') === 'true' && query.get('live') !== 'sse') return getStream(edge, ctx, name);
+  return refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
+};
 
 const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
   ['POST', '/v1/append', postAppend],

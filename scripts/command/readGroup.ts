@@ -57,7 +57,7 @@ async function read(name: string, limit: number, follows: boolean, context: Comm
   const worker = `read@${hostname()}:${process.pid}`;
   const before = await throughOutages(() => calls.describeGroup(name, follows ? Number.POSITIVE_INFINITY : undefined));
   for (let count = 0; count < limit; signal.throwIfAborted()) {
-    const lease = await throughOutages(() => group.claim(worker, Math.min(leaseMessages, limit - count)));
+    const lease = await throughOutages(() => group.claim({ worker, max: Math.min(leaseMessages, limit - count) }));
     if (lease === undefined && !follows) return sayWhatIsLeft(await calls.describeGroup(name), before, context);
     if (lease === undefined) continue;
     const printed = await holding(group, lease, before.lease_ms, (lost) => print(lease, lost, context));

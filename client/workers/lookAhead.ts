@@ -1,0 +1,77 @@
+/**
+ * Decides how much a worker claims. Pure.
+ *
+ * Claiming ahead hides the round trip to the leader, but it keeps jobs from other workers. So a worker claims ahead only what it can
+ * start within `aheadMs`, judging by its latest jobs, and gives back what has to wait much longer.
+ */
+import { sliceMs } from './job.ts';
+
+const aheadMs = 100;
+/** A job that has waited this long for a slot is given back. */
+export const maxWaitingMs = 2 * aheadMs;
+const maxAhead = 256;
+const averagedJobs = 16;
+const maxLeasesInClaim = 128;
+const defaultLeaseMessages = 100;
+
+/** The leases of a worker. */
+export interface Load {
+  /** Those whose handlers have not finished. */
+  readonly unfinished: number;
+  /** Those that have not been settled. */
+  readonly held: number;
+  /** Those that the claims in flight ask for. */
+  readonly asked: number;
+}
+
+export class LookAhead {
+  readonly #slots: number;
+  readonly #max: number | undefined;
+  #leasesInClaim = maxLeasesInClaim;
+  /** The moving averages of the time for which a job takes up its slot, and of the messages that it handles. */
+  #jobMs = 0;
+  #jobMessages = 0;
+  /** The number of jobs that the averages are based on. */
+  #samples = 0;
+
+  /** `max` is the worker's limit for the messages in one lease. */
+  constructor(slots: number, max: number | undefined) {
+    this.#slots = slots;
+    this.#max = max;
+  }
+
+  /** The most messages to ask for in one lease. Those that do not fit into its time slice would be downloaded again and again. */
+  get leaseMessages(): number | undefined {
+    const fitting = Math.ceil((2 * sliceMs * this.#jobMessages) / this.#jobMs);
+    return fitting < (this.#max ?? defaultLeaseMessages) ? fitting : this.#max;
+  }
+
+  noteJob(ms: number, messages: number): void {
+    const weight = 1 / Math.min(++this.#samples, averagedJobs);
+    this.#jobMs += weight * (ms - this.#jobMs);
+    this.#jobMessages += weight * (Math.max(messages, 1) - this.#jobMessages);
+  }
+  /** Nodes of 0.8.0 answer a claim with one lease. */
+  noteAnswer(mayHaveSeveralLeases: boolean): void {
+    this.#leasesInClaim = mayHaveSeveralLeases ? maxLeasesInClaim : 1;
+  }
+  /** Claims nothing ahead until further jobs have shown that it pays. */
+  reset(): void {
+    this.#samples = 0;
+  }
+
+  /** Returns the number of leases for each claim that should be made now. */
+  claimsFor({ unfinished, held, asked }: Load): number[] {
+    // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the jobs that it is based on.
+    const fitting = this.#max === 1 ? 0 : Math.floor((this.#slots * aheadMs) / (this.#jobMs || 0.01));
+    const ahead = Math.min(fitting, this.#samples, maxAhead);
+    const room = this.#slots + ahead;
+    // Acknowledgements that cannot be written hold the worker back too.
+    let wanted = Math.min(room - unfinished, 2 * room - held) - asked;
+    // Small claims cost more for each lease, so they wait while there is enough to do.
+    if (wanted < Math.min(ahead / 4, this.#leasesInClaim)) return [];
+    const claims: number[] = [];
+    for (; wanted > 0; wanted -= this.#leasesInClaim) claims.push(Math.min(wanted, this.#leasesInClaim));
+    return claims;
+  }
+}

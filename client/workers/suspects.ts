@@ -1,0 +1,86 @@
+/**
+ * A *suspect* is a job that may have crashed its earlier workers. A crash ends all workers of a process, so a suspect can be
+ * convicted only if it runs alone in its process (R70). This file coordinates the workers of one process for that.
+ *
+ * - A process holds one suspect at a time. Its own worker first settles all other leases.
+ * - Then the other workers are held back: they finish the handlers that are running, and begin no more.
+ * - A handler of one worker may wait for a job of another. So neither side waits for the other longer than `maxHoldMs`.
+ * - There can be hundreds of suspects in a row. So after a hold, the other workers get as much time as it took.
+ */
+import type { Runtime } from '../runtime/runtime.ts';
+import { type Signal, sleep, within } from '../runtime/waiting.ts';
+
+const maxHoldMs = 10_000;
+
+/** A worker, as the others in its process see it. */
+export interface Neighbour {
+  /** Each job that is running: when it began, and the promise of its handlers. */
+  runs(): Iterable<{ readonly beganAt: number; readonly handling: Promise<void> }>;
+  /** Called when a hold begins or ends, and when the process can take the next suspect. */
+  wake(): void;
+}
+
+const ofProcess = new WeakMap<Runtime, Suspects>();
+
+export class Suspects {
+  readonly workers = new Set<Neighbour>();
+  readonly #runtime: Runtime;
+  /** The worker that has the suspect. */
+  #holder: Neighbour | undefined;
+  /** When the hold began, or undefined if there is none. */
+  #heldSince: number | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #nextHoldAt = 0;
+
+  private constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  static of(runtime: Runtime): Suspects {
+    const suspects = ofProcess.get(runtime) ?? new Suspects(runtime);
+    ofProcess.set(runtime, suspects);
+    return suspects;
+  }
+
+  /** Whether any worker has a suspect. */
+  get isTaken(): boolean {
+    return this.#holder !== undefined;
+  }
+  /** Whether this worker must not claim or begin other jobs now. */
+  holdsBack(worker: Neighbour): boolean {
+    return worker === this.#holder || this.#heldSince !== undefined;
+  }
+
+  take(worker: Neighbour): void {
+    this.#holder = worker;
+  }
+
+  /** Resolves when the suspect may run, or the signal aborts. Call it when its worker holds no other lease. */
+  async holdOthers(signal: Signal): Promise<void> {
+    const runtime = this.#runtime;
+    if (this.workers.size === 1) return;
+    await sleep(runtime, this.#nextHoldAt - runtime.monotonicNow(), signal);
+    this.#heldSince = runtime.monotonicNow();
+    this.#wakeAll();
+    for (const { beganAt, handling } of [...this.workers].flatMap((worker) => [...worker.runs()]))
+      await within(runtime, beganAt + maxHoldMs - runtime.monotonicNow(), handling, signal);
+    this.#cancelTimer = runtime.setTimer(maxHoldMs, () => this.#endHold());
+  }
+
+  /** Call it when the suspect's lease is settled. */
+  release(): void {
+    this.#holder = undefined;
+    this.#endHold();
+  }
+
+  #endHold(): void {
+    const now = this.#runtime.monotonicNow();
+    if (this.#heldSince !== undefined) this.#nextHoldAt = now + (now - this.#heldSince);
+    this.#heldSince = undefined;
+    this.#cancelTimer?.();
+    this.#wakeAll();
+  }
+  #wakeAll(): void {
+    for (const worker of this.workers) worker.wake();
+  }
+}
