@@ -54,7 +54,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5, and timers, job control, truncation and changes of settings format 6. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,
@@ -300,7 +300,7 @@ export const errors = {
   LEASE_LOST: {
     status: 409,
     error: 'Lease lost',
-    hint: 'The lease has ended, so this call changed nothing. Drop its messages, and claim again.',
+    hint: 'The lease has ended, so this call changed nothing. Drop its messages, and claim again. After a refused "alone", give the lease back first.',
   },
   CHAOS_REFUSED: {
     status: 409,

@@ -87,7 +87,6 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
     maxBackoffMs: fields.integer('max_backoff_ms', 0, groupLimits.maxBackoffMs),
     tries: fields.integer('tries', 0, maxTries, acceptedTries),
   };
-  if (settings.tries && settings.tries < minTries) fields.fail(`"tries" must be ${acceptedTries}`);
   return fields.error ?? { kind: 'putGroup', name, streams, isFromNow: from === 'now', settings };
 }
 
@@ -124,11 +123,13 @@ export function choiceIn(body: Buffer): Choice | HttpError {
 
 export interface ReceiptCall extends Required<Failure> {
   readonly receipt: Receipt;
+  readonly isAlone: boolean;
+  readonly keepsPlace: boolean;
   readonly appends: readonly Step<AppendRequest>[];
 }
 const receiptFields = {
-  renew: ['receipt'],
-  ack: ['receipt', 'appends'],
+  renew: ['receipt', 'alone'],
+  ack: ['receipt', 'appends', 'keep_place'],
   fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent'],
 };
 
@@ -140,11 +141,14 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   const retryAfterMs = fields.integer('retry_after_ms', 0, groupLimits.maxBackoffMs);
   const isPermanent = fields.boolean('permanent');
   if (isPermanent && retryAfterMs !== null) fields.fail('a permanent failure cannot have "retry_after_ms"');
+  const isAlone = fields.boolean('alone');
+  const keepsPlace = fields.boolean('keep_place');
   const json = fields.raw('appends');
   const list = json ? (elementsOf(json) ?? fields.fail('"appends" must be a list')) : [];
+  if (keepsPlace && list?.length) fields.fail('"keep_place" gives the lease back, so it cannot have "appends"');
   if (!receipt || !list || fields.error) return fields.error as HttpError;
   const appends = appendsOf(list, { otherOperations: 1 });
   return appends instanceof HttpError
     ? appends
-    : { receipt, error: error && shortened(error), retryAfterMs, isPermanent, appends };
+    : { receipt, error: error && shortened(error), retryAfterMs, isPermanent, isAlone, keepsPlace, appends };
 }

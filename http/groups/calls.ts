@@ -54,7 +54,10 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   ],
   nothingReady: ['INTERNAL', 'has no message to deliver'], // A claim goes on waiting instead.
   leaseLost: ['LEASE_LOST', 'no longer has the lease that this receipt belongs to'],
-  receiptInvalid: ['PARAMETER_INVALID', 'has no message that matches this receipt'],
+  receiptInvalid: [
+    'PARAMETER_INVALID',
+    'has no message that matches this receipt, or this call needs a different receipt of the lease',
+  ],
   streamNotInGroup: ['STREAM_NOT_FOUND', 'does not read this stream, or the stream does not exist'],
   tooManyLetters: [
     'LETTER_LIMIT',

@@ -12,6 +12,7 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
+import { formatOfSharedLeases } from '../../actors/protocol/streams/limits.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -39,7 +40,7 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
   isWorkerGone(): boolean;
 }
 
-export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max'> {
+export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared'> {
   /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
   readonly timeoutMs: number;
   /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
@@ -123,7 +124,10 @@ export class Claim {
   *#ask(group: Group, count: number): Task<Position[] | HttpError> {
     const ports = this.#ports;
     const { worker, max } = this.#options;
-    const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max }, messages: [] }] as const;
+    // An older log format cannot store that a lease is shared, and the worker then gets an ordinary one.
+    const view = ports.view();
+    const isShared = this.#options.isShared === true && view.kind === 'view' && view.format >= formatOfSharedLeases;
+    const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max, isShared }, messages: [] }] as const;
     const writes = Array.from({ length: this.#fitting(group, count) }, () => ports.write(steps));
     const logged = yield* all(writes, ports.spawn);
     const granted = logged.flatMap((one) =>
@@ -161,7 +165,7 @@ export class Claim {
       if (!ports.isWorkerGone()) return attempts;
       // If this fails, the leases run out instead.
       yield* all(
-        [...this.#held].map((lease) => ports.write(lease.release())),
+        [...this.#held].map((lease) => ports.write(lease.giveBack())),
         ports.spawn,
       );
       return [];
@@ -193,7 +197,8 @@ export class Claim {
       return logged instanceof HttpError ? refusalOf(outcome) : { postponedBy: refusalOf(outcome) };
     }
     if (outcome.kind !== 'dead' && outcome.kind !== 'lost') {
-      yield* ports.write(lease.release()); // If this fails, the lease runs out instead.
+      // A stream that cannot be read must not block the head of the queue. If this write fails, the lease runs out instead.
+      yield* ports.write(outcome.kind === 'deliver' ? lease.giveBack() : lease.release());
       if (outcome.kind === 'deliver') return null;
       return isError(outcome) ? refusalOf(outcome) : unreadable;
     }

@@ -9,7 +9,7 @@ import { withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
-import { defaultTimeoutMs, integerOf, maxTimeoutMs } from '../request/query.ts';
+import { booleanOf, defaultTimeoutMs, integerOf, maxTimeoutMs } from '../request/query.ts';
 import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
@@ -23,7 +23,7 @@ type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
 
 const rules = {
-  parameters: ['timeout', 'leases'],
+  parameters: ['timeout', 'leases', 'shared'],
   timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
 };
 
@@ -41,6 +41,8 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
   const leases = integerOf(call.query, 'leases', { min: 1, max: groupLimits.claimLeases, otherwise: 0 });
   if (leases instanceof HttpError) return refuse(ctx, leases);
+  const isShared = booleanOf(call.query, 'shared', false);
+  if (isShared instanceof HttpError) return refuse(ctx, isShared);
   const { node, liveCalls, limits } = edge;
   if (liveCalls.counts.readers >= limits.maxLiveReaders)
     return refuse(
@@ -66,7 +68,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     spawn: (task) => void run(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
   };
-  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs, leases: leases || undefined });
+  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs, leases: leases || undefined, isShared });
   ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
   const answer = await new Promise<ClaimAnswer>((resolve, reject) => {

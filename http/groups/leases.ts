@@ -24,12 +24,14 @@ export class GrantedLease {
   readonly #stream: StreamRow;
   readonly #position: Position;
   readonly #number: number;
+  readonly #isShared: boolean;
 
   constructor(group: GroupRow, stream: StreamRow, position: Position) {
     this.#group = group;
     this.#stream = stream;
     this.#position = position;
     this.#number = position.lease?.number ?? 0;
+    this.#isShared = position.lease?.sharing === 'shared';
   }
 
   /** Returns null if the stream has been deleted, which also ends its leases. */
@@ -62,13 +64,23 @@ export class GrantedLease {
   fieldsWith(messages: readonly LeasedMessage[]): string {
     const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
     const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(this.#pointAfter(message))}}`);
-    const [group, position] = [this.#group, this.#position];
-    const marks = (mustRunAlone(group, position) ? ',"alone":true' : '') + (position.letter ? ',"replayed":true' : '');
+    const group = this.#group;
+    const position = this.#position;
+    const marks =
+      (this.#isShared ? ',"shared":true' : '') +
+      (mustRunAlone(group, position) ? ',"alone":true' : '') +
+      (position.letter ? ',"replayed":true' : '');
     const terms = `"lease_ms":${group.leaseMs}${marks}`;
     return `"lease":${this.#number},${receipt(position)},"failures":${position.failures},${terms},"messages":[${list}]`;
   }
 
-  /** The write that gives the lease back without moving the position. */
+  /** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
+  giveBack(): Step<StreamRequest>[] {
+    const receipt = this.#receiptAt(this.#position);
+    return [{ head: { kind: 'ack', group: this.#group.id, receipt, keepsPlace: this.#isShared }, messages: [] }];
+  }
+
+  /** The write that ends the lease without moving the position, and sends the stream to the back of the queue. */
   release(): Step<StreamRequest>[] {
     return [this.#ack(this.#position)];
   }

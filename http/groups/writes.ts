@@ -50,11 +50,11 @@ export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string,
   if (!call) return;
   const wanted = receiptCallIn(kind, call.body);
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
-  const { receipt, error, retryAfterMs, isPermanent, appends } = wanted;
+  const { appends, ...fields } = wanted;
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
   const before = leaseMsOf(edge, name);
-  const requestFor = (group: GroupId) => ({ kind, group, receipt, error, retryAfterMs, isPermanent });
+  const requestFor = (group: GroupId) => ({ kind, group, ...fields });
   const result = await writeTo(edge, ctx, name, call, requestFor, appends);
   if (!result) return;
   if (kind === 'renew') return sendJson(ctx, 200, { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });

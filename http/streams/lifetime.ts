@@ -120,13 +120,14 @@ export async function postDelete(edge: WriteNeeds, ctx: Exchange): Promise<void>
 }
 
 /** The names of the first streams to delete, and the name at which the next call goes on. */
-async function chosenIn({ table }: StreamsView, range: NameRange, idleSince: number, wanted: number) {
+async function chosenIn({ table, format }: StreamsView, range: NameRange, idleSince: number, wanted: number) {
   const names: string[] = [];
   let left: NameRange | null = range;
   for (let seen = 0; left && seen < deleteLimits.examined && names.length < wanted; seen += streamSizes.sweepRows) {
     const { streams, rest } = table.streams.step(left, streamSizes.sweepRows);
     for (const stream of streams)
-      if (!stream.row.isDeleted && (idleSince === 0 || isIdle(table, stream, idleSince))) names.push(stream.row.name);
+      if (!stream.row.isDeleted && (idleSince === 0 || isIdle(table, stream, idleSince, format)))
+        names.push(stream.row.name);
     left = rest;
     await nextTurn();
   }

@@ -127,7 +127,7 @@ Groups('group pauses, ends a back-off, and replays or discards the letters that 
 
 Groups('invalid arguments are reported together', async (user) => {
   const faultsOf = async (line: string) => (await user.exits(2, line)).err.match(/(?<=^ {2})[^\s:]+/gm);
-  assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 1'), [
+  assert.equal(await faultsOf('group a/b c --streams * --from end --lease-ms 999 --tries 101'), [
     'NAME',
     'c',
     '--streams',

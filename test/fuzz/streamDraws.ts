@@ -4,6 +4,7 @@ import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts'
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
+import { crashError, sharings } from '../../actors/protocol/groups/rows.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
@@ -57,8 +58,11 @@ const position = record({
   failures: number,
   singleTo: number,
   isBackingOff: fc.constantFrom(false, true, 'forArchive' as const),
-  error: maybe(text),
-  lease: maybe(record({ number, size: number, worker: text })),
+  error: maybe(fc.oneof(text, fc.constant(crashError))),
+  hasCrashed: flag,
+  unchargedCrashes: fc.nat(2),
+  place: fc.oneof(fc.constant(0), number),
+  lease: maybe(record({ number, size: number, worker: text, sharing: fc.constantFrom(...sharings) })),
   backoff: maybe(record({ ms: number, until: number })),
   isPaused: flag,
   isDead: flag,
@@ -185,9 +189,9 @@ const requests: Draws<StreamRequest> = {
     }),
   }),
   deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
-  claim: record({ kind: kind('claim'), group: number, worker: text, max: number }),
-  ack: record({ kind: kind('ack'), group: number, receipt }),
-  renew: record({ kind: kind('renew'), group: number, receipt }),
+  claim: record({ kind: kind('claim'), group: number, worker: text, max: number, isShared: flag }),
+  ack: record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }),
+  renew: record({ kind: kind('renew'), group: number, receipt, isAlone: flag }),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   fail: record({
     kind: kind('fail'),

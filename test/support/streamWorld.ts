@@ -1,7 +1,9 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { decide } from '../../actors/protocol/streams/decide.ts';
 import {
+  formatOfStreams,
   type StreamLimits,
   type StreamSizes,
   streamLimits,
@@ -61,6 +63,7 @@ export class StreamWorld {
   readonly limits: StreamLimits;
   /** The leader's wall time. With 0, the log has format 5. */
   now = 1_000_000;
+  format = newestFormat;
   /** The stream clock, and the log's start. */
   clock = 0;
   start = 0;
@@ -82,7 +85,8 @@ export class StreamWorld {
     if (operations.length > 0) this.#log(operations.map((head) => ({ head, messages: [] })));
   }
   get moment() {
-    return { at: this.#at, now: this.now, clock: this.clock, start: this.start };
+    const format = this.now === 0 ? formatOfStreams : this.format;
+    return { at: this.#at, now: this.now, format, clock: this.clock, start: this.start };
   }
   get last(): Operation {
     return this.log.at(-1)!.steps[0]!.head;

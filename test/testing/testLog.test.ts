@@ -82,7 +82,7 @@ Kit(
     const [stopped] = ['stopped', 'paused'].map((group) => log.consume(group, { streams: 'jobs' }, handle));
     await log.advance(0);
     await Promise.all([stopped?.stop(), log.group('paused').pause()]);
-    await failureOf(log.consume('failed', { streams: 'jobs', tries: 1 }, handle).done);
+    await failureOf(log.consume('failed', { streams: 'jobs', tries: 101 }, handle).done);
     await log.stream('jobs').append(['job']);
     await log.advance(day);
     assert.equal(

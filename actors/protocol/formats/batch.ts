@@ -13,7 +13,7 @@
  * - A batch is immutable. `decodeBatch` accepts exactly what `encodeBatch` produces.
  * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
  *   adds configurations, 3 adds configurations with an extent and key checkpoints, 4 adds runs, and 5 adds streams.
- *   From format 6 on, every `streams` batch has version 6, because its appends carry their time.
+ *   From format 6 on, every `streams` batch has the agreed format as its version, whichever fields its operations use.
  * - The writes of a `streams` batch hold operations on named streams (streams/operations.ts). They take no message ids.
  */
 
@@ -21,8 +21,8 @@ import { crc32 } from 'node:zlib';
 import { type CheckpointEntry, encodeCheckpointEntry, hasRuns, readCheckpointEntry } from '../dedup/keyedWrites.ts';
 import { formatOfRuns, type Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
-import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
-import { formatOfStreams, formatOfTimers } from '../streams/limits.ts';
+import { Configuration, decodeConfiguration, encodeConfiguration, newestFormat } from '../membership/configuration.ts';
+import { formatOfStreams } from '../streams/limits.ts';
 import { operationCodec } from '../streams/operations.ts';
 import { isWellPacked } from '../streams/packing.ts';
 import { ByteReader } from './bytes.ts';
@@ -219,7 +219,7 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
   if (crc32(bytes.subarray(8)) !== bytes.readUInt32BE(4)) return 'malformed';
   const version = bytes[8] as number;
-  if (version < 1 || version > formatOfTimers || (bytes[9] as number) >= batchTypes.length) return 'malformed';
+  if (version < 1 || version > newestFormat || (bytes[9] as number) >= batchTypes.length) return 'malformed';
   const batch = new Batch(bytes);
   if (!isCount(batch.epoch) || !isCount(batch.baseIndex) || !isCount(batch.baseLamport)) return 'malformed';
   if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';

@@ -25,7 +25,7 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
     case 'claim':
       return grant(group, request, moment.at);
     default:
-      return settle(group, table.get(request.receipt.stream), request, moment);
+      return settle(table, group, request, moment);
   }
 }
 
@@ -56,7 +56,7 @@ function hasRoomFor(groups: GroupTable, streams: string): boolean {
   return all.length <= groupLimits.groups && !all.some((inner) => covers(streams, inner) && isCrowded(inner));
 }
 
-/** A pause only keeps new leases from being granted (R73). */
+/** A pause keeps new leases from being granted, and ends none (R73). */
 function control(table: StreamTable, group: Group, { action, stream }: ControlRequest, now: number): Decision {
   const isPaused = action === 'pause';
   if (stream === null) return { kind: 'group', row: { ...group.row, isPaused }, isFromNow: false };

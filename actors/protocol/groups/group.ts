@@ -2,7 +2,8 @@
  * A consumer group, with what follows from its positions: its lag, and the streams that it can lease.
  *
  * A group may lag on millions of streams, so it *tracks* only some thousand in memory, and counts the others. A sweep over its streams
- * finds those when there is room again. A stream with a lease, a back-off, a pause or a replayed letter is always tracked.
+ * finds those when there is room again. A stream with a lease, a back-off, a pause, a replayed letter or a kept place
+ * is always tracked.
  */
 import type { StreamSizes } from '../streams/limits.ts';
 import { atTailOf, type Stream } from '../streams/packing.ts';
@@ -152,11 +153,13 @@ export class Group {
 
     const lag = after && !after.row.isDeleted ? own + (this.letters.waiting.get(id)?.size ?? 0) : 0;
     const hasRoom = this.#ready.size < this.#sizes.readyStreams || this.#ready.has(id);
-    const isTracked = lag > 0 && (hasRoom || mustTrack || isHeld || lag > own || !!position?.backoff);
+    const isRetry = !!position?.backoff;
+    const place = position?.place ?? 0;
+    const isTracked = lag > 0 && (hasRoom || mustTrack || isHeld || lag > own || isRetry || place > 0);
     if (isTracked) this.#lags.set(id, lag);
     else this.#lags.delete(id);
     if (lag > 0 && !isTracked) counts.untracked++;
-    if (isTracked && !isHeld) this.#ready.add(id, !!position?.backoff);
+    if (isTracked && !isHeld) this.#ready.add(id, isRetry, place);
     else this.#ready.remove(id);
   }
   #countHeld(position: Position | undefined, sign: 1 | -1): void {

@@ -1,43 +1,59 @@
 /** How a lease begins and ends: granted, acknowledged, failed or run out (R52, R53, R55). Pure. */
 import type { Lamport } from '../epoch.ts';
-import { shortened } from '../streams/limits.ts';
-import type { StreamRow } from '../streams/rows.ts';
+import { formatOfSharedLeases, shortened } from '../streams/limits.ts';
+import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
 import type { ClaimRequest, Failure, ReceiptRequest } from './requests.ts';
-import type { GroupSettings, Point, Position } from './rows.ts';
+import {
+  crashError,
+  type GroupSettings,
+  groupLimits,
+  isCrashBeforeFormat7,
+  type Lease,
+  type Point,
+  type Position,
+} from './rows.ts';
 
 /** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
 export interface Moment {
   readonly at: Lamport;
   readonly now: number;
+  /** The log format in which the decision is written. */
+  readonly format: number;
 }
 
 type Decision = PositionOperation | GroupRefusalReason;
 const placed = (position: Position): PositionOperation => ({ kind: 'position', position });
-const withoutFailures = { failures: 0, error: null, isDead: false, letter: null } as const;
+const noFailures = { failures: 0, error: null, isDead: false, hasCrashed: false, unchargedCrashes: 0 } as const;
+const noLetter = { ...noFailures, letter: null } as const;
+/** Every end of a lease gives up the stream's place in the ready queue, unless the worker asks to keep it. */
+const noLease = { lease: null, place: 0 } as const;
 
 /** A replayed letter goes before the stream's next message, unless that has already failed and so holds the count of failures. */
-export function grant(group: Group, { worker, max }: ClaimRequest, at: Lamport): Decision {
+export function grant(group: Group, { worker, max, isShared }: ClaimRequest, at: Lamport): Decision {
   const stream = group.ready.first;
   if (stream === undefined) return 'nothingReady';
   let position = group.positionIn(stream);
-  if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...withoutFailures };
+  if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...noLetter };
   const [next] = group.letters.waiting.get(stream) ?? [];
-  const letter = position.failures > 0 ? position.letter : next ? { offset: next.offset, count: next.count } : null;
+  const hasFailed = position.failures > 0 || position.hasCrashed;
+  const letter = hasFailed ? position.letter : next ? { offset: next.offset, count: next.count } : null;
   const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
   const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag);
-  return placed({ ...position, lease: { number: at, size, worker }, letter, backoff: null });
+  const lease: Lease = { number: at, size, worker, sharing: isShared ? 'shared' : 'unstated' };
+  return placed({ ...position, lease, letter, backoff: null });
 }
 
 /** The receipt of a replayed letter has the letter's offset, and counts it like the stream's next message. */
 export const pointAfterLetter = ({ count }: Point, { offset }: Point): Point => ({ offset, count: count + 1 });
 
-export function settle(group: Group, stream: StreamRow | undefined, request: ReceiptRequest, moment: Moment): Decision {
+export function settle(table: StreamTable, group: Group, request: ReceiptRequest, moment: Moment): Decision {
   const { receipt } = request;
+  const stream = table.get(receipt.stream);
   const position = group.positionIn(receipt.stream);
-  const { letter } = position;
-  if (!stream || position.lease?.number !== receipt.lease) return 'leaseLost';
+  const { lease, letter } = position;
+  if (!stream || lease?.number !== receipt.lease) return 'leaseLost';
   const isValid = letter
     ? isSame(receipt, position) || isSame(receipt, pointAfterLetter(position, letter))
     : isBetween(position, receipt, { offset: stream.tail, count: stream.count });
@@ -45,19 +61,37 @@ export function settle(group: Group, stream: StreamRow | undefined, request: Rec
   const namesMessage = receipt.count > position.count;
   switch (request.kind) {
     case 'renew':
-      return placed(position);
+      if (!request.isAlone) return placed(position);
+      if (isWithdrawn(table, group, position)) return 'leaseLost';
+      return placed({ ...position, lease: { ...lease, sharing: 'alone' } });
     case 'postpone':
-      return placed({ ...position, lease: null, isBackingOff: 'forArchive' });
+      return placed({ ...position, ...noLease, isBackingOff: 'forArchive' });
     case 'ack':
-      if (!letter || !namesMessage) return placed({ ...(letter ? position : movedTo(position, receipt)), lease: null });
-      return { kind: 'position', position: { ...position, ...withoutFailures, lease: null }, finished: letter };
+      if (request.keepsPlace)
+        return namesMessage
+          ? 'receiptInvalid'
+          : placed({ ...position, lease: null, place: position.place || lease.number });
+      if (!letter || !namesMessage) return placed({ ...(letter ? position : movedTo(position, receipt)), ...noLease });
+      return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };
     case 'fail': {
-      if (!namesMessage && request.isPermanent && position.lease.size > 1) return 'receiptInvalid';
-      if (!namesMessage || letter) return placed(failed(group.row, position, request, moment));
+      if (!namesMessage && request.isPermanent && lease.size > 1) return 'receiptInvalid';
+      if (!namesMessage || letter) return placed(afterFailure(group.row, position, lease.size, request, moment));
       const before = movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 });
-      return placed(failed(group.row, before, request, moment, receipt.count));
+      return placed(afterFailure(group.row, before, 1, request, moment));
     }
   }
+}
+
+/** Whether an operator has taken back the work of a lease since it was granted: by a pause, or by removing its next message. */
+function isWithdrawn(
+  table: StreamTable,
+  { row, letters }: Group,
+  { stream, count, letter, isPaused }: Position,
+): boolean {
+  if (row.isPaused || isPaused) return true;
+  const truncatedIn = (id: number): number => table.get(id)?.cut.count ?? 0;
+  if (!letter) return truncatedIn(stream) > count;
+  return !letters.isReplaying(letter) || truncatedIn(letters.stream) >= letter.count;
 }
 
 const isSame = (a: Point, b: Point): boolean => a.offset === b.offset && a.count === b.count;
@@ -68,32 +102,49 @@ const follows = (first: Point, second: Point): boolean =>
   second.count >= first.count && second.offset - first.offset >= second.count - first.count;
 
 const movedTo = (position: Position, { offset, count }: Point): Position =>
-  count === position.count ? position : { ...position, offset, count, failures: 0, error: null, isDead: false };
+  count === position.count ? position : { ...position, offset, count, ...noFailures };
 
 // -------------------------------------------------------------------------------------------------------- failures
 
-/** Ends the lease with a failure. `culprit` is the count of the message that failed; by default, any in the lease may have. */
-function failed(
+/**
+ * The position after a worker has reported a failure. `suspects` is the number of messages after the position that may have caused
+ * it. If there are several, the failure counts against the first, which may be healthy, and so never uses its last try (R56).
+ */
+function afterFailure(
   settings: GroupSettings,
   position: Position,
+  suspects: number,
   { error, retryAfterMs, isPermanent = false }: Failure,
-  { at, now }: Moment,
-  culprit = position.count + (position.lease?.size ?? 1),
+  moment: Moment,
 ): Position {
-  const failures = position.failures + 1;
-  const isLast = isPermanent || isLastFailure(settings, failures);
-  const waitMs = isLast ? 0 : (retryAfterMs ?? backoffMsOf(settings, failures, at));
+  const isSpared = suspects > 1 && isLastFailure(settings, position.failures + 1);
+  const failures = isSpared ? position.failures : position.failures + 1;
+  const hasCrashed = moment.format < formatOfSharedLeases && isCrashBeforeFormat7(error);
+  const failed = { ...position, failures, error, hasCrashed, isDead: isPermanent };
+  return backingOff(settings, failed, suspects, moment, retryAfterMs);
+}
+
+/** Ends the lease of a position whose failure has been counted. The suspects are then leased one by one (R55). */
+function backingOff(
+  settings: GroupSettings,
+  failed: Position,
+  suspects: number,
+  { at, now }: Moment,
+  retryAfterMs?: number | null,
+): Position {
+  const isLast = hasUsedAllTries(settings, failed);
+  const waitMs = isLast ? 0 : (retryAfterMs ?? backoffMsOf(settings, Math.max(1, setbacksOf(failed)), at));
   return {
-    ...position,
-    failures,
-    error,
-    singleTo: Math.max(position.singleTo, culprit),
-    lease: null,
-    isDead: isPermanent,
+    ...failed,
+    ...noLease,
+    singleTo: Math.max(failed.singleTo, failed.count + suspects),
     isBackingOff: waitMs > 0,
     backoff: now > 0 && (isLast || waitMs > 0) ? { ms: waitMs, until: now + waitMs } : null,
   };
 }
+
+/** Uncharged crashes cost no try, but they lengthen the back-off and raise suspicion just as failures do. */
+const setbacksOf = ({ failures, unchargedCrashes }: Position): number => failures + unchargedCrashes;
 
 const maxJitter = 0.2;
 
@@ -110,20 +161,37 @@ export const hasUsedAllTries = (settings: GroupSettings, { failures, isDead }: P
 
 /** What the leader logs when a position's deadline has passed: its lease has run out, or its back-off is over (R55). */
 export function afterDeadline(settings: GroupSettings, position: Position, moment: Moment): Position {
-  if (!position.lease) return { ...position, isBackingOff: false };
+  const { lease } = position;
+  if (!lease) return { ...position, isBackingOff: false };
   // No worker got this lease: a node was going to write the dead letter (R56). That must still name the worker's last error.
-  if (hasUsedAllTries(settings, position)) return { ...position, lease: null };
-  // Anything else in its worker may have caused a crash, so a message's last try counts only if it ran alone (R70).
-  const isSpared = isLastFailure(settings, position.failures + 1) && !mustRunAlone(settings, position);
-  const failures = position.failures - Number(isSpared);
-  return failed(settings, { ...position, failures }, { error: ranOutAfter(position.error) }, moment);
+  if (hasUsedAllTries(settings, position)) return { ...position, ...noLease };
+  const counts = countsAfterCrash(settings, position, lease);
+  const crashed = { ...position, ...counts, error: crashErrorOf(position), hasCrashed: true };
+  return backingOff(settings, crashed, lease.size, moment);
 }
 
-const ranOut = 'the lease ran out';
-/** The handler's last error usually says more, so it is kept. */
-const ranOutAfter = (error: string | null): string =>
-  !error ? ranOut : error.startsWith(ranOut) ? error : shortened(`${ranOut}; before that: ${error}`);
+/** Anything else in its worker may have caused a crash, so what a crash costs depends on what else the worker held (R70). */
+function countsAfterCrash(
+  settings: GroupSettings,
+  position: Position,
+  { sharing, size }: Lease,
+): Pick<Position, 'failures' | 'unchargedCrashes'> {
+  const { failures, unchargedCrashes } = position;
+  if (sharing === 'shared')
+    return { failures, unchargedCrashes: Math.min(unchargedCrashes + 1, groupLimits.unchargedCrashes) };
+  // Only a message that ran by itself can lose its last try. If the worker has not said so, we trust that it heeded the mark.
+  const ranAlone = sharing === 'alone' ? size === 1 : mustRunAlone(settings, position);
+  const maxFailures = settings.tries === 0 ? Number.POSITIVE_INFINITY : settings.tries - (ranAlone ? 0 : 1);
+  if (sharing === 'unstated') return { failures: Math.min(failures + 1, maxFailures), unchargedCrashes };
+  return { failures: Math.min(failures + unchargedCrashes + 1, maxFailures), unchargedCrashes: 0 };
+}
 
-/** Whether the next message is suspected of killing its workers: a lease has run out, and it is not the first failure (R70). */
-export const mustRunAlone = (settings: GroupSettings, { failures, error }: Position): boolean =>
-  error?.startsWith(ranOut) === true && (failures >= 2 || isLastFailure(settings, failures + 1));
+/** The handler's last error usually says more, so it is kept. */
+function crashErrorOf({ error, hasCrashed }: Position): string {
+  if (!error) return crashError;
+  return hasCrashed ? error : shortened(`${crashError}; before that: ${error}`);
+}
+
+/** Whether the next message is suspected of killing its workers: it has just crashed, and has failed before or has one try left (R70). */
+export const mustRunAlone = (settings: GroupSettings, position: Position): boolean =>
+  position.hasCrashed && (setbacksOf(position) >= 2 || isLastFailure(settings, setbacksOf(position) + 1));

@@ -1,4 +1,11 @@
-/** The streams of a group that can be leased, in the order in which they will be: first those whose back-off has ended (R72). */
+/**
+ * The streams of a group that can be leased, in the order in which they will be (R72):
+ *
+ * 1. retries, whose back-off has ended;
+ * 2. streams that were given back and keep their place, in the order of their first lease;
+ * 3. all others, in the order in which they became ready.
+ */
+import type { Lamport } from '../epoch.ts';
 import type { StreamId } from '../streams/rows.ts';
 
 /** After this many retries in a row, another stream gets a turn. Otherwise streams that keep failing could starve the rest. */
@@ -22,37 +29,83 @@ class Line {
   }
 }
 
+/** Streams sorted by their place. Workers held all of them a moment ago, so there are few enough for an array. */
+class SortedLine {
+  readonly streams: StreamId[];
+  readonly places: Map<StreamId, Lamport>;
+
+  constructor(source?: SortedLine) {
+    this.streams = [...(source?.streams ?? [])];
+    this.places = new Map(source?.places);
+  }
+
+  add(id: StreamId, place: Lamport): void {
+    if (this.places.get(id) === place) return;
+    this.remove(id);
+    this.streams.splice(this.#countBefore(place), 0, id);
+    this.places.set(id, place);
+  }
+  remove(id: StreamId): boolean {
+    const place = this.places.get(id);
+    if (place === undefined) return false;
+    this.streams.splice(this.streams.indexOf(id, this.#countBefore(place)), 1);
+    return this.places.delete(id);
+  }
+
+  #countBefore(place: Lamport): number {
+    let low = 0;
+    let high = this.streams.length;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.places.get(this.streams[middle] as StreamId) as Lamport) < place) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
 export class ReadyQueue {
   readonly #retries = new Line();
+  readonly #givenBack: SortedLine;
   readonly #others = new Line();
   #retriesInRow = 0;
 
   constructor(source?: ReadyQueue) {
-    for (const id of source ?? []) this.add(id, (source as ReadyQueue).#retries.streams.has(id));
+    this.#givenBack = new SortedLine(source ? source.#givenBack : undefined);
+    if (!source) return;
+    for (const id of source.#retries.streams) this.#retries.streams.add(id);
+    for (const id of source.#others.streams) this.#others.streams.add(id);
   }
 
   has(id: StreamId): boolean {
-    return this.#others.streams.has(id) || this.#retries.streams.has(id);
+    return this.#others.streams.has(id) || this.#retries.streams.has(id) || this.#givenBack.places.has(id);
   }
   get size(): number {
-    return this.#retries.streams.size + this.#others.streams.size;
+    return this.#retries.streams.size + this.#givenBack.streams.length + this.#others.streams.size;
   }
   get first(): StreamId | undefined {
-    const other = this.#others.first;
+    const other = this.#givenBack.streams[0] ?? this.#others.first;
     return this.#retriesInRow >= maxRetriesInRow && other !== undefined ? other : (this.#retries.first ?? other);
   }
   *[Symbol.iterator](): Iterator<StreamId> {
     yield* this.#retries.streams;
+    yield* this.#givenBack.streams;
     yield* this.#others.streams;
   }
 
-  /** A stream that is in the queue already keeps its place. */
-  add(id: StreamId, isRetry: boolean): void {
-    (isRetry ? this.#others : this.#retries).remove(id);
-    (isRetry ? this.#retries : this.#others).streams.add(id);
+  /** A stream that is in the right line already stays where it is. `place` is 0 unless the stream was given back. */
+  add(id: StreamId, isRetry: boolean, place: Lamport): void {
+    const isGivenBack = !isRetry && place > 0;
+    if (isRetry) this.#retries.streams.add(id);
+    else this.#retries.remove(id);
+    if (isGivenBack) this.#givenBack.add(id, place);
+    else this.#givenBack.remove(id);
+    if (isRetry || isGivenBack) this.#others.remove(id);
+    else this.#others.streams.add(id);
   }
   remove(id: StreamId): void {
-    if (this.#others.remove(id)) this.#retriesInRow = 0;
-    else if (this.#retries.remove(id)) this.#retriesInRow = this.#others.streams.size > 0 ? this.#retriesInRow + 1 : 0;
+    if (this.#others.remove(id) || this.#givenBack.remove(id)) this.#retriesInRow = 0;
+    else if (this.#retries.remove(id))
+      this.#retriesInRow = this.size > this.#retries.streams.size ? this.#retriesInRow + 1 : 0;
   }
 }

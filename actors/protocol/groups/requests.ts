@@ -1,4 +1,6 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
+import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { formatOfSharedLeases, formatOfStreams, formatOfTimers } from '../streams/limits.ts';
 import {
   given,
   readList,
@@ -37,6 +39,8 @@ export interface ClaimRequest {
   readonly group: GroupId;
   readonly worker: string;
   readonly max: number;
+  /** The worker may hold the lease beside others, or may not begin it at once (R70). */
+  readonly isShared?: boolean;
 }
 
 export interface Failure {
@@ -65,8 +69,10 @@ export interface LettersRequest {
 }
 
 export type ReceiptRequest =
-  | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt }
-  | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt }
+  /** With `keepsPlace`, it gives the lease back, and the stream returns to its place in the ready queue (R72). */
+  | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
+  /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
+  | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
   /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
   | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
   | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure);
@@ -80,12 +86,30 @@ export type GroupRequest =
   | LettersRequest
   | ReceiptRequest;
 
-/** Whether the request needs log format 6. */
-export function controlsJobs(request: GroupRequest): boolean {
+/** The log format that the request needs. */
+export function formatForGroup(request: GroupRequest): number {
+  if (needsFormat7(request)) return formatOfSharedLeases;
+  return needsFormat6(request) ? formatOfTimers : formatOfStreams;
+}
+
+function needsFormat7(request: GroupRequest): boolean {
+  if (request.kind === 'putGroup') return request.settings.tries === 1;
+  if (request.kind === 'claim') return request.isShared === true;
+  if (request.kind === 'ack') return request.keepsPlace === true;
+  return request.kind === 'renew' && request.isAlone === true;
+}
+
+function needsFormat6(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return request.settings.maxBackoffMs !== null;
   if (request.kind === 'fail') return request.isPermanent === true || typeof request.retryAfterMs === 'number';
   return request.kind === 'control' || request.kind === 'takeLetters';
 }
+
+/** A flag at the end of a request is left out unless it is set, so that leaders of older releases can decode the rest. */
+function writeLastFlag(out: ByteWriter, isSet: boolean | undefined): void {
+  if (isSet) out.bool(true);
+}
+const readLastFlag = (from: ByteReader): boolean => from.left > 0 && given(from, from.bool());
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   putGroup: {
@@ -115,25 +139,38 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   },
   claim: {
     code: 107,
-    write: (out, { group, worker, max }) => out.varint(group).text(worker).varint(max),
-    read: (from) => ({ kind: 'claim', group: from.varint(), worker: readText(from), max: from.varint() }),
+    write: (out, { group, worker, max, isShared }) =>
+      writeLastFlag(out.varint(group).text(worker).varint(max), isShared),
+    read: (from) => ({
+      kind: 'claim',
+      group: from.varint(),
+      worker: readText(from),
+      max: from.varint(),
+      isShared: readLastFlag(from),
+    }),
   },
   ack: {
     code: 108,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'ack', group: from.varint(), receipt: readReceipt(from) }),
+    write: (out, { group, receipt, keepsPlace }) => {
+      writeReceipt(out.varint(group), receipt);
+      writeLastFlag(out, keepsPlace);
+    },
+    read: (from) => ({ kind: 'ack', group: from.varint(), receipt: readReceipt(from), keepsPlace: readLastFlag(from) }),
   },
   renew: {
     code: 109,
-    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
-    read: (from) => ({ kind: 'renew', group: from.varint(), receipt: readReceipt(from) }),
+    write: (out, { group, receipt, isAlone }) => {
+      writeReceipt(out.varint(group), receipt);
+      writeLastFlag(out, isAlone);
+    },
+    read: (from) => ({ kind: 'renew', group: from.varint(), receipt: readReceipt(from), isAlone: readLastFlag(from) }),
   },
   fail: {
     code: 110,
     write: (out, request) => {
       writeReceipt(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
-      if (controlsJobs(request)) out.bool(request.isPermanent === true);
+      if (needsFormat6(request)) out.bool(request.isPermanent === true);
       if (typeof request.retryAfterMs === 'number') out.varint(request.retryAfterMs);
     },
     read: (from) => ({

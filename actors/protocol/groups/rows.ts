@@ -26,9 +26,11 @@ export const groupLimits = {
   maxWaitMs: 600_000,
   /** The limit for `maxBackoffMs`, and for a wait that a worker asks for. */
   maxBackoffMs: 30 * 86_400_000,
-  /** A failure with an unknown culprit counts against the lease's first message, so one try is too few (R56). */
-  minTries: 2,
+  /** A single try needs log format 7, in which a failure with an unknown culprit cannot use it up (R56). */
+  minTries: 1,
   maxTries: 100,
+  /** After this many crashes a message runs alone, so a position need not remember more (R70). */
+  unchargedCrashes: 2,
   leaseMessages: 1_000,
   claimLeases: 256,
   /** The dead letters of all groups that are being replayed, or are finished while an older one is not. One entry holds them all. */
@@ -56,12 +58,19 @@ export interface Point {
   readonly count: number;
 }
 
+/**
+ * What the worker has said about the other work in its process (R70). It may hold a `shared` lease beside others, or may not have
+ * begun it. It has confirmed that it holds nothing besides a lease that is `alone`. The order is part of the log format.
+ */
+export const sharings = ['unstated', 'shared', 'alone'] as const;
+
 export interface Lease {
   /** The Lamport time of the grant, so a later lease always has a higher number. */
   readonly number: Lamport;
   /** The most messages that the worker was given. */
   readonly size: number;
   readonly worker: string;
+  readonly sharing: (typeof sharings)[number];
 }
 
 /** How far a group has come in one stream. */
@@ -71,6 +80,10 @@ export interface Position extends Point {
   /** The failures since the position last moved, and the error of the last one. */
   readonly failures: number;
   readonly error: string | null;
+  /** Whether the last failure was a crash, that is, a lease that ran out. */
+  readonly hasCrashed: boolean;
+  /** The shared leases that have run out since the position last moved. They are not among the failures (R70). */
+  readonly unchargedCrashes: number;
   /** Leases hold one message each until `count` reaches this number (R55). */
   readonly singleTo: number;
   readonly lease: Lease | null;
@@ -83,6 +96,8 @@ export interface Position extends Point {
   readonly isDead: boolean;
   /** If set, the lease and the failures are about this replayed dead letter, instead of the next message (R74). */
   readonly letter: Point | null;
+  /** If the stream was given back to its place in the ready queue, the number of its first lease. Otherwise 0 (R72). */
+  readonly place: Lamport;
 }
 
 /** The position of a group that has no row for this stream. */
@@ -100,7 +115,19 @@ export const startOf = (group: GroupId, stream: StreamId, offset = 0, count = 0)
   isPaused: false,
   isDead: false,
   letter: null,
+  hasCrashed: false,
+  unchargedCrashes: 0,
+  place: 0,
 });
+
+/** The error of a crash begins with this text. */
+export const crashError = 'the lease ran out';
+
+/**
+ * Before log format 7, a position has no field for a crash, and the text of its error stands in for one. So there, a handler's own
+ * error can pass for a crash.
+ */
+export const isCrashBeforeFormat7 = (error: string | null): boolean => error?.startsWith(crashError) ?? false;
 
 /** Names a lease, and a point in its stream. The lease's own receipt stands before its first message (R53). */
 export interface Receipt extends Point {
@@ -113,9 +140,9 @@ export interface Receipt extends Point {
 export const writePoint = (out: ByteWriter, { offset, count }: Point): void => void out.varint(offset).varint(count);
 export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), count: from.varint() });
 
-/** Format 6 uses bits that are always 0 in format 5 to say that more fields follow. A row without them is the same in both. */
+/** A format uses bits that are always 0 in the earlier ones to say that more fields follow. A row without them is the same in all. */
 const groupHasMore = 128;
-const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32 };
+const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64 };
 
 const needsMore = ({ isPaused, maxBackoffMs }: GroupRow): boolean =>
   isPaused || maxBackoffMs !== defaultSettings.maxBackoffMs;
@@ -145,6 +172,13 @@ export function readGroup(from: ByteReader): GroupRow {
 
 const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive'];
 
+/** Whether a reader of format 6 would take the position for a different one. */
+const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place }: Position): boolean =>
+  (lease !== null && lease.sharing !== 'unstated') ||
+  unchargedCrashes > 0 ||
+  place > 0 ||
+  hasCrashed !== isCrashBeforeFormat7(error);
+
 export function writePosition(out: ByteWriter, position: Position): void {
   const { backoff, letter } = position;
   const flags =
@@ -152,13 +186,17 @@ export function writePosition(out: ByteWriter, position: Position): void {
     (backoff ? positionFlags.hasBackoff : 0) |
     (position.isPaused ? positionFlags.isPaused : 0) |
     (position.isDead ? positionFlags.isDead : 0) |
-    (letter ? positionFlags.hasLetter : 0);
+    (letter ? positionFlags.hasLetter : 0) |
+    (needsFormat7(position) ? positionFlags.hasFormat7Fields : 0);
   out.varint(position.group).varint(position.stream).varint(position.offset).varint(position.count);
   out.varint(position.failures).varint(position.singleTo).u8(flags);
   writeOptional(out, position.error, writeText);
   writeOptional(out, position.lease, (_, { number, size, worker }) => out.varint(number).varint(size).text(worker));
   if (backoff) out.varint(backoff.ms).varint(backoff.until);
   if (letter) writePoint(out, letter);
+  if (!(flags & positionFlags.hasFormat7Fields)) return;
+  out.bool(position.hasCrashed).varint(position.unchargedCrashes).varint(position.place);
+  if (position.lease) out.u8(sharings.indexOf(position.lease.sharing));
 }
 export function readPosition(from: ByteReader): Position {
   const group = from.varint();
@@ -168,8 +206,17 @@ export function readPosition(from: ByteReader): Position {
   const failures = from.varint();
   const singleTo = from.varint();
   const flags = from.u8();
-  if (flags % 4 >= backoffCodes.length || flags >= 2 * positionFlags.hasLetter) from.fail();
-  return {
+  if (flags % 4 >= backoffCodes.length || flags >= 2 * positionFlags.hasFormat7Fields) from.fail();
+  const error = readOptional(from, readText);
+  const lease = readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) }));
+  const backoff = flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null;
+  const letter = flags & positionFlags.hasLetter ? readPoint(from) : null;
+  const hasMore = (flags & positionFlags.hasFormat7Fields) > 0;
+  const hasCrashed = hasMore ? from.bool() : isCrashBeforeFormat7(error);
+  const unchargedCrashes = hasMore ? from.varint() : 0;
+  const place = hasMore ? from.varint() : 0;
+  const sharing = hasMore && lease ? readSharing(from) : 'unstated';
+  const position = {
     group,
     stream,
     offset,
@@ -177,13 +224,23 @@ export function readPosition(from: ByteReader): Position {
     failures,
     singleTo,
     isBackingOff: backoffCodes[flags % 4] ?? false,
-    error: readOptional(from, readText),
-    lease: readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) })),
-    backoff: flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null,
+    error,
+    lease: lease && { number: lease.number, size: lease.size, worker: lease.worker, sharing },
+    backoff,
     isPaused: (flags & positionFlags.isPaused) > 0,
     isDead: (flags & positionFlags.isDead) > 0,
-    letter: flags & positionFlags.hasLetter ? readPoint(from) : null,
+    letter,
+    hasCrashed,
+    unchargedCrashes,
+    place,
   };
+  if (hasMore && !needsFormat7(position)) from.fail();
+  return position;
+}
+function readSharing(from: ByteReader): Lease['sharing'] {
+  const sharing = sharings[from.u8()];
+  if (!sharing) from.fail();
+  return sharing ?? 'unstated';
 }
 
 export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {

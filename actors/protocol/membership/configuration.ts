@@ -29,9 +29,9 @@ export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
 /**
  * The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, 5 streams and archives,
- * and 6 timers and job control.
+ * 6 timers and job control, and 7 shared leases.
  */
-export const newestFormat = 6;
+export const newestFormat = 7;
 
 export interface Voter {
   readonly id: NodeId;

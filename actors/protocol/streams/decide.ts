@@ -58,7 +58,7 @@ function decideOne(
   if (row?.isDeleted) return 'deleted';
   if (request.kind === 'create') return create(table, row, request, moment);
   if (!row) return request.kind === 'append' ? appendToMissing(request, messages.length > 0, moment) : 'notFound';
-  if (request.kind === 'delete') return deleteIfIdle(table, row, request.idleSince ?? 0, moment.now);
+  if (request.kind === 'delete') return deleteIfIdle(table, row, request.idleSince ?? 0, moment);
   if (request.kind === 'change') return changeOf(table, row, request, moment, limits);
   if (request.kind === 'truncate') return truncate(table, row, request, moment.now);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;

@@ -5,6 +5,7 @@
  * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
  */
 import { Heap } from '../heap.ts';
+import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 import { type NameRange, rangeBelow } from './streamMap.ts';
@@ -16,9 +17,21 @@ export const slackMsOf = (ttlSeconds: number): number => Math.min(60_000, ttlSec
 export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: StreamRow): boolean =>
   !isDeleted && (ttlSeconds !== null || expiresAt !== null);
 
-/** Whether the stream waits for a timer (R71), or a group has not handled all of it (R57). */
-export const isBusy = ({ timers, groups }: Pick<StreamTable, 'timers' | 'groups'>, stream: Stream): boolean =>
-  timers.hasAny(stream.row.id) || groups.covering(stream.row.name).some((group) => group.lagOf(stream) > 0);
+type Obligations = Pick<StreamTable, 'timers' | 'groups'>;
+
+/**
+ * Whether the stream holds something that would be lost with it: a pending timer (R71), or a group's pause (R73). Leaders of 0.9.0 do
+ * not look at pauses, so those count only from log format 7. Otherwise the outcome would depend on which node leads.
+ */
+function isPinned({ timers, groups }: Obligations, { id, name }: StreamRow, format: number): boolean {
+  if (timers.hasAny(id)) return true;
+  return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
+}
+
+/** Whether the stream is pinned, or a group has not handled all of it (R57). */
+export const isBusy = (table: Obligations, stream: Stream, format: number): boolean =>
+  isPinned(table, stream.row, format) ||
+  table.groups.covering(stream.row.name).some((group) => group.lagOf(stream) > 0);
 
 /** One sweep over five million streams takes about this long. */
 const horizonMs = 300_000;
@@ -70,8 +83,8 @@ export class Expiry {
     return this.#table.expiring > 0 && clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
   }
 
-  /** Looks at up to `max` streams, and returns those that have expired. Only a time to live waits for groups. */
-  takeExpired(clocks: Clocks, max: number): StreamRow[] {
+  /** Looks at up to `max` streams, and returns those that have expired. Only a time to live waits for a group's lag. */
+  takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamRow[] {
     const [table, { clock }] = [this.#table, clocks];
     const expired: StreamRow[] = [];
     if (!this.isDue(clock)) return expired;
@@ -83,7 +96,8 @@ export class Expiry {
       if (!stream) continue;
       const { ttlSeconds } = stream.row.settings;
       if (this.#leftMsOf(stream.row, clocks) > 0) this.#watch(stream.row, clocks);
-      else if (ttlSeconds === null ? !table.timers.hasAny(id) : !isBusy(table, stream)) expired.push(stream.row);
+      else if (ttlSeconds === null ? !isPinned(table, stream.row, format) : !isBusy(table, stream, format))
+        expired.push(stream.row);
       else this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
     }
     return expired;

@@ -67,19 +67,20 @@ export function isIdle(
   table: Pick<StreamTable, 'firstTime' | 'timers' | 'groups'>,
   stream: Stream,
   since: number,
+  format: number,
 ): boolean {
   const writtenAt = stream.row.time || table.firstTime;
-  return writtenAt > 0 && writtenAt <= since && !isBusy(table, stream);
+  return writtenAt > 0 && writtenAt <= since && !isBusy(table, stream, format);
 }
 
 export function deleteIfIdle(
   table: StreamTable,
   row: StreamRow,
   idleSince: number,
-  time: number,
+  { now, format }: Moment,
 ): DeleteOperation | RefusalReason {
-  const isSpared = idleSince > 0 && !isIdle(table, table.streams.named(row.name) as Stream, idleSince);
-  return isSpared ? 'notIdle' : deletionOf(table, row, time);
+  const isSpared = idleSince > 0 && !isIdle(table, table.streams.named(row.name) as Stream, idleSince, format);
+  return isSpared ? 'notIdle' : deletionOf(table, row, now);
 }
 
 /** Deleting the last fork of a deleted source removes that source too, and so on up the chain (R48). */

@@ -40,8 +40,9 @@ const isAtTail = (position: Position, { tail, count }: StreamRow): boolean =>
   position.count === count &&
   position.failures + position.singleTo === 0 &&
   position.error === null &&
+  position.unchargedCrashes + position.place === 0 &&
   !(position.lease || position.isBackingOff || position.backoff) &&
-  !(position.isPaused || position.isDead || position.letter);
+  !(position.isPaused || position.isDead || position.letter || position.hasCrashed);
 
 function write(out: ByteWriter, { row, positions }: Stream): void {
   const { id, settings, first, tail, seq, copy, cut, usedAt } = row;

@@ -1,7 +1,7 @@
 /** What a client asks of a stream, with its conditions. The leader turns each request into one operation (decide.ts). */
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { controlsJobs, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
+import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
 import { readPoint, writePoint } from '../groups/rows.ts';
 import { formatOfStreams, formatOfTimers } from './limits.ts';
 import {
@@ -90,12 +90,17 @@ export type StreamRequest =
 
 /** The log format that a write needs. A leader of an older release could not even decode it. */
 export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
-  steps.some(({ head }) => needsFormat6(head)) ? formatOfTimers : formatOfStreams;
+  steps.reduce((format, { head }) => Math.max(format, formatForOne(head)), formatOfStreams);
+
+function formatForOne(head: StreamRequest): number {
+  if (isGroupRequest(head)) return formatForGroup(head);
+  return needsFormat6(head) ? formatOfTimers : formatOfStreams;
+}
 
 function needsFormat6(head: StreamRequest): boolean {
   if (head.kind === 'append') return !!head.timers?.length || typeof head.ttlSeconds === 'number';
   if (head.kind === 'delete') return !!head.idleSince;
-  return head.kind === 'change' || head.kind === 'truncate' || (isGroupRequest(head) && controlsJobs(head));
+  return head.kind === 'change' || head.kind === 'truncate';
 }
 
 function writeFork(out: ByteWriter, { source, offset, subOffset, resolved }: ForkRequest): void {

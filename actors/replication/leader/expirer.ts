@@ -48,7 +48,7 @@ export class Expirer {
   }
 
   takeExpired(max: number): StreamRow[] {
-    return this.#expiry.takeExpired(this.#clocks, max);
+    return this.#expiry.takeExpired(this.#clocks, max, this.#core.configuration.format);
   }
 
   /** Call this after the operation has been applied. */

@@ -69,10 +69,10 @@ export class StreamWriter {
 
   /** The version of the batches that hold this writer's writes. */
   get version(): number {
-    return this.#core.configuration.format >= formatOfTimers ? formatOfTimers : formatOfStreams;
+    return Math.max(formatOfStreams, this.#core.configuration.format);
   }
   get #expiry(): Expirer {
-    const isLogged = this.version === formatOfTimers;
+    const isLogged = this.version >= formatOfTimers;
     if (this.#expirer?.isLogged !== isLogged) this.#expirer = new Expirer(this.#core, this.table, isLogged);
     return this.#expirer;
   }
@@ -81,7 +81,8 @@ export class StreamWriter {
     const { wallClock, configuration } = this.#core;
     const { isLogged, clock } = this.#expiry;
     const start = Math.max(configuration.startLamport, this.plannedStart());
-    return { at, now: isLogged ? Math.max(1, Math.floor(wallClock.now())) : 0, clock: isLogged ? clock : 0, start };
+    const now = isLogged ? Math.max(1, Math.floor(wallClock.now())) : 0;
+    return { at, now, format: this.version, clock: isLogged ? clock : 0, start };
   }
 
   /** Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). */

@@ -20,7 +20,7 @@ const cutText = (what: string): Schema => ({
 });
 const receipt = (description: string): Schema => ({ type: 'string', description });
 
-const { minLeaseMs, maxWaitMs, minTries, maxTries, leaseMessages } = groupLimits;
+const { minLeaseMs, maxWaitMs, maxTries, leaseMessages } = groupLimits;
 const streams: Schema = { ...streamName, description: 'The name of one stream, or a prefix such as `orders/*`.' };
 const tunable = {
   lease_ms: between(
@@ -36,7 +36,7 @@ const tunable = {
   tries: between(
     0,
     maxTries,
-    `After this many failures, a message becomes a dead letter. It is at least ${minTries}, or 0 for no limit. A new group has ${defaultSettings.tries}.`,
+    `After this many failures, a message becomes a dead letter. With 0 there is no limit, and 1 needs log format 7. A new group has ${defaultSettings.tries}.`,
   ),
   max_backoff_ms: between(
     0,
@@ -157,9 +157,14 @@ export const groupSchemas = {
       },
     },
     {
+      shared: {
+        const: true,
+        description: 'It costs no try if it runs out, unless you confirm it with `alone` in `renew`.',
+      },
       alone: {
         const: true,
-        description: 'Its message may have killed earlier workers. Handle it while you hold no other lease.',
+        description:
+          'Its message may have killed earlier workers. Handle it while you hold no other lease. If it is shared, first confirm that in `renew`.',
       },
       replayed: { const: true, description: 'Its message is a dead letter that an operator has replayed.' },
       more: {
@@ -178,11 +183,25 @@ export const groupSchemas = {
     offsets: { type: 'array', maxItems: 0, description: 'Always empty.' },
     lease_ms: granted,
   }),
-  Renewal: object('A request for more time.', { receipt: receipt('Any receipt of the lease.') }),
+  Renewal: object(
+    'A request for more time.',
+    { receipt: receipt('Any receipt of the lease.') },
+    {
+      alone: flag(
+        'Confirms that your process holds no other lease, and begins this one. If it then runs out, it costs a try, and so do the shared leases that ran out before it. ' +
+          'If its work has been paused or removed, the answer is `LEASE_LOST`, and you should give the lease back. It needs log format 7.',
+      ),
+    },
+  ),
   Acknowledgement: object(
     'The end of a lease.',
     { receipt: receipt("The last message that was handled. The lease's own receipt acknowledges nothing.") },
-    { appends },
+    {
+      appends,
+      keep_place: flag(
+        "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
+      ),
+    },
   ),
   Failure: object(
     'The end of a lease in which a message failed.',

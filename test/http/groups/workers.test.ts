@@ -214,7 +214,7 @@ test('bad input is refused with its cause', async ([node]) => {
     [{ streams: 'a', from: 'end' }, /"start" or "now"/],
     ...[999, 600_001, '1000'].map((lease_ms): [object, RegExp] => [{ streams: 'a', lease_ms }, /1000 to 600000/]),
     ...[-1, 600_001, 0.5].map((backoff_ms): [object, RegExp] => [{ streams: 'a', backoff_ms }, /0 to 600000/]),
-    ...[1, 101].map((tries): [object, RegExp] => [{ streams: 'a', tries }, /0, for no limit, or .* 2 to 100/]),
+    ...[-1, 101].map((tries): [object, RegExp] => [{ streams: 'a', tries }, /0, for no limit, or .* 1 to 100/]),
   ];
   const assertRefused = (answer: HttpAnswer, cause: RegExp): void => {
     assert.is(errorOf(answer), '400 PARAMETER_INVALID', `${cause}`);

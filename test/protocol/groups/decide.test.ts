@@ -222,7 +222,11 @@ const chunk = (n: number, value = Buffer.from('x')) => ({
   time: 1,
 });
 const delivery = (fields = {}, size = 100): Delivery =>
-  new Delivery(defaultSettings, { ...startOf(1, row.id), ...fields, lease: { number: 40, size, worker: '' } });
+  new Delivery(defaultSettings, {
+    ...startOf(1, row.id),
+    ...fields,
+    lease: { number: 40, size, worker: '', sharing: 'unstated' },
+  });
 const offsetsIn = (outcome: ReturnType<Delivery['take']>) =>
   outcome?.kind === 'deliver' ? outcome.messages.map(({ offset }) => offset) : outcome;
 

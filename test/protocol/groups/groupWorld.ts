@@ -7,8 +7,8 @@ export const ifMissing = { keep: false };
 
 /** The group `g` on `jobs/*`, and the stream `jobs/a`, whose five messages have the offsets 3 to 7. */
 export class GroupWorld extends StreamWorld {
-  constructor(settings = {}) {
-    super();
+  constructor(settings = {}, sizes = {}) {
+    super({}, sizes);
     this.write(putGroup('g', 'jobs/*', settings));
     this.write(append('jobs/a', { ifMissing }, ...'12345'));
   }

@@ -20,7 +20,7 @@ function aTable() {
   const table = new StreamTable();
   let at = 1;
   const write = (...requests: Step<StreamRequest>[]): string => {
-    const steps = decide(table, requests, { at, now: 1, clock: 1, start: 0 }, limitsIn(5, streamLimits));
+    const steps = decide(table, requests, { at, now: 1, format: 5, clock: 1, start: 0 }, limitsIn(5, streamLimits));
     table.apply(steps, at);
     for (const { messages } of steps) at += 1 + messages.length;
     const head = steps[0]?.head;

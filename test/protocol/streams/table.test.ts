@@ -80,10 +80,15 @@ function consumeAtRandom(world: StreamWorld, random: SeededRandom, withControl: 
   const held = [...group.held.values()].find(({ lease, isBackingOff }) => lease || isBackingOff);
   if (random.chance(0.03)) world.write(toGroup({ kind: 'deleteGroup', group: id }));
   else if (withControl && random.chance(0.4)) controlAtRandom(world, group, random);
-  else if (!held || random.chance(0.5)) world.write(toGroup({ kind: 'claim', group: id, worker: 'w', max: 2 }));
+  else if (!held || random.chance(0.5))
+    world.write(toGroup({ kind: 'claim', group: id, worker: 'w', max: 2, isShared: random.chance(0.5) }));
   else if (!held.lease || random.chance(0.2))
     world.own({ kind: 'position', position: afterDeadline(group.row, held, world.moment) });
-  else {
+  else if (random.chance(0.3)) {
+    const receipt = { stream: held.stream, lease: held.lease.number, offset: held.offset, count: held.count };
+    const kind = random.pick(['ack', 'renew'] as const);
+    world.write(toGroup({ kind, group: id, receipt, keepsPlace: true, isAlone: true }));
+  } else {
     const { tail, count: all } = world.table.get(held.stream)!;
     const { offset, count } = held.letter ? pointAfterLetter(held, held.letter) : { offset: tail, count: all };
     const receipt = { stream: held.stream, lease: held.lease.number, offset, count };

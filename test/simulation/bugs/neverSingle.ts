@@ -12,5 +12,5 @@ export const decideForGroup: typeof real.decideForGroup = (table, request, momen
   if (typeof decided === 'string' || decided.kind !== 'position' || request.kind !== 'claim') return decided;
   const { position } = decided;
   const size = Math.min(request.max, table.groups.get(request.group)?.lags.get(position.stream) ?? 1);
-  return { ...decided, position: { ...position, lease: { number: moment.at, size, worker: request.worker } } };
+  return { ...decided, position: { ...position, lease: position.lease && { ...position.lease, size } } };
 };

@@ -1,6 +1,6 @@
 /**
- * A group gives up after one failure (R56). A failure with an unknown culprit counts against the lease's first message, which
- * may be healthy.
+ * A group gives up after one failure with an unknown culprit (R56). That counts against the lease's first message, which may be
+ * healthy.
  */
 
 import * as real from '../../../actors/protocol/groups/decide.ts';
@@ -9,7 +9,8 @@ export * from '../../../actors/protocol/groups/decide.ts';
 
 export const decideForGroup: typeof real.decideForGroup = (table, request, moment) => {
   const decided = real.decideForGroup(table, request, moment);
-  return typeof decided !== 'string' && decided.kind === 'group'
-    ? { ...decided, row: { ...decided.row, tries: 1 } }
-    : decided;
+  if (typeof decided === 'string' || decided.kind !== 'position' || request.kind !== 'fail') return decided;
+  const { position } = decided;
+  const isCulpritUnknown = request.receipt.count === position.count;
+  return isCulpritUnknown ? { ...decided, position: { ...position, isDead: true } } : decided;
 };

@@ -26,6 +26,7 @@ export interface Claimed {
   readonly group: GroupRow;
   readonly receipt: string;
   readonly lease: Lamport;
+  readonly shared?: true;
   readonly alone?: true;
   readonly replayed?: true;
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];

@@ -7,6 +7,7 @@ import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Group } from '../../../actors/protocol/groups/group.ts';
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
 import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
@@ -44,8 +45,12 @@ export class Controller {
     const view = this.#calls.view(node);
     if (!view) return;
     if (this.isHealed) return this.#resumeAll(node, view);
-    if (view.format < formatOfTimers) {
-      const order = { revision: null, change: { format: formatOfTimers } };
+    // A cluster that began with an older format works in format 6 for a while, so that the last upgrade meets leases and back-offs.
+    if (view.format < formatOfTimers || (view.format < newestFormat && random.chance(0.05))) {
+      const order = {
+        revision: null,
+        change: { format: view.format < formatOfTimers ? formatOfTimers : newestFormat },
+      };
       return this.#cluster.ask(node, 'council', { type: 'order.given', order, settle: () => undefined });
     }
     const groups = view.table.groups.all;

@@ -111,12 +111,16 @@ export class GroupLedger {
     if (next.count !== count && (next.count < count || !lease || next.lease || isOwn))
       wrong('I28', `the position moves from ${count} to ${next.count} messages, but not by an acknowledgement`);
     if (next.lease && !lease && (isPaused || group.row.isPaused)) wrong('I28', 'a lease is granted during a pause');
+    if (next.lease?.sharing === 'alone' && lease?.sharing !== 'alone' && (isPaused || group.row.isPaused))
+      wrong('I28', 'a lease is confirmed during a pause');
     if (next.isBackingOff === 'forArchive' && !isBackingOff) {
       this.counts.leasesPostponed++;
       if (!lease || next.failures !== failures) wrong('I28', 'an outage of the archive counts as a failure (R67)');
     }
     if (isOwn && lease) {
       this.counts.leasesRunOut++;
+      if (lease.sharing === 'shared' && next.failures !== failures)
+        wrong('I28', `the shared lease ${lease.number} has run out, and that counts as a failure (R70)`);
       const ms = appendedAt - progress.renewedAt;
       if (ms < group.row.leaseMs / maxClockRate)
         wrong('I29', `lease ${lease.number} ran out after ${Math.round(ms)} of its ${group.row.leaseMs} ms`);
