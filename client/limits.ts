@@ -70,6 +70,16 @@ export const modificationChecks = 100;
 /** A send whose key has been used looks for its event among this many of the newest. */
 export const repeatWindow = 10_000;
 
+// ---------------------------------------------------------------------------------------------------------- workers
+
+/**
+ * A worker begins the messages of a lease only for this long, and then settles it. So other streams get their turn, and work that an
+ * operator has withdrawn does not begin much later.
+ */
+export const sliceMs = 1_000;
+/** From this log format on, a crash costs no try unless the message ran alone (R70). */
+export const formatOfSharedLeases = 7;
+
 // ---------------------------------------------------------------------------------------------------------- sockets
 
 /** A node takes frames of 128 KiB, and a UTF-16 unit has at most three bytes. Larger calls go over HTTP. */
@@ -78,7 +88,9 @@ export const frameLength = 43_000;
 export const handshakeWaitMs = 1_500;
 /** If HTTP works and a socket does not, the next one is tried after this long. It doubles with each failure in a row. */
 export const noSocketMsMin = 30_000;
-export const noSocketMsMax = 600_000;
+export const noSocketMsMax = 900_000; // This outlasts the longest lease.
+/** A socket that breaks sooner than this after it was made has not worked. */
+export const newSocketMs = 10_000;
 /** An idle socket is closed after this long. If it keeps its program alive, the shorter time applies. */
 export const socketIdleMs = 60_000;
 export const foregroundSocketIdleMs = 2_000;

@@ -22,6 +22,7 @@ export class CallSocket {
   frames = 0;
   readonly #open: Set<CallSocket>;
   readonly #runtime: Runtime;
+  readonly #madeAt: number;
   readonly #socket: Socket | undefined;
   /** A long-lived Map with this turnover would keep finished calls alive through garbage collections, so it is often replaced. */
   #calls = new Map<number, Settle>();
@@ -36,6 +37,7 @@ export class CallSocket {
   constructor(url: string, runtime: Runtime, open: Set<CallSocket>) {
     this.#open = open.add(this);
     this.#runtime = runtime;
+    this.#madeAt = runtime.monotonicNow();
     this.#cancelTimer = runtime.setTimer(handshakeWaitMs, () => this.close());
     try {
       this.#socket = runtime.openSocket(`${url.replace(/^http/, 'ws')}/v1/socket`, {}, true);
@@ -52,6 +54,10 @@ export class CallSocket {
       socket.onclose = () => this.close();
       socket.onmessage = ({ data }: { readonly data: unknown }) => this.#take(String(data));
     }
+  }
+
+  get ageMs(): number {
+    return this.#runtime.monotonicNow() - this.#madeAt;
   }
 
   /** `head` has the members of the record's head as JSON. Returns the function that cancels the call without settling it. */

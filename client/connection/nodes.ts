@@ -46,8 +46,8 @@ export interface RetriedCall<R, Res = Response> {
   readonly signal?: Signal | undefined;
   readonly tries: Attempts;
   readonly firstTryMs?: number | undefined;
-  /** A status that nodes send without the Lamport-Time by which their answers are told from a proxy's. */
-  readonly bareStatus?: number | undefined;
+  /** The answer to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
+  readonly isClaim?: boolean;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
 }
@@ -147,7 +147,7 @@ export class Nodes {
         continue;
       }
       if (error instanceof SocketBroken) {
-        this.notice(`${node.url}: ${error.message}; trying HTTP`, error);
+        this.notice(`${node.url}: ${error.message}`, error);
         continue;
       }
       if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
@@ -156,7 +156,8 @@ export class Nodes {
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
       if (tried.size < this.#nodes.length) continue;
-      await this.pause(round++, signal, Math.min(waitMs, until - this.runtime.now()));
+      const pauseMs = Math.max(this.#backoffMs(round++), waitMs);
+      await sleep(this.runtime, Math.min(pauseMs, until - this.runtime.now()), signal);
       tried.clear();
       waitMs = 0;
     }
@@ -218,10 +219,13 @@ export class Nodes {
     this.notice(text, new Error(text));
   }
 
-  /** Waits with exponential backoff. Jitter keeps clients from retrying in step. */
-  pause(failures: number, signal?: Signal, atLeastMs = 0): Promise<void> {
-    const ms = Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
-    return sleep(this.runtime, Math.max(ms, atLeastMs), signal);
+  /** Waits with exponential backoff. */
+  pause(failures: number, signal?: Signal): Promise<void> {
+    return sleep(this.runtime, this.#backoffMs(failures), signal);
+  }
+  /** Jitter keeps clients from retrying in step. */
+  #backoffMs(failures: number): number {
+    return Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + this.runtime.random() / 2);
   }
 
   #untilMet(ms: number, signal: Signal | undefined): Promise<void> {
@@ -259,7 +263,7 @@ export class Nodes {
     tryMs: number,
     maySocket: boolean,
   ): Promise<{ readonly value: R } | Failure> {
-    const { memory, signal } = question;
+    const { memory, signal, isClaim = false } = question;
     const call = question.call(tryMs);
     const stop = new AbortController();
     let cancel: Cancel | undefined;
@@ -285,13 +289,17 @@ export class Nodes {
       let coming: Promise<Reply>;
       if (maySocket && this.#sockets) {
         const headers = this.#headersWith(memory, call.headers);
-        [coming, cancel] = this.#sockets.send(url, { method, path, headers, body: `${body ?? ''}` }, overHttp);
+        [coming, cancel] = this.#sockets.send(
+          url,
+          { method, path, headers, body: `${body ?? ''}`, tryMs, isClaim },
+          overHttp,
+        );
       } else coming = overHttp();
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
       if (!response.ok) return await failureOfAnswer(response, this.runtime.now());
-      if (response.status !== question.bareStatus && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
+      if (!(isClaim && response.status === 204) && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);

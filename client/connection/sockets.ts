@@ -1,14 +1,15 @@
 /**
  * Sends calls over each node's socket where that works, and over HTTP where it does not.
  *
- * - If a socket does not open, or breaks with calls in flight, its address gets HTTP for a while. A gateway may close every socket
- *   that carries a large message, so that time doubles with each failure in a row.
+ * - If a socket does not open, its address gets HTTP for a while. That time doubles with each failure in a row.
+ * - A gateway may close every socket that carries a large message. So the same goes for a socket that breaks while it is new, as it
+ *   does when such a call is repeated, and for one that breaks during a claim, whose leases may be lost. Any other is just replaced.
  * - A call that times out ends alone. If nothing at all has arrived since it was sent, the socket may be dead, but it may also be busy
  *   with a large answer. So it gets no further calls, and keeps those that it has.
  */
 
 import { LogError } from '../errors.ts';
-import { frameLength, noSocketMsMax, noSocketMsMin } from '../limits.ts';
+import { firstReadTryMs, frameLength, newSocketMs, noSocketMsMax, noSocketMsMin } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { CallSocket } from './callSocket.ts';
 import type { Reply } from './request.ts';
@@ -18,16 +19,27 @@ export interface SocketCall {
   readonly path: string;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: string;
+  /** How long the attempt may take. */
+  readonly tryMs: number;
+  readonly isClaim: boolean;
 }
 
 /** Ends an attempt. `isLate` means that its time is up. */
 export type Cancel = (isLate: boolean) => void;
 
-/** A socket broke after it had sent the call. That says nothing about the node yet, so the call is repeated there over HTTP. */
+/** A socket broke after it had sent the call. That says nothing about the node yet, so the call is repeated there. */
 export class SocketBroken extends LogError {
   constructor(cause: Error) {
     super('UNREACHABLE', cause.message, { outcome: 'unknown', cause });
   }
+}
+
+/** An address gets HTTP for `ms`, until the time `until`. */
+interface Fallback {
+  readonly ms: number;
+  readonly until: number;
+  /** Its socket was open but silent, as it is behind a proxy that buffers. Only a short call finds that out soon. */
+  readonly wasSilent: boolean;
 }
 
 export class Sockets {
@@ -35,8 +47,7 @@ export class Sockets {
   /** The socket that takes the calls to each address. */
   readonly #newest = new Map<string, CallSocket>();
   readonly #open = new Set<CallSocket>();
-  /** For how long, and until when, an address gets HTTP. */
-  readonly #fallbacks = new Map<string, { readonly ms: number; readonly until: number }>();
+  readonly #fallbacks = new Map<string, Fallback>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -46,7 +57,7 @@ export class Sockets {
   send(url: string, call: SocketCall, overHttp: () => Promise<Reply>): [Promise<Reply>, Cancel] {
     const { method, path, headers, body } = call;
     const head = JSON.stringify({ method, path, headers }).slice(1, -1);
-    const socket = head.length + body.length < frameLength - 100 ? this.#socketTo(url) : undefined;
+    const socket = head.length + body.length < frameLength - 100 ? this.#socketTo(url, call.tryMs) : undefined;
     let isCancelled = false;
     let cancelOnSocket: Cancel | undefined;
     // If HTTP fails too, the node is down and its socket is not to blame.
@@ -59,7 +70,8 @@ export class Sockets {
       new Promise((resolve, reject) => {
         const framesBefore = socket.frames;
         const withdraw = socket.call(head, body, (outcome) => {
-          if (!outcome || outcome instanceof Error) this.#fallBack(url);
+          if (!outcome || (outcome instanceof Error && (call.isClaim || socket.ageMs < newSocketMs)))
+            this.#fallBack(url);
           if (outcome instanceof Error) reject(new SocketBroken(outcome));
           else resolve(outcome ?? instead());
         });
@@ -68,7 +80,7 @@ export class Sockets {
           reject(new Error('the call was aborted'));
           if (!isLate || socket.frames > framesBefore) return;
           socket.retire();
-          if (socket.frames === 0) this.#fallBack(url); // A proxy may open sockets, and then pass nothing on.
+          if (socket.frames === 0) this.#fallBack(url, true);
         };
       });
     const cancel: Cancel = (isLate) => {
@@ -82,21 +94,23 @@ export class Sockets {
     for (const socket of this.#open) socket.close();
   }
 
-  #socketTo(url: string): CallSocket | undefined {
+  #socketTo(url: string, tryMs: number): CallSocket | undefined {
     const known = this.#newest.get(url);
+    const fallback = this.#fallbacks.get(url);
+    if (fallback?.wasSilent && !known?.frames && tryMs > firstReadTryMs) return undefined;
     if (known?.takesCalls) return known;
-    if (this.#runtime.now() < (this.#fallbacks.get(url)?.until ?? 0)) return undefined;
+    if (this.#runtime.now() < (fallback?.until ?? 0)) return undefined;
     const socket = new CallSocket(url, this.#runtime, this.#open);
     this.#newest.set(url, socket);
     return socket.takesCalls ? socket : undefined;
   }
 
-  #fallBack(url: string): void {
+  #fallBack(url: string, wasSilent = false): void {
     const now = this.#runtime.now();
     const last = this.#fallbacks.get(url);
     if (last && now < last.until) return;
     const ms = last && now < last.until + noSocketMsMax ? Math.min(2 * last.ms, noSocketMsMax) : noSocketMsMin;
-    this.#fallbacks.set(url, { ms, until: now + ms });
+    this.#fallbacks.set(url, { ms, until: now + ms, wasSilent });
     this.#newest.get(url)?.retire();
   }
 }

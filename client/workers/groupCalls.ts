@@ -3,7 +3,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
-import { firstTryMs } from '../limits.ts';
+import { firstTryMs, formatOfSharedLeases } from '../limits.ts';
 import { type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import {
   appendsJson,
@@ -80,6 +80,8 @@ export class GroupCalls {
   readonly #waits: boolean;
   /** The group's settings when it was put. */
   #settings: Settings | undefined;
+  /** The cluster's log format, as far as its nodes have said. Those up to 0.9.0 do not. */
+  #format = 0;
 
   /**
    * Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. Without `waits`, a claim does
@@ -114,8 +116,9 @@ export class GroupCalls {
 
   /** Resolves with undefined if no message came in time, or `leave` aborts first. */
   claim({ worker, max, leases }: ClaimOptions, leave?: Signal): Promise<Lease | undefined> {
-    // Older nodes ignore an unknown parameter, but would refuse an unknown field.
-    const query = `leases=${leases ? `${leases}&shared=true` : 1}${this.#waits ? '' : '&timeout=0'}`;
+    const isShared = leases !== undefined && this.#format >= formatOfSharedLeases;
+    // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
+    const query = `leases=${leases ?? 1}${isShared ? '&shared=true' : ''}${this.#waits ? '' : '&timeout=0'}`;
     return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', { leave, query, firstTryMs: claimTryMs });
   }
 
@@ -158,7 +161,8 @@ export class GroupCalls {
 
   /** Ends a lease that has not begun. Only a shared one can keep its place in the queue. */
   giveBack({ receipt, shared }: Lease, keepsPlace: boolean): Promise<unknown> {
-    return this.#call('/ack', JSON.stringify({ receipt, keep_place: keepsPlace ? shared : undefined }), 'offsets');
+    const body = JSON.stringify({ receipt, appends: [], keep_place: keepsPlace ? shared : undefined });
+    return this.#call('/ack', body, 'offsets');
   }
 
   async #call<R>(
@@ -182,7 +186,7 @@ export class GroupCalls {
       signal: cancel,
       tries,
       firstTryMs: options.firstTryMs,
-      bareStatus: isClaim ? 204 : undefined,
+      isClaim,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = runtime.now();
@@ -195,6 +199,7 @@ export class GroupCalls {
       },
       read: async ({ response }) => {
         activeAt = runtime.now();
+        this.#format = Math.max(this.#format, Number(response.headers.get('log-format')) || 0);
         if (isClaim && response.status === 204) return undefined;
         const json = Object(await response.json());
         if (!json[expectedField]) throw new InvalidAnswer('a confirmation of this write');

@@ -1,6 +1,7 @@
 /** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
 
 import { isPermanentFailure, isRetryLater, LogError } from '../errors.ts';
+import { sliceMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Signal, Stop } from '../runtime/waiting.ts';
 import { envelopeOf } from '../streams/reader.ts';
@@ -10,12 +11,6 @@ import { reasonOf } from './reasons.ts';
 import { type Refusal, refusalOf } from './refusals.ts';
 import { Results } from './results.ts';
 import type { Yielding } from './yielding.ts';
-
-/**
- * A worker begins the messages of a lease only for this long, and then settles it. So other streams get their turn, and work that an
- * operator has withdrawn does not begin much later.
- */
-export const sliceMs = 1_000;
 
 /** What a job needs from its consumer. */
 export interface JobContext {
@@ -128,7 +123,7 @@ export class Job {
     try {
       if (!Array.isArray(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
       if (this.results.add(returned)) return true;
-      if (this.results.isEmpty) throw new Error('the results do not fit in one write');
+      if (!new Results().add(returned)) throw new Error('the results do not fit in one write');
     } catch (error) {
       this.#fail(error, true);
     }

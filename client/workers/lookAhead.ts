@@ -4,7 +4,7 @@
  * Claiming ahead hides the round trip to the leader, but it keeps jobs from other workers. So a worker claims ahead only what it can
  * start within `aheadMs`, judging by its latest jobs, and gives back what has to wait much longer.
  */
-import { sliceMs } from './job.ts';
+import { sliceMs } from '../limits.ts';
 
 const aheadMs = 100;
 /** A job that has waited this long for a slot is given back. */

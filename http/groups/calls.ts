@@ -1,6 +1,6 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
-import type { ReadRequest } from '../../actors/facade.ts';
+import { isError, type ReadRequest } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
@@ -10,7 +10,7 @@ import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { type FailureReason, failureOf } from '../streams/answers.ts';
+import { type FailureReason, failureOf, setHeaders } from '../streams/answers.ts';
 import { viewAt } from '../streams/views.ts';
 
 type Needs = Pick<Edge, 'node' | 'access'>;
@@ -73,3 +73,9 @@ export function groupFailureOf(reason: GroupRefusalReason, group: string): HttpE
 /** The error for a refused write, which may have failed at the group or at one of its appends. */
 export const errorFor = ({ reason, name, stream }: Refusal, group: string): HttpError =>
   isGroupRefusal(reason) ? groupFailureOf(reason, group) : failureOf(reason as FailureReason, name, stream);
+
+/** A worker learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
+export function sayFormat({ node }: Pick<Edge, 'node'>, ctx: Exchange): void {
+  const view = node.streams.view();
+  if (!isError(view)) setHeaders(ctx, { 'Log-Format': view.format });
+}

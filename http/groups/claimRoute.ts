@@ -14,7 +14,7 @@ import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { claimIn } from './bodies.ts';
-import { groupFor } from './calls.ts';
+import { groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer, type ClaimPorts } from './claim.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
@@ -76,6 +76,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     run(claim.run()).then(resolve, reject);
   }).finally(leave);
   setHeaders(ctx, { 'Lamport-Time': token });
+  sayFormat(edge, ctx);
   if (answer === null) sendNothing(ctx);
   else if (answer instanceof HttpError)
     refuse(ctx, answer, true); // At worst, a repeated claim lets a lease run out.

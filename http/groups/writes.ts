@@ -11,7 +11,7 @@ import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
 import { denialToAppend, outcomeOf } from '../streams/transactions.ts';
 import { controlledStreamIn, putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
-import { denialToUse, errorFor, groupFor } from './calls.ts';
+import { denialToUse, errorFor, groupFor, sayFormat } from './calls.ts';
 import { settingsOf } from './listing.ts';
 
 export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
@@ -23,6 +23,7 @@ export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): P
   if (denial) return refuse(ctx, denial);
   const result = await submit(edge, ctx, [{ head: request, messages: [] }], call);
   const head = result?.head;
+  if (head) sayFormat(edge, ctx);
   if (head?.kind === 'refused') refuse(ctx, errorFor(head, name));
   else if (head?.kind === 'group') sendJson(ctx, head.row.id === result?.at ? 201 : 200, settingsOf(head.row));
 }

@@ -7,6 +7,7 @@ import { answerRecord } from './frames.ts';
 const sentHeaders: ReadonlyMap<string, string> = new Map(
   [
     'Lamport-Time',
+    'Log-Format',
     'Log-Id',
     'Stream-Id',
     'Stream-Next-Offset',

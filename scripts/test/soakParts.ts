@@ -14,6 +14,10 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     about: 'the simulator on fresh seeds',
     script: (minutes, cores) => ['simulate', `--minutes=${minutes}`, `--jobs=${cores}`, '--json=results/campaign.json'],
   },
+  library: {
+    about: 'the simulation of the library on fresh seeds',
+    script: (minutes, cores) => ['simulate', '--library', `--minutes=${minutes}`, `--jobs=${cores}`],
+  },
   sweeps: {
     about: 'every scenario with all its seeds',
     files:
@@ -48,7 +52,7 @@ export const usage = `npm run soak -- [PART …] [--minutes M]    runs these par
 
 ${names.map((name) => `  ${name.padEnd(12)} ${soakParts[name]?.about}`).join('\n')}
 
-  --minutes M  how long the simulator searches (default: ${defaultMinutes}); the torture takes half as long
+  --minutes M  how long each simulation searches (default: ${defaultMinutes}); the torture takes half as long
 
 Each part's commit, counts and failing seeds are saved in results/soak.json.
 `;

@@ -32,14 +32,18 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
   }
 });
 
-CommitSeeds('violate nothing', () => {
-  const args = ['--from', String(firstSeedIn(root)), '--seeds', '10'];
-  // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
-  process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
-  const { SEED, ...env } = process.env;
-  const { status, stdout, stderr } = spawnSync(process.execPath, [simulator, ...args], { encoding: 'utf8', env });
-  assert.is(status, 0, `${stderr}\n${stdout}`);
-  assert.match(stdout, /^writes +[1-9][\d,]* acknowledged/m);
-});
+for (const [name, kind, busy] of [
+  ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
+  ['the library', ['--library'], /^jobs .* [1-9][\d,]* results/m],
+] as const)
+  CommitSeeds(`violate nothing in ${name}`, () => {
+    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', '10'];
+    // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
+    process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
+    const { SEED, ...env } = process.env;
+    const { status, stdout, stderr } = spawnSync(process.execPath, [simulator, ...args], { encoding: 'utf8', env });
+    assert.is(status, 0, `${stderr}\n${stdout}`);
+    assert.match(stdout, busy);
+  });
 
 CommitSeeds.run();

@@ -14,6 +14,7 @@ export const answerHeaders = {
     'The latest Lamport time that the client has read or written. Send it with the next request, to any node.',
   ),
   'Log-Id': text('Identifies the log, once it has an entry. Ids and Lamport times are only meaningful within one log.'),
+  'Log-Format': integerFrom(1, 'The log format that the cluster has agreed on. Nodes up to 0.9.0 do not send it.'),
   'Last-Id': integerFrom(
     0,
     'The id of the last message in a list, or 0 if the list is empty. A list that ends earlier was cut off. Live tails ' +

@@ -4,6 +4,7 @@ import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { offsetText } from '../../request/offsets.ts';
+import type { AnswerHeader } from './answerHeaders.ts';
 import { groupName } from './groupSchemas.ts';
 import { inPath, keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';
@@ -24,8 +25,8 @@ const path = '/v1/groups/:name';
 export const writing = { group: 'groups', writes: true, right: 'write' } as const;
 const reading = { method: 'GET', group: 'groups', right: 'read' } as const;
 
-export const answerOf = (status: number, description: string, name: SchemaName): Answer =>
-  jsonAnswer(status, description, schema(name), 'Lamport-Time');
+export const answerOf = (status: number, description: string, name: SchemaName, ...headers: AnswerHeader[]): Answer =>
+  jsonAnswer(status, description, schema(name), 'Lamport-Time', ...headers);
 
 const callErrors: readonly ErrorCode[] = writeErrors.filter((code) => code !== 'STREAM_NOT_FOUND');
 export const bodyErrors: readonly ErrorCode[] = [...callErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'];
@@ -75,8 +76,8 @@ const put: Operation = {
   parameters: [groupParameter, ...writeParameters],
   body: jsonContent(schema('NewGroup')),
   answers: [
-    answerOf(200, 'The group already exists, and now has these settings.', 'GroupSettings'),
-    answerOf(201, 'The group was created.', 'GroupSettings'),
+    answerOf(200, 'The group already exists, and now has these settings.', 'GroupSettings', 'Log-Format'),
+    answerOf(201, 'The group was created.', 'GroupSettings', 'Log-Format'),
   ],
   errors: [...bodyErrors, 'GROUP_DIFFERS', 'GROUP_LIMIT'],
   examples: [example(audit, { streams: 'bank/*' }, 201, settings)],
@@ -107,15 +108,15 @@ const claim: Operation = {
     query(
       'shared',
       { type: 'boolean' },
-      'Says that the worker may hold these leases beside others, or may not begin them at once. A shared lease that runs out costs no try. Before log format 7, this has no effect.',
+      'Says that the worker may hold these leases beside others, or may not begin them at once. A shared lease that runs out costs no try. Before log format 7, this has no effect, and older nodes refuse it: see `Log-Format`.',
     ),
     lamportTime,
   ],
   body: jsonContent(schema('Claim')),
   bodyOptional: true,
   answers: [
-    answerOf(200, 'The lease is committed.', 'Lease'),
-    { status: 204, description: 'No stream became ready in time.' },
+    answerOf(200, 'The lease is committed.', 'Lease', 'Log-Format'),
+    { status: 204, description: 'No stream became ready in time.', headers: ['Log-Format'] },
   ],
   errors: [...appendErrors, 'STREAM_LIMIT', 'GROUP_NOT_FOUND', 'ARCHIVE_UNAVAILABLE', 'TOO_MANY_TAILS'],
   examples: [

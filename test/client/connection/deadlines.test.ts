@@ -1,7 +1,10 @@
 /** Every call ends by its deadline or signal, and then reports its outcome. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { connectIn } from '../../../client/full.ts';
 import { connect, LogError, type Tally } from '../../../client/index.ts';
+import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
 import type { OpenSocket } from '../../../client/runtime/webSocket.ts';
 import { aSocket, connectWith } from '../connectWith.ts';
 import { fakeNodes, hasNoStreams, never, raw, says, takes } from '../falseNodes.ts';
@@ -55,6 +58,31 @@ Ends('while other appends share the request: a write reported as not_done is lef
   assert.is((await patient).id, 1);
   assert.equal([asked[0]?.body, asked.at(-1)?.body], ['["late","patient"]', '["patient"]']);
   assert.is.not(asked[0]?.headers.get('idempotency-key'), asked.at(-1)?.headers.get('idempotency-key'));
+});
+
+Ends('while its token is being fetched', async () => {
+  const log = connect(a, { fetch: fakeNodes(takes()).fetch, auth: never });
+  assert.is(await endOf(log.get(1, { timeoutMs: 20 })), 'TIMEOUT');
+});
+
+Ends('not before the time in Retry-After, which may be a date by a clock that differs from ours', async () => {
+  const date = (seconds: number): string => new Date(seconds * 1000).toUTCString();
+  const cases = [
+    [{ 'Retry-After': '7' }, 7000],
+    [{ 'Retry-After': date(1007) }, 7000],
+    [{ 'Retry-After': date(5009), Date: date(5000) }, 9000],
+  ] as const;
+  for (const [headers, ms] of cases) {
+    const waits: number[] = [];
+    const setTimer: Runtime['setTimer'] = (ms, callback) =>
+      standardRuntime.setTimer(waits.push(ms) === 3 ? 0 : ms, callback);
+    const { fetch } = fakeNodes(
+      () => says(429, 'busy', headers),
+      () => says(200, { relation: 'same' }),
+    );
+    await connectIn({ ...standardRuntime, now: () => 1e6, setTimer }, () => '')(a, { fetch }).relation(1, 1);
+    assert.is(waits[2], ms);
+  }
 });
 
 Ends('in the middle of a list', async () => {

@@ -53,16 +53,19 @@ test('calls go over HTTP behind a proxy that passes no WebSocket, without a noti
 
 test(
   'appends and results are written once, and in order, when sockets and the leader die with calls in flight',
-  async ({ log, cluster, values }) => {
+  async ({ log, client, cluster, values }) => {
     const { sockets } = watching(cluster);
     let handled = 0;
     const options = { streams: 'in/*', concurrency: 4, max: 2, leaseMs: 1_000, backoffMs: 0, tries: 0 };
-    log.consume<number>('copying', options, ({ stream, value }) => {
-      if (++handled % 150 === 0) setImmediate(() => sockets.at(-1)?.destroy());
-      return [{ stream: stream.replace('in', 'out'), values: [value] }];
-    });
+    // A client whose socket breaks goes on over HTTP, so there is one for each socket that is to break.
+    const logs = numbers(4).map(() => client().log);
+    for (const own of logs)
+      own.consume<number>('copying', options, ({ stream, value }) => {
+        if (++handled % 150 === 0) setImmediate(() => sockets.find(({ destroyed }) => !destroyed)?.destroy());
+        return [{ stream: stream.replace('in', 'out'), values: [value] }];
+      });
     const write = async (i: number): Promise<void> => {
-      for (const value of numbers(15)) await log.stream(`in/${i}`).append([value]);
+      for (const value of numbers(15)) await logs[i % 4]!.stream(`in/${i}`).append([value]);
     };
     const writing = Promise.all(numbers(40).map(write));
     await untilTrue('some jobs', () => handled > 200);

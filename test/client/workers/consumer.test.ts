@@ -121,17 +121,64 @@ test('a job that always fails ends as a dead letter, and blocks nothing else', a
   await gate.opened;
 });
 
-test('refused results fail the lease, and only the culprit becomes a dead letter', async (world) => {
-  const { log, sent, drained, values } = world;
-  await log.stream('names').append(['names/1', 'bad*name', 'names/2']);
-  log.consume<string>('names', { streams: 'names', tries: 2, backoffMs: 0 }, ({ value }) => [
-    { stream: value, values: [value] },
-  ]);
+test('results that can never be written make a dead letter at once, and only of the culprit', async (world) => {
+  const { log, drained, values } = world;
+  const unwritable = [
+    [{ ok: true }, 'a handler must return a list of appends'],
+    [[{ stream: 'bad*name', values: [1] }], 'a stream name must be'],
+    [[{ stream: 'names/big', values: [1n] }], 'BigInt'],
+    [[{ stream: 'names/big', values: Array(10_000).fill(0) }], 'do not fit in one write'],
+    [[{ stream: 'names/big', timers: { soon: { afterMs: Number.NaN, value: 1 } } }], 'after_ms'],
+  ] as const;
+  await log.appendAll(unwritable.map((_, i) => ({ stream: `named/${i}`, values: [3 * i, 3 * i + 1, 3 * i + 2] })));
+  const runs: number[] = [];
+  log.consume<number>('names', { streams: 'named/*', backoffMs: 600_000 }, ({ value }) => {
+    runs.push(value);
+    return value % 3 === 1 ? (unwritable[(value - 1) / 3]![0] as never) : [{ stream: 'names/out', values: [value] }];
+  });
   await drained('names');
-  const letters = await values<{ value: string; error: string }>('dead/names');
-  assert.equal(await values('names/*'), ['names/1', 'names/2']);
-  assert.equal([letters.length, letters[0]?.value, sent('fail')[0]?.body.appends], [1, 'bad*name', []]);
-  assert.match(letters[0]?.error ?? '', 'a stream name must be');
+  const letters = await values<{ value: number; error: string; failures: number }>('dead/names');
+  letters.sort((a, b) => a.value - b.value);
+  assert.equal(
+    letters.map(({ value, failures }) => [value, failures, runs.filter((run) => run === value).length]),
+    unwritable.map((_, i) => [3 * i + 1, 1, 1]),
+  );
+  for (const [i, { error }] of letters.entries()) assert.match(error, unwritable[i]![1]);
+  assert.equal(
+    (await values<number>('names/*')).sort((a, b) => a - b),
+    numbers(15).filter((value) => value % 3 !== 1),
+  );
+});
+
+test('a result in conflict costs only its own message a try, and a group without a limit never gives up', async (world) => {
+  const { log, drained, values, status } = world;
+  await log.appendAll([
+    { stream: 'clash', values: ['clash/a', 'clash/taken', 'clash/b'] },
+    { stream: 'clash/taken', values: [0] },
+  ]);
+  log.consume<string>('clash', { streams: 'clash', tries: 1 }, ({ value }) => [
+    { stream: value, values: [value], expected: '-1' },
+  ]);
+  await drained('clash');
+  const letters = await values<{ value: string }>('dead/clash');
+  assert.equal(
+    [letters.map(({ value }) => value), await values('clash/*')],
+    [['clash/taken'], [0, 'clash/a', 'clash/b']],
+  );
+
+  log.consume('endless', { streams: 'clash', tries: 0, backoffMs: 0 }, () => ({ ok: true }) as never);
+  await untilTrue('further tries', async () => ((await status('endless')).behind?.[0]?.failures ?? 0) > 1);
+});
+
+test('results that a proxy finds too large are sent in smaller parts, and fail nothing', async (world) => {
+  const { drained, values } = world;
+  const { log, sent } = aWorker(world, {
+    intercept: async ({ body }, send) => (body.appends?.length > 2 ? new Response('', { status: 413 }) : send()),
+  });
+  await log.stream('bulky').append(numbers(9));
+  log.consume('bulky', { streams: 'bulky', tries: 1 }, ({ value }) => [{ stream: `bulky/${value}`, values: [value] }]);
+  await drained('bulky');
+  assert.equal([await values('bulky/*'), sent('fail')], [numbers(9), []]);
 });
 
 test(

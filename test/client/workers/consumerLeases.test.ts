@@ -82,7 +82,7 @@ test('a lost lease aborts the signal, and its results are dropped', async (world
   });
   await untilTrue('the second message', () => !!signal);
   await cluster.advance(1_000);
-  await untilTrue('the lease to run out', async () => (await status('lost')).behind[0]?.failures === 1);
+  await untilTrue('the lease to run out', async () => (await status('lost')).leased === 0);
   expired.open();
   await drained('lost');
   assert.equal([signal?.reason.code, await values('lostOut')], ['LEASE_LOST', [1, 2, 3]]);

@@ -1,6 +1,8 @@
 /** `RetryLater`, `PermanentFailure` and `group()`. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type * as errors from '../../../client/errors.ts';
 import { type Delivery, PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
@@ -13,6 +15,23 @@ Control('RetryLater cuts its wait to what a node accepts, and refuses what is no
   const waits = [-1, 0.5, Infinity].map((afterMs) => new RetryLater({ afterMs }).afterMs);
   assert.equal(waits, [0, 1, 30 * 86_400_000]);
   assert.throws(() => new RetryLater({ afterMs: Number('soon') }), /afterMs must be a number/);
+});
+
+test('subclasses with other names count, also those of another copy of the library', async (world) => {
+  const { log, sent } = world;
+  const copy: typeof errors = await import(`${new URL('../../../client/errors.js?copy', import.meta.url)}`);
+  class Declined extends copy.PermanentFailure {
+    override name = 'Declined';
+  }
+  class Throttled extends copy.RetryLater {
+    override name = 'Throttled';
+  }
+  const thrown = [new Declined('no'), new Throttled({ afterMs: 3_600_000 })];
+  await log.stream('subclasses').append([0, 1]);
+  log.consume<number>('subclasses', { streams: 'subclasses' }, ({ value }) => Promise.reject(thrown[value]));
+  await untilTrue('both failures', () => sent('fail').length === 2);
+  const [first, second] = sent('fail').map(({ body }) => Object(body));
+  assert.equal([copy.RetryLater === RetryLater, first.permanent, second.retry_after_ms], [false, true, 3_600_000]);
 });
 
 test('RetryLater keeps the earlier results and waits, until retry() ends the wait', async (world) => {

@@ -50,6 +50,20 @@ const append = (id: number, stream: string, headers = {}, value = '1'): string =
 const poll = (id: number, stream: string, headers = {}): string =>
   call(id, 'GET', `/v1/stream/${stream}?envelope=true&offset=now&live=long-poll`, '', headers);
 
+test('does not count long polls among the reads that hold up other calls, however their query is written', async ([
+  one,
+]) => {
+  const { send, outcome } = await open(one);
+  send(append(1, 'polled'));
+  await outcome(1);
+  const queries = ['live=long-poll&envelope=true&offset=now', 'envelope=%74rue&offset=now&live=long%2Dpoll'];
+  const polls = Array.from({ length: 40 }, (_, i) => call(10 + i, 'GET', `/v1/stream/polled?${queries[i % 2]}`));
+  send(...polls, append(2, 'unpolled'), call(3, 'GET', '/v1/stream/polled?envelope=true'));
+  await outcome(3);
+  send(append(4, 'polled'));
+  assert.equal(await Promise.all([2, 10, 49].map(outcome)), ['200', '200', '200']);
+});
+
 test('gives each call of a frame its own key and outcome, and keeps values as they were written', async ([one]) => {
   const { send, outcome, answer } = await open(one);
   const value = '{\n"big": 12345678901234567890}';

@@ -1,9 +1,9 @@
 /**
- * Copies a built script and all that it imports to a temporary folder. In the copy, modules under actors/ and http/ import a
+ * Copies a built script and all that it imports to a temporary folder. In the copy, modules under actors/, http/ and client/ import a
  * seeded bug instead of the real module. Others are unaffected. A resolve hook could do the same, but on Node 20 it more than
  * doubles the time that the modules take to load.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,9 +24,14 @@ export function createMutant({ file, replaces, alsoReplaces }: SeededBug, script
   const replacements = new Map([[`actors/${replaces}.js`, `test/simulation/bugs/${file}.js`]]);
   for (const other of alsoReplaces)
     replacements.set(`actors/${other}.js`, `test/simulation/bugs/${file}.${posix.basename(other)}.js`);
+  return copyWith(replacements, script);
+}
 
+/** `replacements` gives the seeded bug for each real module. All paths are relative to dist/. */
+export function copyWith(replacements: ReadonlyMap<string, string>, script: string): Mutant {
   const folder = mkdtempSync(join(tmpdir(), 'mutant-'));
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+  const dist = join(folder, 'dist');
+  copyFileSync(join(built, '..', 'package.json'), join(folder, 'package.json')); // The HTTP layer reads the version there.
   symlinkSync(join(built, '..', 'node_modules'), join(folder, 'node_modules'), 'junction');
   const modules = new Set([script]);
   for (const path of modules) {
@@ -35,13 +40,13 @@ export function createMutant({ file, replaces, alsoReplaces }: SeededBug, script
       relativeImport,
       (_, head: string, specifier: string) => {
         const real = posix.join(from, specifier);
-        const imported = (/^(actors|http)\//.test(path) && replacements.get(real)) || real;
+        const imported = (/^(actors|http|client)\//.test(path) && replacements.get(real)) || real;
         modules.add(imported);
         return `${head}'./${posix.relative(`/${from}`, `/${imported}`)}';`;
       },
     );
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), code);
+    mkdirSync(dirname(join(dist, path)), { recursive: true });
+    writeFileSync(join(dist, path), code);
   }
-  return { script: join(folder, script), remove: () => rmSync(folder, { recursive: true, maxRetries: 5 }) };
+  return { script: join(dist, script), remove: () => rmSync(folder, { recursive: true, maxRetries: 5 }) };
 }

@@ -53,10 +53,9 @@ export class JobChecks {
 
   /** L3. Call it when a run begins. */
   checkTries({ job, delivery: { failures, replayed } }: Run): void {
-    if (replayed || this.#unlucky.has(job.stream) || job.kind === 'crashing') return;
-    const ownFailures = job.kind === 'healthy' ? 0 : job.runs.length - 1;
-    const isHopeless = job.kind === 'declined' || job.kind === 'malformed' || job.kind === 'misaddressed';
-    if (failures > (isHopeless ? 0 : ownFailures))
+    if (replayed || this.#unlucky.has(job.stream) || this.#jobs.convicted.has(job)) return;
+    const ownFailures = job.kind === 'flaky' || job.kind === 'failing' ? job.runs.length - 1 : 0;
+    if (failures > ownFailures)
       this.#journal.report(
         'L3',
         `the ${job.kind} job ${job.id} has used ${failures} tries before its run ${job.runs.length}`,
@@ -94,6 +93,7 @@ export class JobChecks {
       if (!job) continue;
       journal.counts.deadLetters++;
       if (job.kind !== 'healthy' && job.kind !== 'flaky' && job.kind !== 'crashesOnce') continue;
+      if (this.#jobs.convicted.has(job)) continue;
       if (this.#unlucky.has(job.stream)) journal.counts.unluckyJobs++;
       else journal.report('L2', `the ${job.kind} job ${job.id} has died after ${job.runs.length} runs: ${error}`);
     }

@@ -65,6 +65,8 @@ export class Jobs {
   readonly tails = new Map<string, string>();
   /** The processes that a job has killed. */
   readonly crashed = new Set<string>();
+  /** The jobs that have killed a process in which nothing else ran. Earlier crashes may then be charged to them too (R70). */
+  readonly convicted = new Set<Job>();
   /** Called when a run begins. */
   began: (run: Run) => void = () => {};
   readonly #plan: Plan;
@@ -170,6 +172,7 @@ export class Jobs {
     if (kind === 'crashing' || (kind === 'crashesOnce' && job.runs.length === 1)) {
       journal.tell(`job ${job.id} crashes ${process.name}`);
       this.crashed.add(process.name);
+      if (!this.runs.some((other) => other !== run && other.process === process && !other.endedAt)) this.convicted.add(job);
       crash();
     } else run.endedAt = journal.now;
     if (kind === 'failing' || (kind === 'flaky' && job.runs.length < this.#plan.settings.tries))

@@ -61,7 +61,7 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
       leaseMs: random.pick([1000, 3000, 15_000]),
       backoffMs: random.pick([0, 100]),
       maxBackoffMs: 1000,
-      tries: random.pick([2, 2, 3, 5]),
+      tries: random.pick([1, 2, 2, 3, 5]),
       concurrency: random.pick([1, 1, 4, 16]),
       max: random.pick([undefined, undefined, undefined, 1, 10]),
     },

@@ -1,0 +1,96 @@
+/**
+ * The library's seeded bugs. Each was a fault of a release, and comes back when one module is replaced by `<file>.ts` of this folder.
+ *
+ * The simulation must find each with random seeds, in runs that have only the faults and the jobs that matter. `measured` is the first
+ * seed that did, and is tried first.
+ */
+import type { Plan } from '../plan.ts';
+import type { PromiseId } from '../promises.ts';
+import type { LibraryOptions } from '../run.ts';
+
+export interface LibraryBug {
+  readonly name: string;
+  readonly file: string;
+  /** The replaced module, relative to client/ and without extension. */
+  readonly replaces: string;
+  readonly breaks: PromiseId;
+  readonly measured: number;
+  readonly plan: Partial<Omit<Plan, 'settings'>>;
+  readonly settings: Partial<Plan['settings']>;
+}
+
+/** The most seeds to try. */
+export const maxSeeds = 30;
+
+export const libraryBugs: readonly LibraryBug[] = [
+  {
+    name: 'a timeout closes the shared socket',
+    file: 'timeoutClosesSocket',
+    replaces: 'connection/callSocket',
+    breaks: 'L9',
+    measured: 1,
+    plan: { faults: ['slowLink'], arrivals: ['bulky'] },
+    settings: { leaseMs: 15_000 },
+  },
+  {
+    name: 'a socket that cannot carry a call is tried for ever',
+    file: 'neverFallsBack',
+    replaces: 'limits',
+    breaks: 'L8',
+    measured: 1,
+    plan: { faults: ['frameCap'], arrivals: ['trickle'] },
+    settings: {},
+  },
+  {
+    name: 'a suspect loses its last try while it waits',
+    file: 'confirmsEarly',
+    replaces: 'workers/job',
+    breaks: 'L2',
+    measured: 1,
+    plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
+    settings: { leaseMs: 1000, tries: 2, concurrency: 4 },
+  },
+  {
+    name: 'paused work goes on to the end of its lease',
+    file: 'endlessLease',
+    replaces: 'limits',
+    breaks: 'L4',
+    measured: 1,
+    plan: { faults: ['operator'], arrivals: ['backlog'] },
+    settings: { max: undefined },
+  },
+  {
+    name: 'a backlog keeps the worker from other streams',
+    file: 'endlessLease',
+    replaces: 'limits',
+    breaks: 'L5',
+    measured: 1,
+    plan: { faults: [], arrivals: ['backlog'] },
+    settings: { max: undefined, concurrency: 1 },
+  },
+  {
+    name: 'jobs that are given back lose their place',
+    file: 'placeLost',
+    replaces: 'workers/groupCalls',
+    breaks: 'L6',
+    measured: 12,
+    plan: { faults: [], arrivals: ['burst'] },
+    settings: { max: undefined, concurrency: 1 },
+  },
+  {
+    name: 'a crash costs bystanders a try',
+    file: 'leasesNotShared',
+    replaces: 'limits',
+    breaks: 'L3',
+    measured: 1,
+    plan: { faults: ['crashingJobs'], arrivals: ['burst'] },
+    settings: { leaseMs: 1000, tries: 3, concurrency: 1, max: undefined },
+  },
+];
+
+const small = { workers: 1, faultyMs: 8000, hasReplicas: false, hasWorkflows: false };
+
+export const optionsFor = ({ plan, settings }: LibraryBug, seed: number): LibraryOptions => ({
+  seed,
+  adjust: (drawn) => ({ ...drawn, ...small, ...plan, settings: { ...drawn.settings, ...settings } }),
+});

@@ -1,0 +1,140 @@
+/** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Log } from '../../../client/types.ts';
+import { all } from '../../client/outcomes.ts';
+import type { AppProcess } from './machine.ts';
+import { runLibrary } from './run.ts';
+import { play } from './scenario.ts';
+
+const Scenarios = suite('the library in virtual time');
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+const never = new Promise<never>(() => {});
+const isDone = (log: Log<string>, group: string) => async (): Promise<boolean> =>
+  (await log.listGroups()).some((each) => each.group === group && each.lag === 0);
+const lettersOf = async (log: Log<string>, group: string): Promise<unknown[]> =>
+  (await all(log.group(group).deadLetters())).map(({ value }) => value);
+
+Scenarios('a seed replays exactly', async () => {
+  const adjust = {
+    faultyMs: 3000,
+    faultEveryMs: 700,
+    hasReplicas: true,
+    hasWorkflows: true,
+    arrivals: ['trickle'],
+  } as const;
+  const run = (seed: number) =>
+    runLibrary({
+      seed,
+      faults: ['kill', 'nodeKill', 'silence', 'operator'],
+      adjust: (plan) => ({ ...plan, ...adjust }),
+    });
+  const [first, other, again] = [await run(1), await run(2), await run(1)];
+  assert.equal([first.broken, again], [[], first]);
+  assert.is.not(other.hash, first.hash);
+});
+
+Scenarios('a small append and a large claim both succeed on a slow link', () =>
+  play(async ({ own, start, until, journal }) => {
+    await own.log.stream('large').append(['x'.repeat(1_000_000)]);
+    let runs = 0;
+    let appended: unknown;
+    start(
+      async ({ log, host }) => {
+        log.consume('large', { streams: 'large', tries: 2 }, () => void runs++);
+        await host.sleep(500);
+        appended = await log.stream('small').append([1]);
+      },
+      { bytesPerSecond: 200_000 },
+    );
+    await until('the job', isDone(own.log, 'large'));
+    assert.equal([runs, typeof appended, journal.counts.leases], [1, 'string', 1]);
+  }),
+);
+
+Scenarios('behind a gateway that limits messages, calls go over HTTP, and the socket is tried again later', () =>
+  play(async ({ own, start, until }) => {
+    await own.log.stream('many').append(numbers(600).map((i) => `${i}`.padEnd(40)));
+    let read = 0;
+    const process = start(
+      async ({ log }) => {
+        read = (await all(log.stream('many').read())).length;
+      },
+      { maxMessageBytes: 64 * 1024 },
+    );
+    const { connections } = process.machine.link;
+    await until('the read', () => read === 600 && connections.size === 0);
+    await own.host.sleep(31_000);
+    process.host.soon(() => void process.log.stream('many').append(['one more']));
+    await own.host.sleep(1000);
+    assert.is(connections.size, 1);
+  }),
+);
+
+Scenarios('appends that are seconds apart share a socket, and close() ends it although the node is silent', () =>
+  play(async ({ own }) => {
+    const { log, host, machine } = own;
+    const seen = new Set<unknown>();
+    for (const value of numbers(4)) {
+      await log.stream('rare').append([value]);
+      await host.sleep(4500);
+      assert.is(machine.link.connections.size, 1);
+      for (const connection of machine.link.connections) seen.add(connection);
+    }
+    assert.is(seen.size, 1);
+    machine.link.silence(true);
+    void log.listGroups().catch(() => {});
+    await own.close(100);
+  }),
+);
+
+Scenarios('a suspect runs while no other worker of its process does, so only the culprit dies', () =>
+  play(async ({ own, start, until }) => {
+    await own.log.appendAll([
+      { stream: 'mail/1', values: ['healthy'] },
+      { stream: 'images/1', values: ['deadly'] },
+    ]);
+    let crashes = 0;
+    const main = (process: AppProcess): void => {
+      const settings = { tries: 1, leaseMs: 1000, backoffMs: 0 };
+      process.log.consume('mail', { ...settings, streams: 'mail/*' }, () => process.host.sleep(2000));
+      process.log.consume('images', { ...settings, streams: 'images/*' }, async () => {
+        await process.host.sleep(500);
+        crashes++;
+        process.kill();
+        start(main);
+        return never;
+      });
+    };
+    start(main);
+    for (const group of ['mail', 'images']) await until(group, isDone(own.log, group));
+    assert.equal([await lettersOf(own.log, 'mail'), await lettersOf(own.log, 'images'), crashes], [[], ['deadly'], 2]);
+  }),
+);
+
+Scenarios('a suspect that waits for another worker of its process is not kept waiting for ever', () =>
+  play(async ({ own, start, until }) => {
+    await own.log.stream('questions').append([1]);
+    const settings = { streams: 'questions', tries: 1, leaseMs: 1000, backoffMs: 0 };
+    start((process) => process.log.consume('asking', settings, () => process.kill()));
+    await own.host.sleep(3000);
+    start(({ log }) => {
+      let answer = (): void => {};
+      const answered = new Promise<void>((resolve) => {
+        answer = resolve;
+      });
+      log.consume('answering', { streams: 'asked' }, () => answer());
+      log.consume('asking', settings, () =>
+        log
+          .stream('asked')
+          .append([1])
+          .then(() => answered),
+      );
+    });
+    await until('the answer', isDone(own.log, 'asking'));
+    assert.equal(await lettersOf(own.log, 'asking'), []);
+  }),
+);
+
+Scenarios.run();

@@ -1,0 +1,29 @@
+/** The library's simulation must find every seeded bug, and nothing when the real modules run the same seed. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { copyWith } from '../bugs/mutant.ts';
+import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
+import { runLibrary } from './run.ts';
+
+const Bugs = suite('seeded bugs: the library');
+const folder = 'test/simulation/library/bugs';
+
+for (const bug of libraryBugs)
+  Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
+    const replacements = new Map([[`client/${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
+    const { script, remove } = copyWith(replacements, `${folder}/hunt.js`);
+    const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', script, bug.name]).finally(
+      remove,
+    );
+    const seed = Number(stdout);
+    assert.ok(seed > 0, `no violation of ${bug.breaks} within ${maxSeeds} seeds`);
+    if (seed !== bug.measured)
+      process.stdout.write(
+        `note: seed ${seed} finds that ${bug.name}. Put it in ${folder}/table.ts to save the search.\n`,
+      );
+    assert.equal((await runLibrary(optionsFor(bug, seed))).broken, []);
+  });
+
+Bugs.run();
