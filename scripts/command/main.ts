@@ -1,31 +1,31 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
 import { release } from '../release.ts';
-import { called } from './called.ts';
-import type { Command, Io } from './command.ts';
-import { exitCodes } from './exitError.ts';
+import { called } from './shared/called.ts';
+import type { Command, Io } from './shared/command.ts';
+import { exitCodes } from './shared/exitError.ts';
 import { stopWithParentShell } from './shellBetween.ts';
 
 const commands: Readonly<Record<string, () => Promise<Command>>> = {
-  start: async () => (await import('./start.ts')).start,
-  node: async () => (await import('./node.ts')).node,
-  rescue: async () => (await import('./rescue.ts')).rescue,
-  token: async () => (await import('./token.ts')).token,
-  append: async () => (await import('./append.ts')).append,
-  read: async () => (await import('./read.ts')).read,
-  streams: async () => (await import('./streams.ts')).streams,
-  timers: async () => (await import('./timers.ts')).timers,
-  groups: async () => (await import('./groups.ts')).groups,
-  group: async () => (await import('./group.ts')).group,
-  status: async () => (await import('./status.ts')).status,
-  incidents: async () => (await import('./incidents.ts')).incidents,
-  voters: async () => (await import('./voters.ts')).voters,
-  trim: async () => (await import('./trim.ts')).trim,
-  keep: async () => (await import('./keep.ts')).keep,
-  upgrade: async () => (await import('./upgrade.ts')).upgrade,
-  backup: async () => (await import('./backup.ts')).backup,
-  restore: async () => (await import('./restore.ts')).restore,
-  archive: async () => (await import('./archive.ts')).archive,
-  bench: async () => (await import('./bench.ts')).bench,
+  start: async () => (await import('./local/start.ts')).start,
+  node: async () => (await import('./local/node.ts')).node,
+  rescue: async () => (await import('./local/rescue.ts')).rescue,
+  token: async () => (await import('./local/token.ts')).token,
+  append: async () => (await import('./append/append.ts')).append,
+  read: async () => (await import('./read/read.ts')).read,
+  streams: async () => (await import('./streams/streams.ts')).streams,
+  timers: async () => (await import('./streams/timers.ts')).timers,
+  groups: async () => (await import('./groups/groups.ts')).groups,
+  group: async () => (await import('./groups/group.ts')).group,
+  status: async () => (await import('./cluster/status.ts')).status,
+  incidents: async () => (await import('./cluster/incidents.ts')).incidents,
+  voters: async () => (await import('./cluster/voters.ts')).voters,
+  trim: async () => (await import('./cluster/trim.ts')).trim,
+  keep: async () => (await import('./cluster/keep.ts')).keep,
+  upgrade: async () => (await import('./cluster/upgrade.ts')).upgrade,
+  backup: async () => (await import('./backup/backup.ts')).backup,
+  restore: async () => (await import('./backup/restore.ts')).restore,
+  archive: async () => (await import('./archive/archive.ts')).archive,
+  bench: async () => (await import('./cluster/bench.ts')).bench,
 };
 
 export type Asked =

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Arguments, parse } from '../../scripts/arguments.ts';
-import { targetOf } from '../../scripts/command/target.ts';
+import { targetOf } from '../../scripts/command/shared/target.ts';
 
 const accepted = { flags: ['json'], values: ['after', 'last', 'urls', 'timeout'], files: [0, 1] as const };
 const given = (line: string): Arguments => new Arguments(line === '' ? [] : line.split(' '), accepted);

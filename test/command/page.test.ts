@@ -1,13 +1,21 @@
 /** Checks that docs/command.md lists every command and every exit code. */
 import { readFileSync } from 'node:fs';
+import { PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Command } from '../../scripts/command/command.ts';
-import { exitCodes } from '../../scripts/command/exitError.ts';
+import { runCommand } from '../../scripts/command/main.ts';
+import { exitCodes } from '../../scripts/command/shared/exitError.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../../docs/command.md', import.meta.url)), 'utf8');
 const firstCells = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, cell = '']) => cell);
+
+async function printedHelp(word: string): Promise<string> {
+  const stream = new PassThrough();
+  const catchInterrupt = (): AbortSignal => new AbortController().signal;
+  await runCommand([word, '--help'], { env: {}, stdin: stream, stdout: stream, stderr: stream, catchInterrupt });
+  return `${stream.read()}`;
+}
 
 const Page = suite('docs/command.md');
 
@@ -36,10 +44,7 @@ Page('lists the commands, and shows only options that exist', async () => {
     'bench',
   ]);
   const helpOf = new Map<string, string>();
-  for (const word of words) {
-    const module = (await import(`../../scripts/command/${word}.js`)) as Readonly<Record<string, Command>>;
-    helpOf.set(word, module[word]?.help ?? '');
-  }
+  for (const word of words) helpOf.set(word, await printedHelp(word));
   const shown = [...page.matchAll(/^.*?\bdistributed-log ([a-z]+)([^\n|`]*)/gm)];
   assert.ok(shown.length > 5);
   for (const [line, word = '', rest = ''] of shown) {

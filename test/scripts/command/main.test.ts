@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { calledAs } from '../../../scripts/command/called.ts';
 import { type Asked, askedBy } from '../../../scripts/command/main.ts';
+import { calledAs } from '../../../scripts/command/shared/called.ts';
 import { waitsForUs } from '../../../scripts/command/shellBetween.ts';
 
 const Words = suite('command dispatch');

@@ -1,0 +1,200 @@
+/**
+ * The format of `FILE.streams`, the part of a backup that holds named streams. Each line is a JSON object:
+ *
+ *   {"log_id":"…","up_to":"<offset>"}                                           the header
+ *   {"stream":"chat/7","content_type":"application/json","keep":false,"closed":false}
+ *   {"offset":"<offset>","value":{"text":"hello"}}                              a message of the stream above
+ *   {"timer":"idle","at":"2030-01-31T09:00:00.000Z","value":"bye"}              its timers, the next to fire first
+ *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
+ *
+ * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
+ * whose oldest messages were truncated has `"truncated":true`.
+ */
+import { nameError } from '../../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../../client/connection/failure.ts';
+import type { ListedStream } from '../../../client/node.ts';
+import { timersIn } from '../../../http/request/timers.ts';
+import { isJson } from '../../../http/streams/values.ts';
+import { linesOf, type Reading } from '../shared/inputs.ts';
+import { InputFault, type Line } from '../shared/lines.ts';
+import { storedIn } from '../shared/storedLines.ts';
+import type { RawMessage, SavedTimer, StreamSettings } from '../shared/streamCalls.ts';
+import type { NameSet } from './nameSet.ts';
+
+export const streamsPathOf = (path: string): string => `${path}.streams`;
+
+export interface Header {
+  readonly log_id: string | null;
+  readonly up_to: string;
+  /** The `next_id` of the log's most recent rescue. */
+  readonly rescue?: number | undefined;
+  /** No majority confirmed `up_to`. */
+  readonly stale?: true;
+  /** The names of the log's consumer groups. They are not saved, and a restore says so. */
+  readonly groups?: readonly string[];
+}
+export interface Totals {
+  readonly streams: number;
+  readonly messages: number;
+  readonly timers?: number | undefined;
+}
+
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+export const wordsOfTotals = ({ streams, messages, timers }: Totals): string =>
+  `${counted(streams, 'stream')} with ${counted(messages, 'message')}${timers ? ` and ${counted(timers, 'timer')}` : ''}`;
+
+export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
+  `A backup does not hold consumer groups or their positions. After a restore, create these again: ${names.join(', ')}\n` +
+  'They will get every message again, unless you create them with --from now.\n';
+
+export const jsonLine = (fields: Header | StreamSettings | Totals): string => `${JSON.stringify(fields)}\n`;
+
+/** Leaves out the fields of a listing that a restore does not keep. */
+export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {
+  const { stream, content_type, keep, closed, ttl_seconds, expires_at } = row;
+  const truncated = row.truncated || row.truncated_to ? true : undefined;
+  return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated };
+}
+
+export function messageLines({ content_type }: StreamSettings, messages: readonly RawMessage[]): string {
+  const hasJson = isJson(content_type);
+  const contentOf = (value: Buffer): string =>
+    hasJson && !value.includes('\n') && !value.includes('\r')
+      ? `"value":${value}`
+      : `"base64":"${value.toString('base64')}"`;
+  return messages.map(({ offset, value }) => `{"offset":"${offset}",${contentOf(value)}}\n`).join('');
+}
+
+export const timerLines = (timers: readonly SavedTimer[]): string =>
+  timers.map(({ timer, at, value }) => `${JSON.stringify({ timer, at }).slice(0, -1)},"value":${value}}\n`).join('');
+
+/** The `timers` of an append. */
+export const timersJson = (timers: readonly SavedTimer[]): string =>
+  `{${timers.map(({ timer, at, value }) => `${JSON.stringify(timer)}:{"at":${JSON.stringify(at)},"value":${value}}`)}}`;
+
+/** Returns undefined if the file does not begin like a backup of streams. */
+export async function headerOf(path: string, reading: Reading): Promise<Header | undefined> {
+  for await (const [line] of linesOf(path, reading)) {
+    if (line === undefined) continue;
+    const header: Partial<Header> = objectIn(line.text);
+    return typeof header.up_to === 'string' ? (header as Header) : undefined;
+  }
+  return undefined;
+}
+
+/** Messages of one stream that fit into one write. Every stream has at least one piece, which may be empty. */
+export interface StreamPiece {
+  readonly settings: StreamSettings;
+  readonly values: readonly Buffer[];
+  readonly isLast: boolean;
+  /** The last piece has the stream's timers. */
+  readonly timers: readonly SavedTimer[];
+}
+
+/** These keep a write below a node's limits for messages, bytes and JSON values. A larger message is a piece of its own. */
+export const pieceMessages = 5_000;
+export const pieceBytes = 512 * 1024;
+
+/** Reads and checks the file. Throws an `InputFault` if it is damaged, which may only show at its end. It fills `names`. */
+export async function* piecesIn(path: string, reading: Reading, names?: NameSet): AsyncGenerator<StreamPiece> {
+  const parser = new StreamsParser(path, names);
+  let settings: StreamSettings | undefined;
+  let values: Buffer[] = [];
+  let timers: SavedTimer[] = [];
+  let bytes = 0;
+  function* endPiece(isLast: boolean): Generator<StreamPiece> {
+    if (settings) yield { settings, values, isLast, timers: isLast ? timers : [] };
+    if (isLast) timers = [];
+    [values, bytes] = [[], 0];
+  }
+  for await (const lines of linesOf(path, reading)) {
+    for (const entry of lines.flatMap((line) => parser.parse(line) ?? [])) {
+      if ('stream' in entry) {
+        yield* endPiece(true);
+        settings = entry;
+        continue;
+      }
+      if ('timer' in entry) {
+        timers.push(entry);
+        continue;
+      }
+      const { value } = entry;
+      if (values.length === pieceMessages || (bytes > 0 && bytes + value.length > pieceBytes)) yield* endPiece(false);
+      values.push(value);
+      bytes += value.length;
+    }
+  }
+  parser.end();
+  yield* endPiece(true);
+}
+
+class StreamsParser {
+  readonly #path: string;
+  readonly #names: NameSet | undefined;
+  #streams = 0;
+  #lineNumber = 0;
+  #messages = 0;
+  #timers = 0;
+  #lastOffset = '';
+  #isComplete = false;
+
+  constructor(path: string, names: NameSet | undefined) {
+    this.#path = path;
+    this.#names = names;
+  }
+
+  /** Returns undefined for the header, the trailer and a blank line. */
+  parse({ number, text }: Line): StreamSettings | RawMessage | SavedTimer | undefined {
+    this.#lineNumber = number;
+    if (number === 1 || text.trim() === '') return undefined;
+    if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
+    const fields: Partial<StreamSettings & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
+    if (isSettings(fields)) {
+      if (this.#names?.add(fields.stream) === false) throw this.#fault('this stream is in the file twice');
+      this.#streams++;
+      this.#lastOffset = '';
+      return settingsOf(fields);
+    }
+    if (fields.streams !== undefined) {
+      const found = { streams: this.#streams, messages: this.#messages, timers: this.#timers };
+      if (
+        fields.streams !== found.streams ||
+        fields.messages !== found.messages ||
+        (fields.timers ?? 0) !== found.timers
+      )
+        throw this.#fault(`the totals do not match the file, which has ${wordsOfTotals(found)}`);
+      this.#isComplete = true;
+      return undefined;
+    }
+    const { offset, timer, at } = fields;
+    if (typeof timer === 'string' && typeof at === 'string' && this.#streams > 0) {
+      const saved = { timer, at, value: `${storedIn(text.trim()) ?? ''}` };
+      const checked = saved.value ? timersIn(timersJson([saved])) : 'a timer needs a value';
+      if (typeof checked === 'string') throw this.#fault(checked);
+      this.#timers++;
+      return saved;
+    }
+    const value = this.#streams > 0 && typeof offset === 'string' ? storedIn(text.trim()) : undefined;
+    if (typeof offset !== 'string' || !value?.length)
+      throw this.#fault('this is neither a stream nor a message of one');
+    if (offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');
+    this.#messages++;
+    this.#lastOffset = offset;
+    return { offset, value: Buffer.from(value) };
+  }
+
+  end(): void {
+    if (!this.#isComplete) throw this.#fault('the file is cut off: its last line must have the totals');
+  }
+
+  #fault(why: string): InputFault {
+    return new InputFault(this.#path, this.#lineNumber, why);
+  }
+}
+
+const isSettings = (fields: Partial<StreamSettings>): fields is StreamSettings =>
+  typeof fields.stream === 'string' &&
+  nameError(fields.stream) === null &&
+  typeof fields.content_type === 'string' &&
+  typeof fields.keep === 'boolean' &&
+  typeof fields.closed === 'boolean';

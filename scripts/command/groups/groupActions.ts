@@ -1,0 +1,43 @@
+/** The part of `distributed-log group NAME` that pauses and resumes, ends a back-off, and replays or discards dead letters. */
+import { nameError } from '../../../actors/protocol/streams/limits.ts';
+import { parseOffset } from '../../../http/request/offsets.ts';
+import type { Arguments } from '../../arguments.ts';
+import { counted } from '../backup/streamsFile.ts';
+import { called } from '../shared/called.ts';
+import type { CommandContext } from '../shared/clientCommand.ts';
+import { ExitError } from '../shared/exitError.ts';
+
+export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;
+type Action = (typeof actions)[number];
+
+export function planAction(name: string, action: Action, given: Arguments): (context: CommandContext) => Promise<void> {
+  const stream = given.text('stream');
+  const fault = stream === undefined ? null : nameError(stream);
+  if (fault !== null) given.faults.push(`--stream: ${fault}`);
+  const isOffset = { test: (text: string) => parseOffset(text) !== undefined };
+  const letter = given.matching('letter', 'a letter, as groups NAME --dead prints it', isOffset);
+  const choice = { ...(stream !== undefined && { stream }), ...(letter !== undefined && { letter }) };
+  if (action === 'retry' && stream === undefined) given.faults.push('--retry: needs --stream');
+  if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
+
+  return async ({ log, signal, report }) => {
+    const [group, options] = [log.group(name), { ...choice, signal }];
+    const say = (json: object, words: string) => report({ group: name, ...choice, ...json }, words);
+    if (action === 'retry') {
+      await group.retry({ ...options, stream: stream as string });
+      return say({ backing_off: false }, `${stream} does not back off any more.`);
+    }
+    if (action === 'pause' || action === 'resume') {
+      await group[action](options);
+      const what = stream === undefined ? `The group ${name}` : `In the group ${name}, ${stream}`;
+      return say({ paused: action === 'pause' }, `${what} is ${action}d.`);
+    }
+    const letters = await group[action](options);
+    if (letters === 0 && letter !== undefined)
+      throw new ExitError(
+        'failed',
+        `${letter} is not a dead letter that can be ${action}ed. See: ${called} groups ${name} --dead`,
+      );
+    return say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
+  };
+}

@@ -1,0 +1,98 @@
+/**
+ * `distributed-log streams --erase NAME`: deletes a stream and the copies of its data, and says when the bytes will be gone.
+ *
+ * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
+ */
+import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { formatOfTimers, nameError } from '../../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../../client/connection/failure.ts';
+import { tooOld } from '../../../client/streams/calls.ts';
+import { readStream } from '../../../client/streams/reader.ts';
+import type { ClusterView } from '../../../http/cluster/clusterView.ts';
+import { quoted } from '../../cluster/shell.ts';
+import { counted } from '../backup/streamsFile.ts';
+import { called } from '../shared/called.ts';
+import type { CommandContext } from '../shared/clientCommand.ts';
+import { clusterNow } from '../shared/clusterCalls.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { ageIn, secondsInDay } from '../shared/limits.ts';
+import type { Stored } from '../shared/storedLines.ts';
+import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+
+export async function erase(stream: string, context: CommandContext): Promise<void> {
+  const { view } = await clusterNow(context);
+  if (view.format.agreed < formatOfTimers) return withUpgradeHint(Promise.reject(tooOld()), 'erasure');
+  const again = `${called} streams --erase ${quoted(stream)}`;
+  // A stream with a very long name cannot have a snapshot.
+  const names = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);
+  const { deleted, letters, obstacles } = await orUnsure(removeAll(names, context), again, context);
+  const words = [
+    deleted.length > 0 ? `Deleted ${deleted.join(' and ')}.` : `There is no stream ${stream}.`,
+    `Discarded ${counted(letters, 'dead letter')}.`,
+    ...(obstacles.length > 0 ? [] : wordsOfDeadline(view)),
+  ];
+  const deadline = obstacles.length > 0 ? { disks: null, archive: view.archive && null } : secondsUntilGone(view);
+  const json = { stream, deleted, letters, disks_seconds: deadline.disks, archive_seconds: deadline.archive };
+  await context.report(json, words.join('\n'));
+  if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
+}
+
+async function removeAll(names: readonly string[], context: CommandContext) {
+  const calls = new StreamCalls(context, { touches: false });
+  const { log, signal } = context;
+  const [deleted, obstacles]: [string[], string[]] = [[], []];
+  for (const name of names) {
+    if ((await stateOf(name, calls, signal)) === 'exists' && (await calls.delete(name))) deleted.push(name);
+    if ((await stateOf(name, calls, signal)) === 'held')
+      obstacles.push(
+        `Forks still hold the messages of ${name}. Delete the streams that are listed as "fork of ${name}".`,
+      );
+  }
+  // The streams are gone, so no further letters can come from them.
+  let letters = 0;
+  const groups = await calls.listGroups();
+  for (const { group } of groups.filter(({ dead }) => dead > 0))
+    for (const stream of names) letters += await log.group(group).discard({ stream, signal });
+  const handled = new Set(groups.map(({ group }) => deadLettersOf(group)));
+  for await (const rows of calls.list({ prefix: deadLettersOf('') }))
+    for (const { stream } of rows)
+      if (!handled.has(stream) && (await hasLetters(stream, names, calls, signal)))
+        obstacles.push(
+          `${stream} still has dead letters of ${names[0]}, because its group is deleted or hidden from this token. Delete that stream, or create the group again.`,
+        );
+  return { deleted, letters, obstacles };
+}
+
+/** A deleted stream is `held` for as long as forks need its messages. */
+async function stateOf(name: string, { source }: StreamCalls, signal: AbortSignal) {
+  try {
+    for await (const _ of readStream(source, name, { after: 'now', signal }, false)) break;
+    return 'exists';
+  } catch (error) {
+    if (!isMissing(error)) throw error;
+    return hasCode(error, 'STREAM_GONE') ? 'held' : 'missing';
+  }
+}
+
+async function hasLetters(dead: string, names: readonly string[], { source }: StreamCalls, signal: AbortSignal) {
+  for await (const { value } of readStream<Stored>(source, dead, { after: 'first', signal }, false))
+    if (typeof value === 'string' && names.includes(objectIn(value).stream)) return true;
+  return false;
+}
+
+/** Null stands for never. The archive's limit counts from the time at which the data has left the disks (R78). */
+function secondsUntilGone({ keep, archive }: ClusterView) {
+  const disks = keep.seconds > 0 ? keep.seconds + secondsInDay : null;
+  return { disks, archive: archive && (disks !== null && archive.seconds > 0 ? disks + archive.seconds : null) };
+}
+
+function wordsOfDeadline(view: ClusterView): string[] {
+  const { disks, archive } = secondsUntilGone(view);
+  const never = (place: string, command: string): string =>
+    `The data may never leave ${place}, because no age limit is set. To set one: ${called} ${command} --days N`;
+  const within = (place: string, seconds: number): string =>
+    `The data will leave ${place} within ${ageIn({ seconds })}.`;
+  if (disks === null) return [never(view.archive ? 'the disks and the archive' : 'the disks', 'keep')];
+  const inArchive = archive ? within('the archive', archive) : never('the archive', 'archive keep');
+  return [within('the disks of all running nodes', disks), ...(view.archive ? [inArchive] : [])];
+}
