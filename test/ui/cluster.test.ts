@@ -1,4 +1,4 @@
-/** The Cluster page's calculations. The next step that it suggests is tested in test/command/electorate.test.ts. */
+/** The Cluster page's calculations. The next step that it suggests is tested in test/command/cluster/electorate.test.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { reasonFor, type Step } from '../../http/cluster/clusterSteps.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../http/request/offsets.ts';
-import { ArchivedNode } from '../../command/archivedNode.ts';
+import { ArchivedNode } from '../../command/archive/archivedNode.ts';
 import { advanceUntil } from '../../command/localNode.ts';
 import { asJson } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';

@@ -1,10 +1,10 @@
 /** `status`, /health and the metrics near the limits on streams and timers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readConfig } from '../../scripts/node/config.ts';
-import { hasMetrics } from '../http/jobCalls.ts';
-import { withLocalNode } from './localNode.ts';
-import { run } from './running.ts';
+import { readConfig } from '../../../scripts/node/config.ts';
+import { hasMetrics } from '../../http/jobCalls.ts';
+import { withLocalNode } from '../localNode.ts';
+import { run } from '../running.ts';
 
 const Limits = suite('the limits on streams and timers');
 

@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { untilTrue } from '../support/waiting.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { run } from '../running.ts';
 import { ArchivedNode } from './archivedNode.ts';
-import { run } from './running.ts';
 
 const Commands = suite('commands with an archive');
 

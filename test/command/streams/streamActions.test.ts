@@ -2,12 +2,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { connect, PermanentFailure } from '../../client/node.ts';
-import { NameSet } from '../../scripts/command/backup/nameSet.ts';
-import { until } from '../support/waiting.ts';
-import { behindProxy } from './proxy.ts';
-import { run } from './running.ts';
-import { asUser, json, runWith, type User, userSuite } from './user.ts';
+import { connect, PermanentFailure } from '../../../client/node.ts';
+import { NameSet } from '../../../scripts/command/backup/nameSet.ts';
+import { until } from '../../support/waiting.ts';
+import { behindProxy } from '../proxy.ts';
+import { run } from '../running.ts';
+import { asUser, json, runWith, type User, userSuite } from '../user.ts';
 
 const Actions = userSuite('commands that change and delete streams');
 

@@ -2,12 +2,12 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { pathOf } from '../../client/streams/calls.ts';
-import { offsetText } from '../../http/request/offsets.ts';
-import { largeSegments } from './localNode.ts';
-import { behindProxy } from './proxy.ts';
-import { run } from './running.ts';
-import { asUser, json, runWith, type User, userSuite } from './user.ts';
+import { pathOf } from '../../../client/streams/calls.ts';
+import { offsetText } from '../../../http/request/offsets.ts';
+import { largeSegments } from '../localNode.ts';
+import { behindProxy } from '../proxy.ts';
+import { run } from '../running.ts';
+import { asUser, json, runWith, type User, userSuite } from '../user.ts';
 
 const Streams = userSuite('backup and restore of named streams');
 

@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../http/request/offsets.ts';
-import { redirecting, withServer } from '../support/loopbackServer.ts';
-import { Call, run } from './running.ts';
-import { json, runWith, userSuite } from './user.ts';
+import { offsetText } from '../../../http/request/offsets.ts';
+import { redirecting, withServer } from '../../support/loopbackServer.ts';
+import { Call, run } from '../running.ts';
+import { json, runWith, userSuite } from '../user.ts';
 
 const Streams = userSuite('commands for named streams');
 
@@ -162,7 +162,7 @@ Streams('backup shows one moment of an application that deletes streams all the 
 });
 
 Streams('restore brings back all of a backup that the command of 0.8.0 wrote', async (user) => {
-  const saved = readFileSync(new URL('../../../test/command/backup-0.8.0.streams', import.meta.url), 'utf8');
+  const saved = readFileSync(new URL('../../../../test/command/backup/backup-0.8.0.streams', import.meta.url), 'utf8');
   user.file('old.streams', saved);
   await user.succeeds(['restore', user.file('old', '')]);
   await user.succeeds(['backup', join(user.folder, 'new')]);

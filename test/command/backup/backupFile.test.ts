@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Message } from '../../client/types.ts';
-import { BackupFile } from '../../scripts/command/backup/backupFile.ts';
-import { lineOf } from '../../scripts/command/backup/record.ts';
+import type { Message } from '../../../client/types.ts';
+import { BackupFile } from '../../../scripts/command/backup/backupFile.ts';
+import { lineOf } from '../../../scripts/command/backup/record.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'dlog-backup-'));
 const path = join(folder, 'log.ndjson');

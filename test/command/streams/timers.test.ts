@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../http/request/offsets.ts';
-import { asUser, json, type User, userSuite } from './user.ts';
+import { offsetText } from '../../../http/request/offsets.ts';
+import { asUser, json, type User, userSuite } from '../user.ts';
 
 const Timers = userSuite('commands for timers');
 

@@ -1,9 +1,9 @@
 /** `status` and /health while a kept stream holds up retention. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
-import { advanceUntil, largeSegments, withLocalNode } from './localNode.ts';
-import { run } from './running.ts';
+import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
+import { advanceUntil, largeSegments, withLocalNode } from '../localNode.ts';
+import { run } from '../running.ts';
 
 const Blocked = suite('a kept stream that holds up retention');
 const owner = 'the-token-of-the-owner-of-this-log';

@@ -7,8 +7,8 @@
 import { existsSync, statSync, truncateSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
+import { seeds } from '../../support/seeds.ts';
 import { type BackupWorld, inBackupWorld } from './backupWorld.ts';
 
 const stepCount = 30;

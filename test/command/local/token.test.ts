@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Access } from '../../http/auth/access.ts';
-import { tokensIn } from '../../http/auth/tokenFile.ts';
-import { type Ran, run } from './running.ts';
+import { Access } from '../../../http/auth/access.ts';
+import { tokensIn } from '../../../http/auth/tokenFile.ts';
+import { type Ran, run } from '../running.ts';
 
 const Token = suite('distributed-log token');
 const make = (...words: readonly string[]): Promise<Ran> => run(['http://nowhere'], ['token', ...words]);

@@ -1,9 +1,9 @@
 /** Backups of logs that are trimmed, rescued or replaced. backupProperty.slow.test.ts mixes these cases at random. */
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
+import { withLocalNode } from '../localNode.ts';
+import { run } from '../running.ts';
 import { backupSuite } from './backupWorld.ts';
-import { withLocalNode } from './localNode.ts';
-import { run } from './running.ts';
 
 const Backup = backupSuite('backup');
 

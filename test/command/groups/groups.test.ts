@@ -1,14 +1,14 @@
 /** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { GroupStatus } from '../../client/node.ts';
-import type { Lease } from '../../client/workers/groupCalls.ts';
-import { slow } from '../support/seeds.ts';
-import { pause, untilTrue } from '../support/waiting.ts';
-import { advanceUntil } from './localNode.ts';
-import { behindProxy } from './proxy.ts';
-import { Call, run } from './running.ts';
-import { type User, userSuite } from './user.ts';
+import type { GroupStatus } from '../../../client/node.ts';
+import type { Lease } from '../../../client/workers/groupCalls.ts';
+import { slow } from '../../support/seeds.ts';
+import { pause, untilTrue } from '../../support/waiting.ts';
+import { advanceUntil } from '../localNode.ts';
+import { behindProxy } from '../proxy.ts';
+import { Call, run } from '../running.ts';
+import { type User, userSuite } from '../user.ts';
 
 const Groups = userSuite('commands for consumer groups');
 

@@ -1,10 +1,10 @@
 /** Runs the admin commands against a node whose cluster view the test controls. */
 import * as assert from 'uvu/assert';
-import type { ClusterNode } from '../../actors/status.ts';
-import type { FaultyFacade } from '../support/faultyFacade.ts';
-import { httpSuite } from '../support/httpWorld.ts';
-import { untilTrue } from '../support/waiting.ts';
-import { Call, run } from './running.ts';
+import type { ClusterNode } from '../../../actors/status.ts';
+import type { FaultyFacade } from '../../support/faultyFacade.ts';
+import { httpSuite } from '../../support/httpWorld.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { Call, run } from '../running.ts';
 
 const member = (id: number, more: Partial<ClusterNode> = {}): ClusterNode => ({
   id,
