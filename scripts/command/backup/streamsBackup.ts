@@ -17,6 +17,7 @@ import type { ListedStream } from '../../../client/node.ts';
 import { offsetText } from '../../../http/request/offsets.ts';
 import { syncNames } from '../../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError, linesOf } from '../shared/inputs.ts';
 import { firstIn } from '../shared/missing.ts';
@@ -34,7 +35,6 @@ import type { BackupJob } from './jobs.ts';
 import { RecentMessages } from './recentMessages.ts';
 import { ScratchFile } from './scratchFile.ts';
 import {
-  counted,
   type Header,
   headerOf,
   jsonLine,

@@ -15,6 +15,7 @@ import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
 import { timersIn } from '../../../http/request/timers.ts';
 import { isJson } from '../../../http/streams/values.ts';
+import { counted } from '../shared/counted.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault, type Line } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
@@ -39,7 +40,6 @@ export interface Totals {
   readonly timers?: number | undefined;
 }
 
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 export const wordsOfTotals = ({ streams, messages, timers }: Totals): string =>
   `${counted(streams, 'stream')} with ${counted(messages, 'message')}${timers ? ` and ${counted(timers, 'timer')}` : ''}`;
 

@@ -21,6 +21,7 @@ import { pathOf } from '../../../client/streams/calls.ts';
 import { offsetText } from '../../../http/request/offsets.ts';
 import { isJson } from '../../../http/streams/values.ts';
 import { resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe } from '../shared/inputs.ts';
 import {
@@ -35,7 +36,6 @@ import {
 import type { RestoreJob } from './jobs.ts';
 import { NameSet } from './nameSet.ts';
 import {
-  counted,
   headerOf,
   jsonLine,
   pieceBytes,

@@ -2,9 +2,9 @@
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { parseOffset } from '../../../http/request/offsets.ts';
 import type { Arguments } from '../../arguments.ts';
-import { counted } from '../backup/streamsFile.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 
 export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;

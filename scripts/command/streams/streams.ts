@@ -2,9 +2,9 @@
 import { covers } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfStreams } from '../../../actors/protocol/streams/limits.ts';
 import { type ListedStream, LogError } from '../../../client/node.ts';
-import { counted } from '../backup/streamsFile.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
