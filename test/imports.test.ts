@@ -192,7 +192,7 @@ function sourcesIn(folder: string): string[] {
     return /\.(?:tsx?|mjs|js)$/.test(entry.name) ? [path] : [];
   });
 }
-const folders = ['actors', 'transport', 'storage', 'http', 'client', 'ui', 'scripts'];
+const folders = ['actors', 'transport', 'storage', 'http', 'client', 'ui', 'scripts', 'testing', 'tools'];
 const sources = folders.flatMap(sourcesIn).map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }));
 
 const Arrows = suite('imports');

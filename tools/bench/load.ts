@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { endChild, tracked } from './children.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import type { Percentiles } from './histogram.ts';
-import type { DeliveryJob, LoadCommand, LoadReply } from './loadProcess.ts';
+import type { DeliveryJob, LoadCommand, LoadReply } from './loadMessages.ts';
 import type { Endpoint } from './systems.ts';
 
 const script = fileURLToPath(new URL('./loadProcess.js', import.meta.url));

@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process';
 import type { SampleStore } from './book.ts';
 import type { BenchOptions } from './commandLine.ts';
-import type { Contest, Side } from './comparison/compare.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import type { Load, Running, System, WritePath } from './systems.ts';
@@ -23,7 +22,7 @@ export interface Stage extends Bench {
   readonly running: Running;
 }
 export type Run = (stage: Stage) => Promise<void>;
-interface Described {
+export interface Described {
   readonly name: string;
   readonly words: string;
   /** A long scenario runs only if it is selected by name. */
@@ -36,11 +35,6 @@ export type Scenario = Described & {
   /** Default: those of `--systems`. */
   readonly systems?: readonly System[];
 } & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
-/** Measures several systems side by side. */
-export interface Comparison extends Described {
-  sides(wanted: BenchOptions): readonly Side[];
-  contests(wanted: BenchOptions): readonly Contest[];
-}
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

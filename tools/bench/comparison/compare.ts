@@ -12,8 +12,19 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { median, type Row } from '../book.ts';
+import type { BenchOptions } from '../commandLine.ts';
 import { LoadProcess } from '../load.ts';
-import { type Bench, inTurns, pause, perSecond, settleDisk, settleMs, textBytes, warmUpLoad } from '../stage.ts';
+import {
+  type Bench,
+  type Described,
+  inTurns,
+  pause,
+  perSecond,
+  settleDisk,
+  settleMs,
+  textBytes,
+  warmUpLoad,
+} from '../stage.ts';
 import type { Endpoint, Load, Running, System } from '../systems.ts';
 import { figureWords } from '../table.ts';
 
@@ -45,6 +56,12 @@ export interface Cluster extends Side {
 export interface Contest {
   readonly words: string;
   run(bench: Bench, clusters: readonly Cluster[]): Promise<void>;
+}
+
+/** Measures several systems side by side. */
+export interface Comparison extends Described {
+  sides(wanted: BenchOptions): readonly Side[];
+  contests(wanted: BenchOptions): readonly Contest[];
 }
 
 /** A cluster with the load that it gets in one row. */

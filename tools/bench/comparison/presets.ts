@@ -6,10 +6,10 @@ import { ours, startOurs } from '../ours.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { systemOf } from '../registry.ts';
 import { billing, placing } from '../shop/contests.ts';
-import { type Comparison, textBytes, words } from '../stage.ts';
+import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
-import type { Side } from './compare.ts';
+import type { Comparison, Side } from './compare.ts';
 import {
   alike,
   atFollower,
