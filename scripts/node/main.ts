@@ -1,5 +1,5 @@
 /**
- * The node's process: configuration, logging, signals and exit codes. `serve.ts` assembles the node itself.
+ * The node's process: configuration, logging, signals and exit codes. `startNode.ts` assembles the node itself.
  *
  * The JSON log goes to stdout. Startup failures are also explained on stderr.
  *
@@ -18,7 +18,7 @@ import { letHeapGrow } from './engine.ts';
 import { createLogger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
-import { type Serving, StartFault, serve } from './serve.ts';
+import { type Serving, StartFault, startNode } from './startNode.ts';
 import { textIn } from './textFile.ts';
 
 /** The deadline for leadership transfer, pending writes and responses together. A stuck disk must not block a shutdown. */
@@ -119,7 +119,7 @@ async function main(): Promise<void> {
   const portWarning = blockedPortWarning(config.port);
   if (portWarning !== undefined) logger.write('warn', 'port_blocked', portWarning);
   try {
-    serving = await serve(config, logger, {
+    serving = await startNode(config, logger, {
       made: (made) => {
         facade = made;
       },
