@@ -5,13 +5,17 @@
  * has changed. Then it loads the requested script into this same process, so signals, the exit code and IPC need no forwarding.
  * It is plain JavaScript and uses only built-in modules, because nothing else exists yet.
  *
- * npm forwards a signal only to its shell. If node has not replaced that shell, the shell dies on SIGTERM and leaves the cluster
- * running. So package.json uses `exec node`, in a form that each of three shells reads in its own way:
+ * npm forwards a signal only to the shell that runs the script. bash replaces itself with node, but dash, which is `sh` on Debian and
+ * Ubuntu, stays in between and dies of SIGTERM. `stopWithParent` notices that, so no process is left behind.
+ *
+ * That is not enough for the servers (`start`, `node` and `wan`). npm would exit before they have stopped and report a failure,
+ * and a container or a service manager would then kill them. They need `exec node`, but neither Yarn's own shell nor cmd.exe has
+ * `exec`. So these three scripts use a form that each shell reads in its own way (test/package/signals.slow.test.ts):
  *
  *   prompt= ${OPTIND:+exec} env sh=\& node scripts/bootstrap.mjs …
  *
- * Unix shells define OPTIND, so they run `exec env … node`. Yarn's own shell has neither OPTIND nor `exec`, and runs `env … node`.
- * For cmd.exe on Windows, everything before `&` sets a prompt that it never shows.
+ * Unix shells define OPTIND, so they run `exec env … node`. Yarn's shell does not, and runs `env … node`. For cmd.exe on Windows,
+ * everything before `&` sets a prompt that it never shows.
  *
  * - If several processes start at once, one installs and builds. The others wait for it, and then find nothing to do.
  * - A stamp file is written only after the work that it records has finished.
@@ -32,6 +36,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { Worker } from 'node:worker_threads';
 import { checkNode } from './nodeVersion.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -276,15 +281,25 @@ async function prepare() {
   });
 }
 
-/** Yarn 2 and later die of SIGTERM without passing it on, so we take their death for that signal. */
-function stopWithYarn() {
-  const yarn = process.ppid;
-  if (!/^yarn\/(?!1\.)/.test(process.env.npm_config_user_agent ?? '')) return;
-  const timer = setInterval(() => {
-    if (process.ppid === yarn) return;
-    clearInterval(timer);
-    process.kill(process.pid, 'SIGTERM');
-  }, 200).unref();
+/**
+ * Sends this process a SIGTERM when its parent dies, if that is the shell of our npm script, or Yarn 2 or later. Both wait for
+ * us, and can die of SIGTERM without passing it on. Any other parent may have left us running on purpose.
+ *
+ * The check has a thread of its own, because the model checker and the simulator keep the main one busy for minutes.
+ */
+function stopWithParent(script) {
+  const isUnderShell = process.env.npm_lifecycle_script === `node scripts/bootstrap.mjs ${script}`;
+  const isUnderYarn = /^yarn\/(?!1\.)/.test(process.env.npm_config_user_agent ?? '');
+  // On Windows, a process keeps the id of a parent that has died.
+  if (process.platform === 'win32' || !(isUnderShell || isUnderYarn)) return;
+  const watch = `
+    const timer = setInterval(() => {
+      if (process.ppid === ${process.ppid}) return;
+      clearInterval(timer);
+      process.kill(process.pid, 'SIGTERM');
+    }, 200);`;
+  // By default, a worker's output is piped into ours, which would add listeners to the script's streams.
+  new Worker(watch, { eval: true, stdout: true, stderr: true }).unref();
 }
 
 const [wanted, ...args] = process.argv.slice(2);
@@ -292,7 +307,7 @@ if (wanted !== 'build' && scripts[wanted] === undefined) {
   fail(`usage: node scripts/bootstrap.mjs build|${Object.keys(scripts).join('|')} [argument …]`);
 }
 checkNode();
-stopWithYarn();
+stopWithParent(wanted);
 await prepare();
 if (wanted !== 'build') {
   const script = join(root, 'dist', scripts[wanted]);

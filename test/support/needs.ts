@@ -27,6 +27,7 @@ export const packages = {
   promtool: 'prometheus',
   shellcheck: 'shellcheck',
   script: 'bsdutils',
+  dash: 'dash',
   nginx: 'nginx',
   // The module depends on syslog-ng-core, which has the command.
   'syslog-ng': 'syslog-ng-mod-http',
