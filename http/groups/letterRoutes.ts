@@ -8,7 +8,7 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { oneLine } from '../request/json.ts';
 import { offsetText, parseOffset } from '../request/offsets.ts';
-import { defaultTimeoutMs, integerOf, parametersOf } from '../request/query.ts';
+import { booleanOf, defaultTimeoutMs, integerOf, parametersOf } from '../request/query.ts';
 import { callOf } from '../request/writes.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { pieceBytes, readWith } from '../streams/reader.ts';
@@ -18,6 +18,7 @@ import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
 import { type Letter, OpenLetters, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
+const listParameters = ['stream', 'contains', 'replaying', 'after', 'limit', 'consistency', 'timeout'];
 
 const streamsWithArchiveWait = ({ node }: WriteNeeds): StreamsFacade =>
   withArchiveWait(node.streams, archiveWaitFor(defaultTimeoutMs));
@@ -31,10 +32,12 @@ function lineOf({ message, members }: Letter): string {
 
 /** A page ends at `limit`, or at about a megabyte. Only an empty one means that there are no more. */
 export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['stream', 'contains', 'after', 'limit', 'consistency', 'timeout']);
+  const query = parametersOf(ctx.req.url ?? '', listParameters);
   if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: maxListedLetters, otherwise: maxListedLetters });
   if (limit instanceof HttpError) return refuse(ctx, limit);
+  const withReplaying = booleanOf(query, 'replaying', false);
+  if (withReplaying instanceof HttpError) return refuse(ctx, withReplaying);
   const after = query.has('after') ? parseOffset(query.get('after') ?? '') : 0;
   if (after === undefined) return refuse(ctx, invalid('after must be the "letter" of an earlier line'));
   const view = await viewFor(edge.node, ctx, query);
@@ -44,7 +47,8 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const denial = denialToLook(edge, ctx, group.row) ?? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]);
   if (denial) return refuse(ctx, denial);
   const streams = streamsWithArchiveWait(edge);
-  const open = new OpenLetters(streams, view, group, { stream: query.get('stream') ?? null, letter: null }, after);
+  const choice = { stream: query.get('stream') ?? null, letter: null, withReplaying };
+  const open = new OpenLetters(streams, view, group, choice, after);
   const text = query.get('contains')?.toLowerCase() ?? '';
   // Inside a JSON string, quotes and backslashes are escaped.
   const matches = (json: string): boolean => json.includes(text) || json.includes(JSON.stringify(text).slice(1, -1));

@@ -16,6 +16,8 @@ import { type Reading, StreamReader } from '../streams/reader.ts';
 export interface Choice {
   readonly stream: string | null;
   readonly letter: Lamport | null;
+  /** Includes the letters that wait for their replay, which are no longer open. */
+  readonly withReplaying?: boolean;
 }
 
 export interface Letter {
@@ -81,9 +83,10 @@ export class OpenLetters {
   *next(): Reading<readonly Letter[]> {
     const messages = this.#reader ? yield* this.#reader.reading() : [];
     if (messages instanceof HttpError) return messages;
-    const { stream } = this.#choice;
-    const open = messages.filter(({ count }) => this.#group.letters.isOpen(count)).map(letterOf);
-    return open.filter((letter) => stream === null || letter.stream === stream);
+    const { stream, withReplaying } = this.#choice;
+    const { letters } = this.#group;
+    const chosen = messages.filter(({ count }) => (withReplaying ? !letters.isFinished(count) : letters.isOpen(count)));
+    return chosen.map(letterOf).filter((letter) => stream === null || letter.stream === stream);
   }
 }
 

@@ -44,6 +44,7 @@ const listLetters: Operation = {
     groupParameter,
     query('stream', streamName, 'Return only the letters from this stream.'),
     query('contains', { type: 'string' }, 'Return only the letters whose stream, error or value contains this text.'),
+    query('replaying', { type: 'boolean' }, 'With `true`, also return the letters that wait for their replay.'),
     query('after', offsetOr(), 'Return only the letters after this one.'),
     lineLimit(maxListedLetters),
     ...readParameters,

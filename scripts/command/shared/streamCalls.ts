@@ -148,17 +148,20 @@ export class StreamCalls {
   async changeTimers(stream: string, timers: string): Promise<void> {
     await this.appendAll([`{"stream":${JSON.stringify(stream)},"timers":${timers}}`]);
   }
-  /** `line` is the letter's JSON as it was stored. */
-  async *deadLetters(group: string): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
+  /** `line` is the letter's JSON as it was stored. With `replaying`, the letters that wait for their replay are included. */
+  async *deadLetters(
+    group: string,
+    { replaying = false } = {},
+  ): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
     const options = { signal: this.#caller.signal, parse: (line: string) => ({ ...JSON.parse(line), line }) };
-    for (let query = ''; ; ) {
-      const path = `${groupPathOf(group)}/dead${query}`;
+    for (const query = new URLSearchParams(replaying ? { replaying: 'true' } : {}); ; ) {
+      const path = `${groupPathOf(group)}/dead?${query}`;
       const page = await this.#explained(
         askLines<DeadLetter<unknown> & { line: string }>(this.source, path, options, 'letter'),
       );
       if (page.length === 0) return;
       yield* page;
-      query = `?after=${page.at(-1)?.letter}`;
+      query.set('after', page.at(-1)?.letter ?? '');
     }
   }
   #lines<T>(path: string): Promise<T[]> {

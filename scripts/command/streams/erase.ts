@@ -3,9 +3,7 @@
  *
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
  */
-import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfTimers, nameError } from '../../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../../client/connection/failure.ts';
 import { tooOld } from '../../../client/streams/calls.ts';
 import { readStream } from '../../../client/streams/reader.ts';
 import type { ClusterView } from '../../../http/cluster/clusterView.ts';
@@ -16,8 +14,8 @@ import { clusterNow } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { ageIn, secondsInDay } from '../shared/limits.ts';
-import type { Stored } from '../shared/storedLines.ts';
 import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { LetterEraser } from './eraseLetters.ts';
 
 export async function erase(stream: string, context: CommandContext): Promise<void> {
   const { view } = await clusterNow(context);
@@ -39,8 +37,9 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
 
 async function removeAll(names: readonly string[], context: CommandContext) {
   const calls = new StreamCalls(context, { touches: false });
-  const { log, signal } = context;
-  const [deleted, obstacles]: [string[], string[]] = [[], []];
+  const { signal } = context;
+  const deleted: string[] = [];
+  const obstacles: string[] = [];
   for (const name of names) {
     if ((await stateOf(name, calls, signal)) === 'exists' && (await calls.delete(name))) deleted.push(name);
     if ((await stateOf(name, calls, signal)) === 'held')
@@ -48,19 +47,10 @@ async function removeAll(names: readonly string[], context: CommandContext) {
         `Forks still hold the messages of ${name}. Delete the streams that are listed as "fork of ${name}".`,
       );
   }
-  // The streams are gone, so no further letters can come from them.
-  let letters = 0;
-  const groups = await calls.listGroups();
-  for (const { group } of groups.filter(({ dead }) => dead > 0))
-    for (const stream of names) letters += await log.group(group).discard({ stream, signal });
-  const handled = new Set(groups.map(({ group }) => deadLettersOf(group)));
-  for await (const rows of calls.list({ prefix: deadLettersOf('') }))
-    for (const { stream } of rows)
-      if (!handled.has(stream) && (await hasLetters(stream, names, calls, signal)))
-        obstacles.push(
-          `${stream} still has dead letters of ${names[0]}, because its group is deleted or hidden from this token. Delete that stream, or create the group again.`,
-        );
-  return { deleted, letters, obstacles };
+  // The streams are gone, so only dead letters can still bring their messages to a worker.
+  const eraser = new LetterEraser(names, calls, context);
+  await eraser.run();
+  return { deleted, letters: eraser.discarded, obstacles: [...obstacles, ...eraser.obstacles] };
 }
 
 /** A deleted stream is `held` for as long as forks need its messages. */
@@ -72,12 +62,6 @@ async function stateOf(name: string, { source }: StreamCalls, signal: AbortSigna
     if (!isMissing(error)) throw error;
     return hasCode(error, 'STREAM_GONE') ? 'held' : 'missing';
   }
-}
-
-async function hasLetters(dead: string, names: readonly string[], { source }: StreamCalls, signal: AbortSignal) {
-  for await (const { value } of readStream<Stored>(source, dead, { after: 'first', signal }, false))
-    if (typeof value === 'string' && names.includes(objectIn(value).stream)) return true;
-  return false;
 }
 
 /** Null stands for never. The archive's limit counts from the time at which the data has left the disks (R78). */
