@@ -119,7 +119,7 @@ export const streamSchemas = {
     { prefix: { type: 'string', description: 'The text with which their names begin.' } },
     {
       idle_ms: whole(
-        'Spares the streams that were written to within this time, have timers, or are not yet handled by a group.',
+        'Spares the streams that were written to within this time, have timers, are paused, or are not yet handled by a group.',
       ),
       from: { type: 'string', description: 'The `next` of the previous response.' },
       dry_run: { type: 'boolean', description: 'Only counts the streams.' },
