@@ -16,6 +16,8 @@ export interface Runtime {
   random(): number;
   readonly fetch: typeof fetch;
   readonly openSocket: OpenSocket;
+  /** Is told what a workflow's code throws. The test kit needs this, because such an error becomes an event and fails no handler. */
+  workflowThrew?(failure: { readonly group: string; readonly stream: string; readonly error: unknown }): void;
 }
 
 export const standardRuntime: Runtime = {

@@ -88,6 +88,12 @@ export class WorkflowWorker {
     const isNext = Object(value).type === startType || known?.lease === lease;
     const { instance: before } = isNext ? from : await this.#read(stream, from, offset);
     const instance = fold(before, value, machineOf);
+    if (instance?.snapshot.status === 'error' && before?.snapshot.status !== 'error') {
+      const { error } = instance.snapshot;
+      // If the event carries the same error, the task that threw it has reported it.
+      if (reasonOf(error) !== reasonOf(Object(value).error))
+        runtime.workflowThrew?.({ group: this.#workflow.name, stream, error });
+    }
     const [old, now] = [inProgress(before), inProgress(instance)];
     this.#recent.delete(stream);
     if (now.some(({ kind }) => kind !== 'timer'))
@@ -197,6 +203,7 @@ export class WorkflowWorker {
     } catch (error) {
       if (cancel.signal.aborted) return [];
       if (Object(error).name === 'RetryLater') return again((error as RetryLater).afterMs, retries + 1);
+      runtime.workflowThrew?.({ group: `${this.#workflow.name}.tasks`, stream: own, error });
       return ended('error', { error: storable(storedError(error)) });
     } finally {
       stopWatching();
