@@ -36,6 +36,8 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly nodes?: number;
   /** The nodes' HTTP ports. Default: any free ones. */
   readonly httpPorts?: readonly number[];
+  /** The time of day, to which the nodes add the time that is skipped. Default: `Date.now`. */
+  readonly dateNow?: () => number;
 }
 
 interface World {
@@ -142,9 +144,10 @@ export class TestNode {
 
 export class TestCluster {
   readonly nodes: readonly TestNode[];
-  readonly #clock = new TestClock();
+  readonly #clock: TestClock;
 
   private constructor(options: TestClusterOptions) {
+    this.#clock = new TestClock(options.dateNow);
     const voters = Array.from({ length: options.nodes ?? 3 }, (_, i) => i + 1);
     const world = { clock: this.#clock, network: new MemoryNetwork(this.#clock), voters, options };
     this.nodes = voters.map((id) => new TestNode(id, world));

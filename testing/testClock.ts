@@ -19,8 +19,13 @@ export class TestClock extends VirtualClock {
     this.advance(1);
   }, 1);
 
-  /** The real time of day, plus all the time that was skipped. */
-  readonly wallClock: WallClock = { now: () => Date.now() + this.now() - this.#tickedMs };
+  /** The time of day, plus all the time that was skipped. */
+  readonly wallClock: WallClock;
+
+  constructor(dateNow = () => Date.now()) {
+    super();
+    this.wallClock = { now: () => dateNow() + this.now() - this.#tickedMs };
+  }
 
   /** A timer without a delay does not wait for the next tick. */
   override setTimeout(callback: () => void, delayMs: number): unknown {

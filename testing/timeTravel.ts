@@ -1,47 +1,67 @@
 /**
- * Implements `advance()` of the test kit: settle, jump to the next due moment, and repeat.
+ * Implements `advance()` of the test kit: settle, jump to the next due moment, and repeat. This half knows the handlers and decides
+ * how long to wait for them. The node's half (kitNode.ts) knows what work is left, and jumps.
  *
  * Only the jumps count towards `ms`. The real time that handlers take comes on top, so a chain of delays that add up to `ms` ends in time.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { StreamsView } from '../actors/facade.ts';
-import type { GroupRequest } from '../actors/protocol/groups/requests.ts';
-import { rangeBelow } from '../actors/protocol/streams/streamMap.ts';
 import { LogError } from '../client/errors.ts';
+import { sleep } from '../client/runtime/waiting.ts';
 import type { Session } from '../client/types.ts';
-import type { TestCluster } from './cluster.ts';
+import { type HandlerErrors, warn } from './handlerErrors.ts';
+import type { Work } from './kitNode.ts';
+import { realRuntime } from './realRuntime.ts';
+import { callThread } from './thread.ts';
 
-/** How long we wait for handlers that make no progress, in real time. */
-const patienceMs = 2_000;
+/** With these two, a test can call `advance` twice past a handler that hangs, within Vitest's default timeout of five seconds. */
+const defaultWaitMs = 3_500;
+const repeatedWaitMs = 500;
+/** Claims and acknowledgements take time too. A short wait for handlers must not make us skip work that is only on its way. */
+const minWaitWithoutHandlerMs = 2_000;
+/** The same holds beside a running handler, but there it is more likely that the handler has taken the consumer's last slot. */
+const minWaitBesideHandlerMs = 500;
 const maxAdvanceMs = 100 * 365 * 86_400_000;
 
 type Consume = Session<unknown>['consume'];
-/** A lease by its number, or a group by its name if it has ready streams or does not exist yet. */
-type Work = number | string;
+/** Identifies work: a lease by its number, or a group by its name. */
+type WorkKey = number | string;
+const keyOf = ({ lease, group }: Work): WorkKey => lease ?? group;
+
+export function checkHandlerWait(ms: number | undefined): void {
+  if (ms !== undefined && !(typeof ms === 'number' && ms >= 0))
+    throw new TypeError(`handlerWaitMs must be a number of milliseconds, at least 0, not the ${typeof ms} ${ms}`);
+}
 
 export class TimeTravel {
-  readonly #cluster: TestCluster;
+  readonly #nodeId: number;
+  readonly #errors: HandlerErrors;
   readonly #consumers = new Set<{ readonly group: string }>();
-  /** The leases whose handlers are running. */
-  readonly #running = new Set<number>();
-  /** What this call of `advance` has stopped waiting for, until its handler returns. */
-  readonly #stalled = new Set<Work>();
+  /** The group of each lease whose handler is running. */
+  readonly #running = new Map<number, string>();
+  /** The work that the current call of `advance` has stopped waiting for. It is removed when its handler returns. */
+  readonly #skipped = new Set<WorkKey>();
+  /** The same for all calls so far. */
+  readonly #everSkipped = new Set<WorkKey>();
   #handled = 0;
 
-  constructor(cluster: TestCluster) {
-    this.#cluster = cluster;
+  constructor(nodeId: number, errors: HandlerErrors) {
+    this.#nodeId = nodeId;
+    this.#errors = errors;
   }
 
-  /** Wraps `consume`, so that `advance` waits for its consumers. */
+  /** Wraps `consume`, so that `advance` waits for its consumers, and their errors are shown. */
   watching(consume: Consume): Consume {
     return (group, options, handle) => {
+      const checked = this.#errors.watching(group, handle);
       const watched: typeof handle = async (message) => {
-        this.#running.add(message.lease);
+        this.#running.set(message.lease, group);
         try {
-          return await handle(message);
+          return await checked(message);
         } finally {
           this.#running.delete(message.lease);
-          for (const work of [message.lease, group]) this.#stalled.delete(work);
+          for (const key of [message.lease, group]) {
+            this.#skipped.delete(key);
+            this.#everSkipped.delete(key);
+          }
           this.#handled++;
         }
       };
@@ -53,72 +73,77 @@ export class TimeTravel {
     };
   }
 
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number, handlerWaitMs: number | undefined): Promise<void> {
     if (typeof ms !== 'number' || !(ms >= 0 && ms <= maxAdvanceMs))
       throw new TypeError(`advance takes a number of milliseconds from 0 to 100 years, not the ${typeof ms} ${ms}`);
-    this.#stalled.clear();
-    await this.#settle();
-    for (let leftMs = Math.ceil(ms); leftMs > 0; await this.#settle()) {
-      if (this.#running.size > 0) await this.#extendLeases();
-      const stepMs = Math.max(0, Math.min(leftMs, this.#nextDueMs));
-      this.#cluster.jump(stepMs);
-      leftMs -= stepMs;
-    }
+    checkHandlerWait(handlerWaitMs);
+    this.#skipped.clear();
+    for (let leftMs = Math.ceil(ms); leftMs > 0; ) leftMs -= await this.#settleAndJump(leftMs, handlerWaitMs);
+    await this.#settleAndJump(0, handlerWaitMs);
   }
 
-  get #view(): StreamsView {
-    const node = this.#cluster.node(1);
-    const view = node.isRunning ? node.parts.facade.streams.view() : undefined;
-    if (view?.kind === 'view') return view;
-    throw new LogError('CLOSED', 'the test log was closed; await advance() before you call close()');
-  }
+  /** Resolves with the length of the jump. */
+  async #settleAndJump(maxMs: number, handlerWaitMs: number | undefined): Promise<number> {
+    let lastProgress = '';
+    let progressAt = 0;
+    for (; ; await sleep(realRuntime, 1)) {
+      this.#errors.throwIfRejecting();
+      const handled = this.#handled;
+      const result = await callThread('step', this.#nodeId, {
+        groups: [...new Set([...this.#consumers].map(({ group }) => group))],
+        skipped: [...this.#skipped],
+        running: [...this.#running.keys()],
+        maxMs,
+      });
+      if (!result) throw new LogError('CLOSED', 'the test log was closed; await advance() before you call close()');
+      this.#errors.throwIfRejecting();
+      if (result.kind === 'jumped') return result.ms;
 
-  /** The time until the next timer is due or the next back-off ends. */
-  get #nextDueMs(): number {
-    const { table, wallClock } = this.#view;
-    let [{ dueAt } = { dueAt: Infinity }] = table.timers.inTurn();
-    for (const { held } of table.groups.all)
-      for (const { isBackingOff, backoff } of held.values())
-        if (isBackingOff && backoff) dueAt = Math.min(dueAt, backoff.until);
-    return dueAt - wallClock.now();
-  }
-
-  *#work(): Iterable<Work> {
-    for (const { group: name } of this.#consumers) {
-      const group = this.#view.table.groups.named(name);
-      if (!group || group.readyCount > 0) yield name;
-      for (const { lease } of group?.held.values() ?? []) if (lease) yield lease.number;
-    }
-  }
-
-  async #settle(): Promise<void> {
-    for (let seen = '', seenAt = 0; ; await sleep(1)) {
-      const { table } = this.#view;
-      const { lastId, lastIndex, commitIndex } = this.#cluster.node(1).parts.facade.status();
-      const work = [...this.#work()].filter((each) => !this.#stalled.has(each));
-      if (work.length === 0 && this.#nextDueMs > 0 && commitIndex === lastIndex) return;
-      // Not every commit is progress: a worker goes on renewing the lease of a handler that hangs.
-      const progress = `${this.#handled} ${lastId} ${table.streams.totalsOf(rangeBelow('')).count}`;
-      if (progress !== seen) [seen, seenAt] = [progress, performance.now()];
-      else if (performance.now() > seenAt + patienceMs) for (const each of work) this.#stalled.add(each);
-    }
-  }
-
-  /** A worker would renew its leases during the time that we skip. So we renew them for longer than any jump. */
-  async #extendLeases(): Promise<void> {
-    const write = (head: GroupRequest) =>
-      this.#cluster.node(1).parts.facade.streams.write([{ head, messages: [] }], { timeoutMs: patienceMs });
-    const writes: GroupRequest[] = [];
-    for (const { row, held } of this.#view.table.groups.all)
-      for (const { lease, stream, offset, count } of held.values()) {
-        if (!lease || !this.#running.has(lease.number)) continue;
-        const put = { kind: 'putGroup', name: row.name, streams: row.streams, isFromNow: false } as const;
-        writes.push(
-          { ...put, settings: { ...row, leaseMs: 2 * maxAdvanceMs } },
-          { kind: 'renew', group: row.id, receipt: { stream, offset, count, lease: lease.number } },
-          { ...put, settings: row },
-        );
+      const now = realRuntime.monotonicNow();
+      const progress = `${handled} ${result.progress}`;
+      if (progress !== lastProgress || handled !== this.#handled) {
+        lastProgress = progress;
+        progressAt = now;
+        continue;
       }
-    await Promise.all(writes.map(write));
+      const waitedMs = now - progressAt;
+      if (result.work.every((work) => waitedMs >= this.#waitMsFor(work, handlerWaitMs)))
+        for (const work of result.work) this.#skip(work, waitedMs);
+    }
+  }
+
+  #waitMsFor(work: Work, handlerWaitMs: number | undefined): number {
+    const isRepeated = this.#everSkipped.has(keyOf(work));
+    const waitMs = handlerWaitMs ?? (isRepeated ? repeatedWaitMs : defaultWaitMs);
+    if (this.#isRunning(work)) return waitMs;
+    const isBesideHandler = [...this.#running.values()].includes(work.group);
+    return Math.max(waitMs, isBesideHandler ? minWaitBesideHandlerMs : minWaitWithoutHandlerMs);
+  }
+
+  #isRunning({ lease }: Work): boolean {
+    return lease !== undefined && this.#running.has(lease);
+  }
+
+  #skip(work: Work, waitedMs: number): void {
+    this.#skipped.add(keyOf(work));
+    this.#everSkipped.add(keyOf(work));
+    const { group, lease, stream } = work;
+    const opening = `advance() waited ${Math.round(waitedMs)} ms, and now goes on without`;
+    if (this.#isRunning(work)) {
+      warn(
+        `${opening} the handler of the group "${group}" on the stream "${stream}", so later timers fire before it returns. ` +
+          'If it is slow, pass a higher handlerWaitMs to testLog() or advance(). If it waits for a fake timer, run that first.',
+      );
+    } else if (lease === undefined) {
+      warn(
+        `${opening} the waiting messages of the group "${group}", which no consumer has taken. ` +
+          'If its handlers are all busy, raise concurrency or handlerWaitMs.',
+      );
+    } else {
+      warn(
+        `${opening} the lease of the group "${group}" on the stream "${stream}", which may run out. ` +
+          'It is held by another client, or waits to be started or acknowledged. Pass a higher handlerWaitMs to wait for it.',
+      );
+    }
   }
 }

@@ -7,7 +7,7 @@ import { fromPromise } from 'xstate';
 import { orderMachine } from './order.ts';
 
 test('tries a bad card three times, and cancels the order after 30 minutes unpaid', async (t) => {
-  const log = await testLog();
+  const log = await testLog({ onHandlerError: 'ignore' }); // The charge fails on purpose.
   t.after(() => log.close({ timeoutMs: 0 })); // There is no need to stop the worker gracefully.
   const decline = t.mock.fn(async (): Promise<void> => assert.fail('the card was declined'));
   const machine = orderMachine.provide({ actors: { charge: fromPromise(decline) } });

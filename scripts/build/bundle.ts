@@ -1,5 +1,6 @@
 /**
- * The last step of the build: replaces the compiled `dist/scripts/serve.js` with a bundle of all the node's modules.
+ * The last step of the build: replaces the compiled `dist/scripts/serve.js` with a bundle of all the node's modules, and
+ * does the same for the test kit's thread.
  *
  * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. The bundle halves the time
  * that a restarted node is away.
@@ -37,18 +38,23 @@ const requiredPackages: Plugin = {
   },
 };
 
-const outfile = built('serve.js');
-await build({
-  entryPoints: [built('node/main.js')],
-  outfile,
-  absWorkingDir: built('..'),
-  bundle: true,
-  packages: 'external',
-  platform: 'node',
-  format: 'esm',
-  banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
-  sourcemap: true,
-  sourcesContent: false,
-  plugins: [requiredPackages, ownUrls(outfile)],
-  logLevel: 'warning',
-});
+const bundle = (entry: string, outfile: string) =>
+  build({
+    entryPoints: [entry],
+    outfile,
+    absWorkingDir: built('..'),
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+    sourcemap: true,
+    sourcesContent: false,
+    plugins: [requiredPackages, ownUrls(outfile)],
+    logLevel: 'warning',
+  });
+
+await Promise.all([
+  bundle(built('node/main.js'), built('serve.js')),
+  bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js')),
+]);

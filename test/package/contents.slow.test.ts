@@ -27,6 +27,7 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
       'scripts/command.mjs',
       ...['index', 'browser', 'node', 'xstate'].map((name) => `dist/client/${name}.js`),
       'dist/testing/index.js',
+      'dist/testing/threadEntry.js', // The test kit starts it as a worker thread.
       ...begun,
     ],
     absWorkingDir: root,

@@ -1,10 +1,14 @@
-/** The test kit waits two real seconds for a handler that hangs. */
+/** The test kit waits in real time for handlers that are slow or hang. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testLog } from '../../testing/index.ts';
+import { fromPromise, setup } from 'xstate';
+import { workflows } from '../../client/xstate.ts';
+import { type TestLog, type TestLogOptions, testLog } from '../../testing/index.ts';
 import { all } from '../client/outcomes.ts';
+import { withWarnings } from './stderr.ts';
 
-const Kit = suite('testLog with a handler that hangs');
+const Kit = suite('testLog with a handler that is slow or hangs');
 
 Kit('goes on without it, keeps its lease, and waits for its group again once it returns', async () => {
   const log = await testLog();
@@ -35,5 +39,67 @@ Kit('goes on without it, keeps its lease, and waits for its group again once it 
     await log.close();
   }
 });
+
+/** Runs a workflow whose task has a deadline of a minute past that deadline, and returns the state in which it ends. */
+async function raceAgainstDeadline(log: TestLog, task: () => Promise<unknown>): Promise<unknown> {
+  const machine = setup({ actors: { task: fromPromise(task) } }).createMachine({
+    initial: 'working',
+    states: { working: { invoke: { src: 'task', onDone: 'done' }, after: { 60000: 'late' } }, done: {}, late: {} },
+  });
+  const races = workflows(log, 'races', machine, { version: 'v1' });
+  races.work();
+  await races.start('1');
+  await log.advance(60_000);
+  return (await races.open('1')).state.value;
+}
+const withLog = (options: TestLogOptions, use: (log: TestLog, warnings: readonly string[]) => Promise<void>) => () =>
+  withWarnings(async (warnings) => {
+    const log = await testLog(options);
+    await use(log, warnings).finally(() => log.close());
+  });
+const hang = (): Promise<never> => new Promise(() => {});
+
+Kit(
+  'lets a task of three seconds beat its deadline',
+  withLog({}, async (log, warnings) => {
+    assert.is(await raceAgainstDeadline(log, () => sleep(3_000)), 'done');
+    assert.equal(warnings, []);
+  }),
+);
+
+Kit(
+  'waits longer than by default if told to',
+  withLog({ handlerWaitMs: Infinity }, async (log) => {
+    assert.is(await raceAgainstDeadline(log, () => sleep(4_500)), 'done');
+  }),
+);
+
+Kit(
+  'names the task that it goes on without',
+  withLog({ handlerWaitMs: 0 }, async (log, warnings) => {
+    assert.is(await raceAgainstDeadline(log, hang), 'late');
+    const expected = /without the handler of the group "races.tasks" on the stream "tasks\/races\/1\/.*handlerWaitMs/;
+    assert.match(warnings.join(), expected);
+  }),
+);
+
+Kit(
+  'names the messages that wait behind a handler, in every call, and takes the wait of a call',
+  withLog({ handlerWaitMs: Infinity }, async (log, warnings) => {
+    await log.appendAll(['jobs/1', 'jobs/2'].map((stream) => ({ stream, values: ['job'] })));
+    await new Promise<void>((started) => {
+      log.consume('workers', { streams: 'jobs/*' }, () => {
+        started();
+        return hang();
+      });
+    });
+    for (const count of [2, 4]) {
+      await log.advance(60_000, { handlerWaitMs: 0 });
+      assert.is(warnings.length, count);
+      assert.match(warnings[count - 2] ?? '', 'without the waiting messages of the group "workers"');
+      assert.match(warnings[count - 1] ?? '', 'without the handler of the group "workers" on the stream "jobs/1"');
+    }
+  }),
+);
 
 Kit.run();

@@ -8,7 +8,7 @@ const Kit = suite('testLog');
 
 const [minute, day] = [60_000, 86_400_000];
 const withLog = (use: (log: TestLog) => Promise<void>) => async () => {
-  const log = await testLog();
+  const log = await testLog({ onHandlerError: 'ignore' });
   await use(log).finally(() => log.close());
 };
 const valuesOf = async (log: TestLog, stream: string) =>
@@ -93,10 +93,13 @@ Kit(
 );
 
 Kit(
-  'refuses a bad time or handler',
+  'refuses a bad time, wait or handler',
   withLog(async (log) => {
     for (const ms of [-1, Number.NaN, Infinity, '30m', '5', undefined, new Date()])
       assert.match((await failureOf(log.advance(ms as number))).message, /^advance takes a number of milliseconds/);
+    for (const handlerWaitMs of [-1, Number.NaN, '5' as never])
+      for (const call of [() => log.advance(0, { handlerWaitMs }), () => testLog({ handlerWaitMs })])
+        assert.match((await failureOf(call())).message, /^handlerWaitMs must be/);
     assert.throws(() => log.consume('jobs', { streams: 'jobs' }, undefined as never), /needs a handler/);
   }),
 );

@@ -1,0 +1,120 @@
+/** The node behind one `testLog()`. It lives in the kit's thread, and does the node's half of `advance()` (timeTravel.ts). */
+import type { StreamsView } from '../actors/facade.ts';
+import type { GroupRequest } from '../actors/protocol/groups/requests.ts';
+import { streamSizes } from '../actors/protocol/streams/limits.ts';
+import { rangeBelow } from '../actors/protocol/streams/streamMap.ts';
+import { TestCluster } from './cluster.ts';
+
+/** Something that the consumers still have to do. Without a lease, the group has ready streams or does not exist yet. */
+export interface Work {
+  readonly group: string;
+  readonly lease?: number;
+  readonly stream?: string;
+}
+
+export interface StepRequest {
+  /** The groups whose work holds the clock back. */
+  readonly groups: readonly string[];
+  /** The work that does not: leases by their number, and groups by their name. */
+  readonly skipped: readonly (number | string)[];
+  /** The leases whose handlers are running. */
+  readonly running: readonly number[];
+  readonly maxMs: number;
+}
+export type StepResult =
+  | { readonly kind: 'jumped'; readonly ms: number }
+  /** `progress` changes whenever a message is appended. */
+  | { readonly kind: 'busy'; readonly work: readonly Work[]; readonly progress: string };
+
+/** Two hundred years, which is longer than any jump. */
+const extendedLeaseMs = 200 * 365 * 86_400_000;
+const writeTimeoutMs = 2_000;
+
+export class KitNode {
+  readonly #cluster: TestCluster;
+
+  private constructor(cluster: TestCluster) {
+    this.#cluster = cluster;
+  }
+
+  static async start(dateNow: () => number): Promise<KitNode> {
+    // The node must find all expired streams directly after a jump, not in steps.
+    const node = { streamSizes: { ...streamSizes, sweepRows: 1e9 } };
+    return new KitNode(await TestCluster.start({ nodes: 1, node, dateNow }));
+  }
+
+  get url(): string {
+    return this.#cluster.node(1).url;
+  }
+
+  close(): Promise<void> {
+    return this.#cluster.close();
+  }
+
+  /**
+   * Jumps to the next due moment, unless there is work left at this one. The check and the jump are one call, because a lease that
+   * was granted between two calls would run out in the jump.
+   */
+  async step({ groups, skipped, running, maxMs }: StepRequest): Promise<StepResult> {
+    const { lastId, lastIndex, commitIndex } = this.#facade.status();
+    const work = [...this.#workOf(groups)].filter(({ group, lease }) => !skipped.includes(lease ?? group));
+    if (work.length > 0 || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
+      // Not every commit is progress: a worker goes on renewing the lease of a handler that hangs.
+      const { count } = this.#view.table.streams.totalsOf(rangeBelow(''));
+      return { kind: 'busy', work, progress: `${lastId} ${count}` };
+    }
+    if (maxMs === 0) return { kind: 'jumped', ms: 0 };
+    if (running.length > 0) await this.#extendLeases(running);
+    const ms = Math.max(0, Math.min(maxMs, this.#nextDueMs));
+    this.#cluster.jump(ms);
+    return { kind: 'jumped', ms };
+  }
+
+  get #facade() {
+    return this.#cluster.node(1).parts.facade;
+  }
+
+  get #view(): StreamsView {
+    const view = this.#facade.streams.view();
+    if (view.kind !== 'view') throw new Error('the node of the test log no longer serves streams');
+    return view;
+  }
+
+  /** The time until the next timer is due or the next back-off ends. */
+  get #nextDueMs(): number {
+    const { table, wallClock } = this.#view;
+    let [{ dueAt } = { dueAt: Infinity }] = table.timers.inTurn();
+    for (const { held } of table.groups.all)
+      for (const { isBackingOff, backoff } of held.values())
+        if (isBackingOff && backoff) dueAt = Math.min(dueAt, backoff.until);
+    return dueAt - wallClock.now();
+  }
+
+  *#workOf(groups: readonly string[]): Iterable<Work> {
+    const { table } = this.#view;
+    for (const name of groups) {
+      const group = table.groups.named(name);
+      if (!group || group.readyCount > 0) yield { group: name };
+      for (const { lease, stream } of group?.held.values() ?? [])
+        if (lease) yield { group: name, lease: lease.number, stream: table.streams.get(stream)?.row.name ?? '' };
+    }
+  }
+
+  /** A worker would renew its leases during the time that we skip. So we renew them for longer than any jump. */
+  async #extendLeases(running: readonly number[]): Promise<void> {
+    const write = (head: GroupRequest) =>
+      this.#facade.streams.write([{ head, messages: [] }], { timeoutMs: writeTimeoutMs });
+    const writes: GroupRequest[] = [];
+    for (const { row, held } of this.#view.table.groups.all)
+      for (const { lease, stream, offset, count } of held.values()) {
+        if (!lease || !running.includes(lease.number)) continue;
+        const put = { kind: 'putGroup', name: row.name, streams: row.streams, isFromNow: false } as const;
+        writes.push(
+          { ...put, settings: { ...row, leaseMs: extendedLeaseMs } },
+          { kind: 'renew', group: row.id, receipt: { stream, offset, count, lease: lease.number } },
+          { ...put, settings: row },
+        );
+      }
+    await Promise.all(writes.map(write));
+  }
+}
