@@ -12,6 +12,8 @@ import type { Calls, FromThread, ToThread } from './threadMain.ts';
 
 /** Jest loads the kit anew for each test file, so threads would pile up in its processes if idle ones did not end. */
 const idleMs = 5_000;
+/** If the thread takes longer to load, or fails to, the import goes on and leaves the rest to `testLog()`. */
+const maxLoadWaitMs = 5_000;
 
 interface Pending {
   resolve(value: unknown): void;
@@ -23,17 +25,24 @@ class Thread {
   readonly #pending = new Map<number, Pending>();
   /** The ids of those that keep the program alive. */
   readonly #foreground = new Set<number>();
+  /** The thread sets this to 1 when it has loaded its code. */
+  readonly #loaded = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #lastId = 0;
   #cancelIdleTimer: (() => void) | undefined;
 
   constructor() {
     // The flags of this process may preload a setup file that fakes the timers.
-    this.#worker = new Worker(new URL('./threadEntry.js', import.meta.url), { execArgv: [] });
+    this.#worker = new Worker(new URL('./threadEntry.js', import.meta.url), { execArgv: [], workerData: this.#loaded });
     this.#worker.on('message', (message: FromThread) => this.#receive(message));
     this.#worker.on('error', (error) => {
       if (current === this) current = undefined;
       for (const { reject } of this.#pending.values()) reject?.(error);
     });
+    this.#becomeIdle();
+  }
+
+  blockUntilLoaded(): void {
+    Atomics.wait(this.#loaded, 0, 0, maxLoadWaitMs);
   }
 
   call(name: keyof Calls, args: readonly unknown[]): Promise<unknown> {
@@ -75,11 +84,13 @@ class Thread {
   #remove(id: number): Pending | undefined {
     const pending = this.#pending.get(id);
     this.#pending.delete(id);
-    if (this.#foreground.delete(id) && this.#foreground.size === 0) {
-      this.#worker.unref();
-      this.#cancelIdleTimer = this.setTimer(idleMs, () => this.#end(), true);
-    }
+    if (this.#foreground.delete(id) && this.#foreground.size === 0) this.#becomeIdle();
     return pending;
+  }
+
+  #becomeIdle(): void {
+    this.#worker.unref();
+    this.#cancelIdleTimer = this.setTimer(idleMs, () => this.#end(), true);
   }
 
   #end(): void {
@@ -90,6 +101,8 @@ class Thread {
 
 let current: Thread | undefined;
 const thread = (): Thread => (current ??= new Thread());
+// Loading is part of the import, where it counts towards no test's timeout. A top-level await would break `require`.
+thread().blockUntilLoaded();
 
 export const callThread = <Name extends keyof Calls>(name: Name, ...args: Parameters<Calls[Name]>) =>
   thread().call(name, args) as ReturnType<Calls[Name]>;

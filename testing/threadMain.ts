@@ -1,5 +1,5 @@
 /** The program of the kit's worker thread. It runs the nodes of all test logs, and the timers of their clients. See thread.ts. */
-import { type MessagePort, parentPort } from 'node:worker_threads';
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { KitNode, type StepRequest } from './kitNode.ts';
 
 const port = parentPort as MessagePort;
@@ -66,3 +66,7 @@ port.on('message', (message: ToThread) => {
 
 // A bug in one node must fail its test, but not end the nodes and timers of the others.
 process.on('uncaughtException', (error) => post({ kind: 'uncaught', error }));
+
+const loaded: Int32Array = workerData;
+Atomics.store(loaded, 0, 1);
+Atomics.notify(loaded, 0);
