@@ -104,7 +104,7 @@ export interface Log<T> extends Session<T> {
   /** Creates a session that shares this client's connections but has its own bookmark. In a server, use one per user. */
   session(bookmark?: string): Session<T>;
   /**
-   * Closes the client and all its sessions. Waits up to `timeoutMs` for pending appends, and rejects those that take longer.
+   * Closes the client and all its sessions. Waits up to `timeoutMs` for pending calls, and rejects those that take longer.
    * `follow()` ends; an unfinished `read()` fails with CLOSED. Consumers are stopped first, and the client stays
    * open for as long as their handlers run, within the same timeout.
    */

@@ -1,4 +1,5 @@
 /** Shows the errors of handlers. A worker catches them to retry the message, so without this a failed assertion would go unseen. */
+import { isRetryLater } from '../client/errors.ts';
 import { inspect } from 'node:util';
 import type { Handler } from '../client/types.ts';
 import { reasonOf } from '../client/workers/reasons.ts';
@@ -51,8 +52,8 @@ export class HandlerErrors {
   }
 
   add(entry: HandlerError): void {
-    const { name, code } = Object(entry.error);
-    if (name === 'RetryLater' || (this.isClosing && code === 'CLOSED')) return;
+    const { code } = Object(entry.error);
+    if (isRetryLater(entry.error) || (this.isClosing && code === 'CLOSED')) return;
     if (this.list.length < maxErrors) this.list.push(entry);
     if (this.#mode !== 'ignore') this.#printOnce(entry);
     if (this.#mode === 'reject') this.#unthrown ??= entry;

@@ -20,7 +20,9 @@ export class CallSocket {
   takesCalls = true;
   /** The number of frames that have arrived. */
   frames = 0;
-  readonly #open: Set<CallSocket>;
+  hasOpened = false;
+  /** Called once, when it closes. */
+  onClose: (() => void) | undefined;
   readonly #runtime: Runtime;
   readonly #madeAt: number;
   readonly #socket: Socket | undefined;
@@ -33,9 +35,7 @@ export class CallSocket {
   #isDue = false;
   #cancelTimer: () => void;
 
-  /** It is in `open` until it closes. */
-  constructor(url: string, runtime: Runtime, open: Set<CallSocket>) {
-    this.#open = open.add(this);
+  constructor(url: string, runtime: Runtime) {
     this.#runtime = runtime;
     this.#madeAt = runtime.monotonicNow();
     this.#cancelTimer = runtime.setTimer(handshakeWaitMs, () => this.close());
@@ -46,6 +46,7 @@ export class CallSocket {
     if (!socket) this.close();
     else {
       socket.onopen = () => {
+        this.hasOpened = true;
         this.#cancelTimer();
         this.#closeWhenIdle();
         this.#flush();
@@ -85,8 +86,10 @@ export class CallSocket {
   }
 
   close(error = new Error('the connection was closed')): void {
-    if (!this.#open.delete(this)) return;
+    const { onClose } = this;
+    this.onClose = undefined;
     this.takesCalls = false;
+    onClose?.();
     this.#cancelTimer();
     this.#socket?.close();
     for (const [id, settle] of this.#calls) {

@@ -95,14 +95,24 @@ export class Sockets {
   }
 
   #socketTo(url: string, tryMs: number): CallSocket | undefined {
-    const known = this.#newest.get(url);
     const fallback = this.#fallbacks.get(url);
-    if (fallback?.wasSilent && !known?.frames && tryMs > firstReadTryMs) return undefined;
-    if (known?.takesCalls) return known;
-    if (this.#runtime.now() < (fallback?.until ?? 0)) return undefined;
-    const socket = new CallSocket(url, this.#runtime, this.#open);
+    let socket = this.#newest.get(url);
+    if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);
+    // Where a socket has failed before, calls do not wait for the next one to open.
+    const isDoubtful = fallback && (!socket?.hasOpened || (fallback.wasSilent && !socket.frames && tryMs > firstReadTryMs));
+    return isDoubtful ? undefined : socket;
+  }
+
+  #openTo(url: string): CallSocket | undefined {
+    const socket = new CallSocket(url, this.#runtime);
+    if (!socket.takesCalls) return undefined;
     this.#newest.set(url, socket);
-    return socket.takesCalls ? socket : undefined;
+    this.#open.add(socket);
+    socket.onClose = () => {
+      this.#open.delete(socket);
+      if (!socket.hasOpened) this.#fallBack(url);
+    };
+    return socket;
   }
 
   #fallBack(url: string, wasSilent = false): void {

@@ -13,7 +13,7 @@ export interface WorkerOptions {
   readonly backoffMs?: number | undefined;
   /** The group's limit for that wait, up to 30 days. Default: 600,000 ms. */
   readonly maxBackoffMs?: number | undefined;
-  /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 2 to 100, or 0 for no limit. Default: 10. */
+  /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 1 to 100, or 0 for no limit. Default: 10. */
   readonly tries?: number | undefined;
   /** The most messages in one lease, up to 1,000. With 1, a handler can read its own earlier results. Default: 100. */
   readonly max?: number | undefined;
@@ -27,7 +27,8 @@ export interface WorkerOptions {
 /**
  * Handles one message, and may return results, which are appended in the write that acknowledges it. A result without values or
  * timers is left out. If it throws, the message is delivered again after a back-off, unless it throws `RetryLater` or
- * `PermanentFailure`. The results must fit in one write: just under 4 MiB, 100 streams, and 9,999 values and streams.
+ * `PermanentFailure`. The results must fit in one write: just under 4 MiB, 100 streams, and 9,999 values and streams. Results that
+ * can never be written make the message a dead letter at once, unless the group has `tries: 0`.
  */
 // biome-ignore lint/suspicious/noConfusingVoidType: a handler without results need not return anything
 export type Handler<V> = (message: Delivery<V>) => Promise<readonly Append[] | void> | readonly Append[] | void;
@@ -35,7 +36,7 @@ export type Handler<V> = (message: Delivery<V>) => Promise<readonly Append[] | v
 export interface Delivery<V> extends Envelope<V> {
   /** The number of the lease. Later leases have higher numbers, so other systems can use it as a fencing token. */
   readonly lease: number;
-  /** How many leases on this stream have failed since the group last made progress in it. */
+  /** How many tries this stream has used since the group last made progress in it. A crash counts once the message has run alone. */
   readonly failures: number;
   /** Whether the message was a dead letter, and an operator has replayed it. */
   readonly replayed: boolean;
@@ -105,7 +106,7 @@ export interface GroupPosition {
 }
 /** An operator's calls to a consumer group. */
 export interface Group {
-  /** Grants no further leases, on this stream or on any. Those that workers hold run to their end. */
+  /** Grants no further leases, on this stream or on any. Workers begin the messages that they hold for about one more second. */
   pause(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Ends a pause. Resuming the group does not resume the streams that were paused one by one. */
   resume(options?: CallOptions & { readonly stream?: string }): Promise<void>;

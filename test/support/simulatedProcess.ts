@@ -32,6 +32,8 @@ export class SimulatedProcess {
   /** A name that is unique to this process. */
   readonly name = `process ${++processes}`;
   readonly clock: Clock;
+  /** Called before any of the process's code runs. */
+  onEntry: () => void = () => {};
   readonly #world: Clock;
   readonly #overdue: NodeTimer[] = [];
   readonly #delivered: (() => void)[] = [];
@@ -96,7 +98,12 @@ export class SimulatedProcess {
     if (!this.#alive) return;
     if (this.#paused || this.#delivered.length > 0)
       this.#delivered.push(callback); // Queue it after the waiting ones to preserve the order.
-    else callback();
+    else this.#enter(callback);
+  }
+
+  #enter(callback: () => void): void {
+    this.onEntry();
+    callback();
   }
 
   #fire(timer: NodeTimer): void {
@@ -107,7 +114,7 @@ export class SimulatedProcess {
 
   #run(timer: NodeTimer): void {
     this.#shown = Math.max(this.#shown, timer.dueAt); // Rounding must not make the timer appear early.
-    timer.callback();
+    this.#enter(timer.callback);
   }
 
   /** Runs each held callback in its own simulation step, so that checkers can run and another pause can happen in between. */
@@ -119,8 +126,9 @@ export class SimulatedProcess {
       if (!this.#alive || this.#paused) return;
       const timer = this.#overdue.shift();
       try {
-        if (!timer) this.#delivered.shift()?.();
-        else if (!timer.cleared) this.#run(timer);
+        const delivery = timer ? undefined : this.#delivered.shift();
+        if (delivery) this.#enter(delivery);
+        else if (timer && !timer.cleared) this.#run(timer);
       } finally {
         this.#drainSoon();
       }

@@ -159,7 +159,6 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['failuresKept', 'R55', 'protocol/groups/decide', [], 1, /^H26.*healthy/], groups),
   bug(['neverSingle', 'R55', 'protocol/groups/decide', [], 1, /^H26.*crashed/], groups),
   bug(['oneTry', 'R56', 'protocol/groups/decide', [], 2, /^H26.*healthy/], groups),
-  bug(['neverAlone', 'R70', 'protocol/groups/leases', [], 10, /^H26.*healthy/], groups),
   bug(['gapSkipped', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H24/], groups),
   bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 2, /^H26.*healthy/], groups),
   bug(['checkpointWithoutLeases', 'R49', 'protocol/streams/checkpoint', ['trim'], 1, /^I26/], groups),

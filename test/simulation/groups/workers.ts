@@ -1,9 +1,10 @@
 /**
- * Simulated workers of consumer groups, and an operator who creates and deletes the groups. The groups read the streams of the
- * stream clients, so they meet forks, kept streams, deletions and trims.
+ * Simulated users of the HTTP API of consumer groups, and an operator who creates and deletes the groups. The groups read the streams of
+ * the stream clients, so they meet forks, kept streams, deletions, trims and rescues. These workers also do what the library never
+ * does. The library's own worker has a simulation of its own (../library/).
  *
  * - A worker claims, handles one message after the other, renews its lease meanwhile, and writes its results with the `ack`.
- * - It may hold several leases, which a crash loses together. For one that must run alone, it first gives the others back.
+ * - A claim may bring several leases. Each is handled as if by a process of its own, and so runs alone.
  * - Its mishaps are to crash, to pause beyond its lease, and to disconnect during a claim.
  * - It repeats calls, with or without a key, sometimes even after it was answered.
  * - A few messages are poison: they always fail, or always crash their worker. Only a replay may succeed.
@@ -167,6 +168,7 @@ export class Workers {
         worker,
         max: (this.#healthy ? maxLeaseMessages : random.pick([3, 6, maxLeaseMessages])) / (leases ?? 1),
         leases,
+        isShared: leases !== undefined,
         timeoutMs: random.pick([0, 200, 1000]),
         leavesAfterMs: this.#hasMishap() ? random.between(0, 50) : null,
       };
@@ -177,33 +179,23 @@ export class Workers {
   }
 
   #handleAll(leases: readonly Claimed[], next: () => void): void {
-    const life = { isOver: false };
-    const crash = (): void => {
-      life.isOver = true;
-      this.#later(50, 500, next);
-    };
-    /** Calls `then` after the last of `count` calls. */
-    const after = (count: number, then: () => void): (() => void) => {
-      let calls = 0;
-      return () => void (++calls === count && !life.isOver && then());
-    };
-    const suspect = leases.find(({ alone }) => alone);
-    if (!suspect || leases.length === 1) {
-      const done = after(leases.length, next);
-      for (const claimed of leases) this.#handle(claimed, life, crash, done);
-      return;
+    let left = leases.length;
+    const done = (): void => void (--left === 0 && next());
+    for (const claimed of leases) {
+      if (!claimed.shared || !claimed.alone) this.#handle(claimed, done);
+      else
+        this.#calls.write([toGroup({ kind: 'renew', group: claimed.group.id, receipt: receiptIn(claimed), isAlone: true })])(
+          this.#anyNode(),
+          (head) => (head?.kind === 'position' ? this.#handle(claimed, done) : done()),
+        );
     }
-    const givenBack = after(leases.length - 1, () => this.#handle(suspect, life, crash, next));
-    for (const other of leases.filter((each) => each !== suspect))
-      this.#send([toGroup({ kind: 'ack', group: other.group.id, receipt: receiptIn(other) })], givenBack);
   }
 
-  #handle(claimed: Claimed, life: { readonly isOver: boolean }, crash: () => void, next: () => void): void {
-    if (life.isOver) return;
+  #handle(claimed: Claimed, next: () => void): void {
+    const crash = (): void => this.#later(50, 500, next);
     const { group, messages, lease } = claimed;
     const { leaseMs } = group;
     const finish = (): void => {
-      if (life.isOver) return;
       const isRepaired = claimed.replayed && (this.#healthy || this.#random.chance(0.5));
       const fates = messages.map(({ offset }) => (isRepaired ? 'succeeds' : this.#fateOf(Number.parseInt(offset, 10))));
       const bad = fates.findIndex((fate) => fate !== 'succeeds');
@@ -215,7 +207,7 @@ export class Workers {
     const renewal = [toGroup({ kind: 'renew', group: group.id, receipt: receiptIn(claimed) })];
     const workSlowly = (renewals: number): void =>
       this.#later(leaseMs / 4, leaseMs / 3, () => {
-        if (renewals === 0 || life.isOver) return finish();
+        if (renewals === 0) return finish();
         this.#calls.write(renewal)(this.#anyNode(), () => undefined);
         workSlowly(renewals - 1);
       });
@@ -235,7 +227,8 @@ export class Workers {
     if (bad >= 0 && this.#random.chance(0.2)) return [fail(claimed)];
     const count = bad >= 0 ? bad : this.#random.chance(0.1) ? this.#random.int(messages.length) : messages.length;
     const culprit = messages[bad];
-    const ack = toGroup({ kind: 'ack', group, receipt: receiptIn(messages[count - 1] ?? claimed) });
+    const keepsPlace = count === 0 && claimed.shared === true;
+    const ack = toGroup({ kind: 'ack', group, receipt: receiptIn(messages[count - 1] ?? claimed), keepsPlace });
     const results = messages
       .slice(0, count)
       .map(({ stream, offset }) => JSON.stringify({ stream, offset: String(Number.parseInt(offset, 10)) }));

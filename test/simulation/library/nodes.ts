@@ -44,9 +44,7 @@ export class Nodes {
       watch: {
         began: (id) => this.#began(id),
         ended: (id, how) => this.#ended(id, how),
-        event: (id, target, event) => {
-          // An event may resolve the promises of this node's HTTP layer.
-          this.#running.get(id)?.host.enter();
+        event: (_, target, event) => {
           if (target === 'ingress' && event.type === 'commit.advanced')
             for (const batch of (event as unknown as CommitAdvanced).batches) this.#committed(batch);
         },

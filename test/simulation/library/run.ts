@@ -9,6 +9,7 @@
  *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
+import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { Broken } from '../../support/invariants.ts';
@@ -22,7 +23,7 @@ import { Operator } from './operator.ts';
 import { drawPlan, type LibraryFaultName, type Plan, strikeNames } from './plan.ts';
 import { type Counts, Journal } from './promises.ts';
 import { Replicas } from './replicas.ts';
-import { runSteps } from './scheduler.ts';
+import { Host, runSteps } from './scheduler.ts';
 import { type Application, catalogue, WorkerMachine } from './workers.ts';
 import { Workflows } from './workflows.ts';
 
@@ -72,6 +73,8 @@ class Run implements Application, Target {
   readonly #options: LibraryOptions;
   readonly #root: SeededRandom;
   readonly #checks: JobChecks;
+  /** Starts nodes and injects faults. */
+  readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
   #isOver = false;
 
@@ -92,11 +95,12 @@ class Run implements Application, Target {
           const downMs = this.random.between(100, 3000);
           if (how === 'failure') cluster.invariants.failed(id, cluster.failures.at(-1)?.reason ?? '', false);
           this.journal.disturb('outage', null, downMs + startMs);
-          cluster.clock.setTimeout(() => cluster.start(id), downMs);
+          this.#supervisor.setTimer(downMs, () => cluster.start(id));
         },
       },
     );
     this.journal = new Journal(this.nodes.cluster.clock, options.story ?? 0);
+    this.#supervisor = new Host(new SimulatedProcess(this.nodes.cluster.clock));
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
     this.workflows = new Workflows(this.journal);
@@ -116,7 +120,7 @@ class Run implements Application, Target {
       this.#isOver = true;
     };
     journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
-    cluster.clock.setTimeout(() => cluster.start(), 0);
+    this.#supervisor.soon(() => cluster.start());
     this.#machine('observer').start((observer) => this.#play(observer).catch(failed));
     const isOver = (): boolean => this.#isOver || journal.broken.some(stopsAt) || cluster.invariants.broken.length > 0;
     await runSteps(cluster.clock, isOver, failed);
@@ -193,12 +197,12 @@ class Run implements Application, Target {
       if (names.length === 0) continue;
       const name = random.pick(names);
       // A fault may run a node's code, so it takes a step of its own.
-      this.nodes.cluster.clock.setTimeout(() => {
+      this.#supervisor.soon(() => {
         const what = strikes[name](this);
         if (what === null) return;
         journal.tell(what);
         this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
-      }, 0);
+      });
     }
   }
 

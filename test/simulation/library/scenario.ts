@@ -36,7 +36,7 @@ export async function play(script: (scenario: Scenario) => Promise<void>): Promi
     ).start(main);
   const errors: unknown[] = [];
   let isOver = false;
-  nodes.cluster.clock.setTimeout(() => nodes.cluster.start(), 0);
+  nodes.cluster.start();
   start(async (own) => {
     const until: Scenario['until'] = async (what, holds) => {
       for (const end = journal.now + 60_000; !(await holds()); await own.host.sleep(50))

@@ -18,6 +18,7 @@ const beginningMs = 1.7e12;
 const stepsInTurn = 256;
 const realImmediate = setImmediate;
 
+let isStepping = false;
 let current: Host | undefined;
 
 /** A timer with the methods of Node's. */
@@ -39,12 +40,11 @@ export class Host {
 
   constructor(process: SimulatedProcess) {
     this.process = process;
+    process.onEntry = () => {
+      current = this;
+    };
   }
 
-  /** Makes the rest of this step belong to this host. */
-  enter(): void {
-    current = this;
-  }
   /** Runs `work` in a step of its own, once the process is not paused. */
   soon(work: () => void): void {
     this.#later(0, work);
@@ -74,10 +74,7 @@ export class Host {
 
   #later(ms: number, work: () => void): () => void {
     const { clock } = this.process;
-    const timer = clock.setTimeout(() => {
-      this.enter();
-      work();
-    }, ms);
+    const timer = clock.setTimeout(work, ms);
     return () => clock.clearTimeout(timer);
   }
 }
@@ -125,9 +122,11 @@ const replacements: readonly (readonly [owner: object, name: string, (host: Host
 function replaceTimers(): () => void {
   const originals = replacements.map(([owner, name, replacement]) => {
     const original = Reflect.get(owner, name);
-    Reflect.set(owner, name, (...args: unknown[]) =>
-      current ? replacement(current, ...args) : original.apply(owner, args),
-    );
+    Reflect.set(owner, name, (...args: unknown[]) => {
+      if (current) return replacement(current, ...args);
+      if (isStepping) throw new Error(`${name} was called in a step that belongs to no process`);
+      return original.apply(owner, args);
+    });
     return () => Reflect.set(owner, name, original);
   });
   syncBuiltinESMExports();
@@ -144,6 +143,7 @@ export async function runSteps(
   failed: (error: unknown) => void,
 ): Promise<void> {
   const step = (): void => {
+    isStepping = true;
     current = undefined;
     if (!isOver() && !clock.runNext()) failed(new Error('nothing is left to happen'));
   };
@@ -156,6 +156,7 @@ export async function runSteps(
       await new Promise<void>((resolve) => {
         for (let i = 0; i < stepsInTurn; i++) realImmediate(step);
         realImmediate(() => {
+          isStepping = false;
           current = undefined;
           resolve();
         });

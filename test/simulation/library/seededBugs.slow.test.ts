@@ -12,7 +12,7 @@ const folder = 'test/simulation/library/bugs';
 
 for (const bug of libraryBugs)
   Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
-    const replacements = new Map([[`client/${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
+    const replacements = new Map([[`${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
     const { script, remove } = copyWith(replacements, `${folder}/hunt.js`);
     const { stdout } = await promisify(execFile)(process.execPath, ['--no-turbo-inlining', script, bug.name]).finally(
       remove,

@@ -1,5 +1,5 @@
 /**
- * The library's seeded bugs. Each was a fault of a release, and comes back when one module is replaced by `<file>.ts` of this folder.
+ * The library's seeded bugs. Most were faults of a release. Each appears when one module is replaced by `<file>.ts` of this folder.
  *
  * The simulation must find each with random seeds, in runs that have only the faults and the jobs that matter. `measured` is the first
  * seed that did, and is tried first.
@@ -11,7 +11,7 @@ import type { LibraryOptions } from '../run.ts';
 export interface LibraryBug {
   readonly name: string;
   readonly file: string;
-  /** The replaced module, relative to client/ and without extension. */
+  /** The replaced module, without its extension. */
   readonly replaces: string;
   readonly breaks: PromiseId;
   readonly measured: number;
@@ -26,7 +26,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a timeout closes the shared socket',
     file: 'timeoutClosesSocket',
-    replaces: 'connection/callSocket',
+    replaces: 'client/connection/callSocket',
     breaks: 'L9',
     measured: 1,
     plan: { faults: ['slowLink'], arrivals: ['bulky'] },
@@ -35,7 +35,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a socket that cannot carry a call is tried for ever',
     file: 'neverFallsBack',
-    replaces: 'limits',
+    replaces: 'client/limits',
     breaks: 'L8',
     measured: 1,
     plan: { faults: ['frameCap'], arrivals: ['trickle'] },
@@ -44,7 +44,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a suspect loses its last try while it waits',
     file: 'confirmsEarly',
-    replaces: 'workers/job',
+    replaces: 'client/workers/job',
     breaks: 'L2',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
@@ -53,7 +53,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'paused work goes on to the end of its lease',
     file: 'endlessLease',
-    replaces: 'limits',
+    replaces: 'client/limits',
     breaks: 'L4',
     measured: 1,
     plan: { faults: ['operator'], arrivals: ['backlog'] },
@@ -62,7 +62,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a backlog keeps the worker from other streams',
     file: 'endlessLease',
-    replaces: 'limits',
+    replaces: 'client/limits',
     breaks: 'L5',
     measured: 1,
     plan: { faults: [], arrivals: ['backlog'] },
@@ -71,7 +71,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'jobs that are given back lose their place',
     file: 'placeLost',
-    replaces: 'workers/groupCalls',
+    replaces: 'client/workers/groupCalls',
     breaks: 'L6',
     measured: 12,
     plan: { faults: [], arrivals: ['burst'] },
@@ -80,11 +80,20 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a crash costs bystanders a try',
     file: 'leasesNotShared',
-    replaces: 'limits',
+    replaces: 'client/limits',
     breaks: 'L3',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['burst'] },
     settings: { leaseMs: 1000, tries: 3, concurrency: 1, max: undefined },
+  },
+  {
+    name: 'a suspect is never marked to run alone',
+    file: 'neverAlone',
+    replaces: 'actors/protocol/groups/leases',
+    breaks: 'L10',
+    measured: 1,
+    plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
+    settings: { leaseMs: 3000 },
   },
 ];
 
