@@ -1,6 +1,7 @@
 /** Shows the errors of handlers. A worker catches them to retry the message, so without this a failed assertion would go unseen. */
-import { isRetryLater } from '../client/errors.ts';
+
 import { inspect } from 'node:util';
+import { isRetryLater } from '../client/errors.ts';
 import type { Handler } from '../client/types.ts';
 import { reasonOf } from '../client/workers/reasons.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';

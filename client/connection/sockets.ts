@@ -99,7 +99,8 @@ export class Sockets {
     let socket = this.#newest.get(url);
     if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);
     // Where a socket has failed before, calls do not wait for the next one to open.
-    const isDoubtful = fallback && (!socket?.hasOpened || (fallback.wasSilent && !socket.frames && tryMs > firstReadTryMs));
+    const isDoubtful =
+      fallback && (!socket?.hasOpened || (fallback.wasSilent && !socket.frames && tryMs > firstReadTryMs));
     return isDoubtful ? undefined : socket;
   }
 

@@ -199,7 +199,7 @@ class Worker implements Busy, Neighbour {
       const first = await calls.claim({ worker, max: this.#lookAhead.leaseMessages, leases }, this.#claiming);
       if (!first) return;
       yielding.noteLoopRan();
-      this.#lookAhead.noteAnswer(first.more !== undefined);
+      this.#lookAhead.noteAnswer(first);
       for (const lease of [first, ...(first.more ?? [])]) this.#take(lease);
     } catch (error) {
       this.#failed(error as LogError);
@@ -217,7 +217,6 @@ class Worker implements Busy, Neighbour {
     else {
       this.#suspect = job;
       this.#suspects.take(this);
-      this.#lookAhead.reset();
       this.#claiming.abort();
       this.#claiming = new Stop();
     }

@@ -4,7 +4,9 @@
  * Claiming ahead hides the round trip to the leader, but it keeps jobs from other workers. So a worker claims ahead only what it can
  * start within `aheadMs`, judging by its latest jobs, and gives back what has to wait much longer.
  */
+
 import { sliceMs } from '../limits.ts';
+import type { Lease } from './groupCalls.ts';
 
 const aheadMs = 100;
 /** A job that has waited this long for a slot is given back. */
@@ -33,6 +35,7 @@ export class LookAhead {
   #jobMessages = 0;
   /** The number of jobs that the averages are based on. */
   #samples = 0;
+  #hadSuspect = false;
 
   /** `max` is the worker's limit for the messages in one lease. */
   constructor(slots: number, max: number | undefined) {
@@ -51,9 +54,11 @@ export class LookAhead {
     this.#jobMs += weight * (ms - this.#jobMs);
     this.#jobMessages += weight * (Math.max(messages, 1) - this.#jobMessages);
   }
-  /** Nodes of 0.8.0 answer a claim with one lease. */
-  noteAnswer(mayHaveSeveralLeases: boolean): void {
-    this.#leasesInClaim = mayHaveSeveralLeases ? maxLeasesInClaim : 1;
+  /** Call it with the answer to each claim. Nodes of 0.8.0 grant only one lease, and say nothing of `more`. */
+  noteAnswer({ alone, more }: Lease): void {
+    this.#leasesInClaim = more ? maxLeasesInClaim : 1;
+    this.#hadSuspect = alone === true || (more?.some((lease) => lease.alone) ?? false);
+    if (this.#hadSuspect) this.reset();
   }
   /** Claims nothing ahead until further jobs have shown that it pays. */
   reset(): void {
@@ -62,6 +67,8 @@ export class LookAhead {
 
   /** Returns the number of leases for each claim that should be made now. */
   claimsFor({ unfinished, held, asked }: Load): number[] {
+    // Suspects come in a row and run one by one. And if one is too large to arrive within its lease, it must not delay the others.
+    if (this.#hadSuspect) return asked === 0 && unfinished < this.#slots ? [1] : [];
     // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the jobs that it is based on.
     const fitting = this.#max === 1 ? 0 : Math.floor((this.#slots * aheadMs) / (this.#jobMs || 0.01));
     const ahead = Math.min(fitting, this.#samples, maxAhead);

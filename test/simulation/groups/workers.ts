@@ -184,10 +184,9 @@ export class Workers {
     for (const claimed of leases) {
       if (!claimed.shared || !claimed.alone) this.#handle(claimed, done);
       else
-        this.#calls.write([toGroup({ kind: 'renew', group: claimed.group.id, receipt: receiptIn(claimed), isAlone: true })])(
-          this.#anyNode(),
-          (head) => (head?.kind === 'position' ? this.#handle(claimed, done) : done()),
-        );
+        this.#calls.write([
+          toGroup({ kind: 'renew', group: claimed.group.id, receipt: receiptIn(claimed), isAlone: true }),
+        ])(this.#anyNode(), (head) => (head?.kind === 'position' ? this.#handle(claimed, done) : done()));
     }
   }
 

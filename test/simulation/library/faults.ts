@@ -15,9 +15,11 @@ export interface Target extends World {
   release(): void;
 }
 
+export const fastBytesPerSecond = 1e8;
+
 export const healthyLink = (random: SeededRandom): LinkShape => ({
   latencyMs: random.pick([0.2, 2, 10]),
-  bytesPerSecond: 1e8,
+  bytesPerSecond: fastBytesPerSecond,
   maxMessageBytes: Number.POSITIVE_INFINITY,
   socketRefusal: null,
 });

@@ -167,12 +167,15 @@ export class Jobs {
     journal.counts.jobsRun++;
     journal.tell(`${process.name} begins the ${job.kind} job ${job.id} of ${job.stream}, after ${failures} failures`);
     this.began(run);
-    if (job.ms > 0) await process.host.sleep(job.ms);
     const kind = replayed ? 'healthy' : job.kind;
+    // Some crashes come late, so that other jobs can arrive in the meantime.
+    const ms = (kind === 'crashing' || kind === 'crashesOnce') && job.id % 2 === 0 ? 1500 : job.ms;
+    if (ms > 0) await process.host.sleep(ms);
     if (kind === 'crashing' || (kind === 'crashesOnce' && job.runs.length === 1)) {
       journal.tell(`job ${job.id} crashes ${process.name}`);
       this.crashed.add(process.name);
-      if (!this.runs.some((other) => other !== run && other.process === process && !other.endedAt)) this.convicted.add(job);
+      if (!this.runs.some((other) => other !== run && other.process === process && !other.endedAt))
+        this.convicted.add(job);
       crash();
     } else run.endedAt = journal.now;
     if (kind === 'failing' || (kind === 'flaky' && job.runs.length < this.#plan.settings.tries))

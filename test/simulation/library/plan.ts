@@ -17,7 +17,7 @@ export const strikeNames = [
 ] as const;
 export type StrikeName = (typeof strikeNames)[number];
 
-/** These are properties of the links, the jobs and the operator, and last until the faults heal. */
+/** These are properties of the links, the jobs and the operator. */
 const conditionNames = ['slowLink', 'frameCap', 'noSockets', 'failingJobs', 'crashingJobs', 'operator'] as const;
 
 export const libraryFaultNames = [...strikeNames, ...conditionNames] as const;

@@ -9,12 +9,13 @@
  *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
-import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+
 import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { Broken } from '../../support/invariants.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
+import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
 import { JobChecks } from './jobChecks.ts';
 import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
 import { type AppProcess, Machine, recoveryMs } from './machine.ts';
@@ -174,8 +175,9 @@ class Run implements Application, Target {
 
     this.isBusy = false;
     journal.tell('no more faults strike');
+    // The gateways stay. But on a slow link, a large message may take longer to arrive than its lease lasts.
+    for (const { link } of this.machines) link.shape = { ...link.shape, bytesPerSecond: fastBytesPerSecond };
     await operating;
-    // A worker may be closed while a fault lasts, but the rest needs all faults to have ended.
     while (isProducing || journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage'))
       await observer.host.sleep(200);
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);

@@ -53,6 +53,19 @@ Scenarios('a small append and a large claim both succeed on a slow link', () =>
   }),
 );
 
+Scenarios(
+  'a message that cannot arrive within its lease neither dies nor holds up those that were claimed with it',
+  () =>
+    play(async ({ own, start, until }) => {
+      const values = ['x'.repeat(500_000), 'small', 'small'];
+      await own.log.appendAll(values.map((value, i) => ({ stream: `mixed/${i}`, values: [value] })));
+      const settings = { streams: 'mixed/*', concurrency: 4, tries: 1, leaseMs: 1000, backoffMs: 0 };
+      start(({ log }) => log.consume('mixed', settings, () => {}), { bytesPerSecond: 200_000 });
+      await until('the small ones', async () => (await own.log.listGroups())[0]?.lag === 1);
+      assert.equal(await lettersOf(own.log, 'mixed'), []);
+    }),
+);
+
 Scenarios('behind a gateway that limits messages, calls go over HTTP, and the socket is tried again later', () =>
   play(async ({ own, start, until }) => {
     await own.log.stream('many').append(numbers(600).map((i) => `${i}`.padEnd(40)));

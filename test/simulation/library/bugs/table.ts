@@ -35,7 +35,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a socket that cannot carry a call is tried for ever',
     file: 'neverFallsBack',
-    replaces: 'client/limits',
+    replaces: 'client/connection/sockets',
     breaks: 'L8',
     measured: 1,
     plan: { faults: ['frameCap'], arrivals: ['trickle'] },
@@ -46,7 +46,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     file: 'confirmsEarly',
     replaces: 'client/workers/job',
     breaks: 'L2',
-    measured: 1,
+    measured: 2,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
     settings: { leaseMs: 1000, tries: 2, concurrency: 4 },
   },
