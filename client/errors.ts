@@ -66,6 +66,9 @@ export const isRetryLater = (error: unknown): error is RetryLater =>
 export const isPermanentFailure = (error: unknown): boolean =>
   permanentMark in Object(error) || Object(error).name === 'PermanentFailure';
 
+/** Cuts a wait to what nodes accept. */
+export const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), 30 * 86_400_000);
+
 /** A handler throws this to get its message again after exactly this wait, instead of the back-off. It counts as a failure. */
 export class RetryLater extends Error {
   override readonly name: string = 'RetryLater';
@@ -80,7 +83,7 @@ export class RetryLater extends Error {
       throw new TypeError(`afterMs must be a number, not ${afterMs}`);
     super(reason);
     Object.defineProperty(this, retryLaterMark, {});
-    this.afterMs = Math.min(Math.max(Math.ceil(afterMs), 0), 30 * 86_400_000);
+    this.afterMs = acceptedWait(afterMs);
   }
 }
 

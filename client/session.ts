@@ -238,15 +238,10 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
   async close({ signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<void> {
     const { runtime, busy, closing } = this.#shared;
     const until = runtime.now() + timeoutMs;
-    const handlers = [...busy].flatMap((each) => each.drain?.() ?? []);
+    const handlers = [...busy].flatMap((each) => each.drain?.(timeoutMs) ?? []);
     if (handlers.length > 0) await within(runtime, timeoutMs, Promise.allSettled(handlers), signal);
     closing.abort();
-    await within(
-      runtime,
-      Math.max(0, until - runtime.now()),
-      Promise.allSettled([...busy].map(({ idle }) => idle)),
-      signal,
-    );
+    await within(runtime, until - runtime.now(), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
     for (const each of busy) each.abandon(new Error('the client was closed'));
     this.#shared.nodes.close();
   }

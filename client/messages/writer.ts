@@ -35,8 +35,8 @@ export interface Busy {
   readonly idle: Promise<unknown>;
   /** Rejects all pending work now. */
   abandon(reason: unknown): void;
-  /** Stops taking new work. Returns the work that still needs an open client. */
-  drain?(): readonly Promise<unknown>[];
+  /** Stops taking new work. Returns the work that still needs an open client, which will wait for `timeoutMs`. */
+  drain?(timeoutMs: number): readonly Promise<unknown>[];
 }
 
 export interface WriterLimits {

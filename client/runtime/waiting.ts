@@ -51,7 +51,7 @@ export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, sig
       unsubscribe();
       resolve(undefined); // This has no effect if the promise has settled first.
     };
-    const cancelTimer = runtime.setTimer(Math.min(ms, 2 ** 31 - 1), end);
+    const cancelTimer = runtime.setTimer(Math.min(Math.max(ms, 0), 2 ** 31 - 1), end);
     const unsubscribe = onAbort(signal, end);
     if (signal?.aborted) end();
     promise.then(resolve, reject).finally(end);

@@ -24,6 +24,9 @@ import { Yielding } from './yielding.ts';
 const checkEveryMs = 25;
 /** After a worker has left a suspect to others, it rests for at most this long. Its next claim might bring the same lease. */
 const restMs = 1_000;
+/** `close()` leaves a suspect a quarter of its timeout to be given back, if that is within these bounds. */
+const giveBackMsMin = 2 * checkEveryMs;
+const giveBackMsMax = 1_000;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
 const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_LIMIT|BODY_TOO_LARGE)/;
 
@@ -65,8 +68,8 @@ class Worker implements Busy, Neighbour {
   readonly #waiting = new Set<Job>();
   /** Those of them that take up a slot. */
   readonly #running = new Map<Job, { readonly beganAt: number; readonly handling: Promise<void> }>();
-  /** A suspect that waits until the other leases are settled. */
-  #suspect: Job | undefined;
+  /** A suspect first waits until the other leases are settled. `interruptAt` is set when the client closes. */
+  #suspect: { readonly job: Job; isWaiting: boolean; interruptAt: number } | undefined;
   #endRest: (() => void) | undefined;
 
   #isDue = false;
@@ -106,7 +109,12 @@ class Worker implements Busy, Neighbour {
     this.idle.catch(report); // This also keeps the rejection from being unhandled.
   }
 
-  drain(): Promise<void>[] {
+  drain(timeoutMs = Infinity): Promise<void>[] {
+    // If a suspect's lease ran out, that would count as its crash. So `close()` gives it back in time.
+    const giveBackMs = Math.min(timeoutMs / 4, giveBackMsMax);
+    const interruptAt = this.#context.runtime.monotonicNow() + timeoutMs - giveBackMs;
+    if (this.#suspect && giveBackMs >= giveBackMsMin)
+      this.#suspect.interruptAt = Math.min(this.#suspect.interruptAt, interruptAt);
     this.#stopping.abort();
     this.#claiming.abort();
     this.wake();
@@ -162,7 +170,11 @@ class Worker implements Busy, Neighbour {
       else break;
     }
     const held = this.#held.size;
-    if (this.#suspect && (isStopping || (held === 1 && this.#asked === 0))) void this.#startAlone(this.#suspect);
+    const suspect = this.#suspect;
+    if (suspect?.isWaiting && (isStopping || (held === 1 && this.#asked === 0))) {
+      suspect.isWaiting = false;
+      void this.#startAlone(suspect.job);
+    }
     if (mayBegin && !this.#endRest) {
       const load = { unfinished: this.#running.size + this.#waiting.size, held, asked: this.#asked };
       for (const count of this.#lookAhead.claimsFor(load)) void this.#claim(count);
@@ -182,6 +194,8 @@ class Worker implements Busy, Neighbour {
   readonly #check = (): void => {
     const now = this.#context.runtime.monotonicNow();
     for (const job of this.#held) job.check(now);
+    if (this.#suspect && now >= this.#suspect.interruptAt)
+      this.#suspect.job.interrupt(new Attempts('read').aborted(new Error('the client was closed')));
     for (const job of this.#waiting) {
       if (now - job.receivedAt < maxWaitingMs) continue;
       this.#lookAhead.reset(); // The jobs have become slower than we thought.
@@ -215,7 +229,7 @@ class Worker implements Busy, Neighbour {
     if (!lease.alone || this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(job);
     else if (this.#suspects.isTaken) this.#leaveToOthers(job);
     else {
-      this.#suspect = job;
+      this.#suspect = { job, isWaiting: true, interruptAt: Infinity };
       this.#suspects.take(this);
       this.#claiming.abort();
       this.#claiming = new Stop();
@@ -235,10 +249,10 @@ class Worker implements Busy, Neighbour {
   }
 
   async #startAlone(job: Job): Promise<void> {
-    this.#suspect = undefined;
     await this.#suspects.holdOthers(this.#stopping);
     const mayRun = await job.confirmAlone().catch(this.#failed);
     await (mayRun ? this.#start(job) : this.#settle(job));
+    this.#suspect = undefined;
     this.#suspects.release();
   }
 

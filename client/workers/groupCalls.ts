@@ -210,7 +210,7 @@ export class GroupCalls {
     let result = await within(runtime, Infinity, answer, leave);
     if (leave.aborted && !result) {
       const graceMs = isSettling ? source.timeoutMs : isClaim ? activeAt + claimGraceMs - runtime.now() : 0;
-      result = await within(runtime, Math.max(graceMs, 0), answer, this.#abandoned);
+      result = await within(runtime, graceMs, answer, this.#abandoned);
       cancel.abort();
     }
     if (isSettling && !result) throw new LogError('TIMEOUT', tries.late.message, tries.late);

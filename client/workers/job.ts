@@ -1,6 +1,6 @@
 /** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
 
-import { isPermanentFailure, isRetryLater, LogError } from '../errors.ts';
+import { acceptedWait, isPermanentFailure, isRetryLater, LogError } from '../errors.ts';
 import { sliceMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Signal, Stop } from '../runtime/waiting.ts';
@@ -43,6 +43,7 @@ export class Job {
   #renewAt: number;
   /** Why the job was cut short. */
   #end: Error | undefined;
+  #isAborted = false;
   /** It is made only if a handler asks for its signal, because that takes longer than many handlers do. */
   #cancel: AbortController | undefined;
   #renewals: Stop | undefined;
@@ -67,7 +68,7 @@ export class Job {
     if (now >= this.#deadline && !this.#end) {
       const late = new LogError('TIMEOUT', `the handler took more than ${this.#context.handlerMs} ms`);
       this.#fail(late);
-      this.abort(late);
+      this.interrupt(late);
     }
     if (now < this.#renewAt) return;
     this.#renewAt = Infinity;
@@ -75,8 +76,13 @@ export class Job {
     this.#context.calls.keepRenewing(this.lease, this.#renewals).catch((error) => this.abort(error));
   }
 
-  /** A handler that ignores its signal is left behind. */
+  /** Like `interrupt`, when the lease is over or there is no time left to settle it. */
   abort(reason: Error): void {
+    this.#isAborted ||= !this.#end;
+    this.interrupt(reason);
+  }
+  /** Ends the run. A handler that ignores its signal is left behind. */
+  interrupt(reason: Error): void {
     this.#end ??= reason;
     this.#cancel?.abort(this.#end);
     this.#leaveHandler?.();
@@ -135,7 +141,7 @@ export class Job {
     this.#deadline = Infinity;
     this.#failure = {
       error: reasonOf(error),
-      retry_after_ms: isRetryLater(error) ? error.afterMs : undefined,
+      retry_after_ms: isRetryLater(error) ? acceptedWait(error.afterMs) : undefined,
       permanent: isPermanentFailure(error) || undefined,
       isUnwritable: isUnwritable && this.#context.calls.limitsTries,
     };
@@ -157,7 +163,7 @@ export class Job {
   async settle(): Promise<void> {
     const { calls, stopping, report, pause } = this.#context;
     try {
-      if (this.#end && this.#failure === undefined) throw this.#end;
+      if (this.#isAborted && this.#failure === undefined) throw this.#end;
       const ownFailure = this.#failure;
       this.#reportFailure();
       for (;;) {

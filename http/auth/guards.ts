@@ -133,7 +133,7 @@ const allowedHeaders = [
   'Stream-Fork-Sub-Offset, Stream-Forked-From, Stream-Keep, Stream-Seq, Stream-TTL',
 ].join(', ');
 const exposedHeaders = [
-  'ETag, Lamport-Time, Log-Format, Log-Id, Last-Id, Retry-After, Location',
+  'ETag, Lamport-Time, Log-Id, Last-Id, Log-Format, Retry-After, Location',
   'Producer-Epoch, Producer-Expected-Seq, Producer-Received-Seq, Producer-Seq, Stream-Closed, Stream-Cursor, Stream-Expires-At',
   'Stream-Id, Stream-Keep, Stream-Next-Offset, Stream-Previous-Offset, Stream-SSE-Data-Encoding, Stream-Time-Range, Stream-TTL, Stream-Up-To-Date',
 ].join(', ');

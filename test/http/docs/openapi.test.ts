@@ -108,6 +108,7 @@ Document('has example requests and responses that match its own schemas', () => 
         'content-type': type,
         'lamport-time': '1',
         'log-id': 'x',
+        'log-format': '7',
         'last-id': '2',
         etag: '"x"',
         'content-language': 'en',

@@ -54,6 +54,8 @@ export class Workers {
   readonly #random: SeededRandom;
   readonly #plan: GroupsPlan;
   readonly #hasOtherFaults: boolean;
+  /** All workers of a run do, or none. Otherwise a bad message may crash two more of them than H26 allows. */
+  readonly #sharesLeases: boolean;
   readonly #fates = new Map<Lamport, Fate>();
   readonly #poison: Lamport[] = [];
   readonly #crashes: { readonly group: string; readonly offset: Lamport; readonly lease: Lamport }[] = [];
@@ -68,6 +70,7 @@ export class Workers {
     this.#controller = new Controller(this.#cluster, streams, this.#calls, random.fork('controller'));
     this.#random = random;
     this.#plan = groups;
+    this.#sharesLeases = random.fork('sharing').chance(0.5);
     this.#hasOtherFaults = groups.mishaps > 0 || plan.faults.some((name) => name !== 'trim');
   }
 
@@ -168,7 +171,7 @@ export class Workers {
         worker,
         max: (this.#healthy ? maxLeaseMessages : random.pick([3, 6, maxLeaseMessages])) / (leases ?? 1),
         leases,
-        isShared: leases !== undefined,
+        isShared: this.#sharesLeases,
         timeoutMs: random.pick([0, 200, 1000]),
         leavesAfterMs: this.#hasMishap() ? random.between(0, 50) : null,
       };

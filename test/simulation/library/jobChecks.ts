@@ -39,7 +39,9 @@ export class JobChecks {
     journal.tell(`the lease of ${worker} on ${stream} runs out`);
     this.#interrupted.add(stream);
     const disturbances = journal.disturbances(machineOf(lease), grantedAt - recoveryMs);
-    const hadOutage = disturbances.some(({ kind }) => kind === 'outage');
+    const kinds = new Set(disturbances.map(({ kind }) => kind));
+    // A client that closes gives its suspect back, but has little time for that.
+    const hadOutage = kinds.has('outage') || (kinds.has('close') && kinds.size > 1);
     const isBeside = (run: Run): boolean =>
       run.process.name === worker && run.job.stream !== stream && !run.endedAt && !run.process.isAlive;
     if (hadOutage && !hasCrashed && !this.#jobs.runs.some(isBeside)) this.#unlucky.add(stream);

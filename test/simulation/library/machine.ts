@@ -43,7 +43,7 @@ export class Machine {
       delayed: (ms) => ms > usualDelayMs && journal.disturb('delay', name, ms),
       cutSocket: () => {
         journal.tell(`the gateway of ${name} cuts a socket`);
-        journal.disturb('lostAnswer', name);
+        journal.disturb('cut', name);
       },
     });
     nodes.links.add(this.link);
@@ -161,7 +161,7 @@ export class AppProcess {
     const journal = this.#journal;
     this.isClosing = true;
     journal.tell(`${this.name} closes its client`);
-    journal.disturb('lostAnswer', this.machine.name, timeoutMs);
+    journal.disturb('close', this.machine.name, timeoutMs);
     await this.call('close()', timeoutMs, (options) => this.log.close(options));
     await this.host.sleep(deadlineSlackMs);
     journal.counts.closes++;

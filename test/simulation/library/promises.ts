@@ -44,10 +44,11 @@ export type Counts = typeof noCounts;
  *
  * - `outage`: a process, its link or a node was down, paused or cut off;
  * - `delay`: the link delivered something late;
- * - `lostAnswer`: a gateway cut a socket, or the process closed its client.
+ * - `cut`: a gateway cut a socket;
+ * - `close`: the process closed its client.
  */
 interface Disturbance {
-  readonly kind: 'outage' | 'delay' | 'lostAnswer';
+  readonly kind: 'outage' | 'delay' | 'cut' | 'close';
   /** The application's machine, or null for the nodes, which concern everyone. */
   readonly machine: string | null;
   readonly from: number;

@@ -102,6 +102,93 @@ Scenarios('appends that are seconds apart share a socket, and close() ends it al
   }),
 );
 
+const fill = async (log: Log<string>, prefix: string, count: number): Promise<void> => {
+  for (let from = 0; from < count; from += 100)
+    await log.appendAll(numbers(100).map((i) => ({ stream: `${prefix}/${from + i}`, values: [from + i] })));
+};
+
+Scenarios('within a second, a backlog makes way for another stream, and a pause takes effect', () =>
+  play(async ({ own: { log, host }, journal, until }) => {
+    await log.stream('tenants/busy').append(numbers(300));
+    const beganAt = new Map<string, number>();
+    log.consume('tenants', { streams: 'tenants/*' }, ({ stream }) => {
+      beganAt.set(stream, journal.now);
+      return host.sleep(150);
+    });
+    await host.sleep(200);
+    await log.stream('tenants/quiet').append([0]);
+    const addedAt = journal.now;
+    await until('the quiet tenant', () => beganAt.has('tenants/quiet'));
+    await host.sleep(200);
+    await log.group('tenants').pause();
+    const pausedAt = journal.now;
+    await host.sleep(5000);
+    assert.ok(beganAt.get('tenants/quiet')! - addedAt < 1000);
+    assert.ok(Math.abs(beganAt.get('tenants/busy')! - pausedAt) < 1000);
+  }),
+);
+
+Scenarios('jobs that were claimed ahead of a slow one keep their place', () =>
+  play(async ({ own: { log, host }, until, journal }) => {
+    await fill(log, 'line', 300);
+    const order: number[] = [];
+    log.consume<number>('line', { streams: 'line/*' }, ({ value }) => host.sleep(order.push(value) === 50 ? 2000 : 0));
+    await until('all jobs', isDone(log, 'line'));
+    // The answers to claims that are in flight together may overtake each other.
+    const displaced = order.filter((value, place) => Math.abs(value - place) > 10);
+    assert.equal([order.length, displaced, journal.counts.leases > 300], [300, [], true]);
+  }),
+);
+
+Scenarios('a crash costs the jobs that were claimed ahead no try', () =>
+  play(async ({ own: { log }, start, until, journal }) => {
+    await fill(log, 'crowd', 200);
+    const settings = { streams: 'crowd/*', leaseMs: 1000, backoffMs: 0 };
+    const first = start((process) =>
+      process.log.consume<number>('crowd', settings, ({ value }) => (value === 100 ? process.kill() : undefined)),
+    );
+    await until('the crash', () => !first.isAlive);
+    const failures = new Set<number>();
+    log.consume('crowd', settings, (job) => void failures.add(job.failures));
+    await until('all jobs', isDone(log, 'crowd'));
+    assert.equal([[...failures], journal.counts.leasesRunOut > 10], [[0], true]);
+  }),
+);
+
+Scenarios('a healthy job survives two different jobs that each crash its worker once', () =>
+  play(async ({ own: { log }, start, until }) => {
+    const crashed = new Set<string>();
+    let healthyRuns = 0;
+    const main = (process: AppProcess): unknown =>
+      process.log.consume<string>(
+        'mixed',
+        { streams: 'mixed/*', tries: 2, concurrency: 4, leaseMs: 1000, backoffMs: 0 },
+        async ({ value }) => {
+          if (value === 'healthy') healthyRuns++;
+          // The second crash comes when the healthy job is back, and waits to run alone.
+          await process.host.sleep(value === 'first' ? 200 : 2000);
+          if (value === 'healthy' || crashed.has(value)) return;
+          crashed.add(value);
+          process.kill();
+          start(
+            value === 'first'
+              ? (next) =>
+                  next.log
+                    .stream('mixed/second')
+                    .append(['second'])
+                    .then(() => main(next))
+              : main,
+          );
+        },
+      );
+    await log.appendAll(['healthy', 'first'].map((value) => ({ stream: `mixed/${value}`, values: [value] })));
+    start(main);
+    await until('both crashes', () => crashed.size === 2);
+    await until('all jobs', isDone(log, 'mixed'));
+    assert.equal([healthyRuns, await lettersOf(log, 'mixed')], [2, []]);
+  }),
+);
+
 Scenarios('a suspect runs while no other worker of its process does, so only the culprit dies', () =>
   play(async ({ own, start, until }) => {
     await own.log.appendAll([
@@ -123,6 +210,27 @@ Scenarios('a suspect runs while no other worker of its process does, so only the
     start(main);
     for (const group of ['mail', 'images']) await until(group, isDone(own.log, group));
     assert.equal([await lettersOf(own.log, 'mail'), await lettersOf(own.log, 'images'), crashes], [[], ['deadly'], 2]);
+  }),
+);
+
+Scenarios('a suspect that is still running when close() stops waiting is given back, and does not die', () =>
+  play(async ({ own, start, until }) => {
+    await own.log.stream('long').append([1]);
+    const settings = { streams: 'long', tries: 1, leaseMs: 1000, backoffMs: 0 };
+    start((process) => process.log.consume('long', settings, () => process.kill()));
+    await own.host.sleep(3000);
+    let signal: AbortSignal | undefined;
+    start((process) =>
+      process.log.consume('long', settings, (job) => {
+        signal = job.signal;
+        process.host.soon(() => void process.close(400));
+        return never;
+      }),
+    );
+    await own.host.sleep(3000);
+    own.log.consume('long', settings, () => {});
+    await until('the job', isDone(own.log, 'long'));
+    assert.equal([signal?.reason.code, await lettersOf(own.log, 'long')], ['ABORTED', []]);
   }),
 );
 

@@ -1,8 +1,10 @@
-/** The library's simulation must find every seeded bug, and nothing when the real modules run the same seed. */
+/** The library's simulation must find every seeded bug. The soak adds a control run: that seed must find nothing with the real modules. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isSoak } from '../../support/seeds.ts';
 import { copyWith } from '../bugs/mutant.ts';
 import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
 import { runLibrary } from './run.ts';
@@ -23,7 +25,7 @@ for (const bug of libraryBugs)
       process.stdout.write(
         `note: seed ${seed} finds that ${bug.name}. Put it in ${folder}/table.ts to save the search.\n`,
       );
-    assert.equal((await runLibrary(optionsFor(bug, seed))).broken, []);
+    if (isSoak) assert.equal((await runLibrary(optionsFor(bug, seed))).broken, []);
   });
 
 Bugs.run();
