@@ -9,6 +9,8 @@ import type { Journal } from './promises.ts';
 
 /** While a job waits, other work may get ahead of it for this long: a lease lasts a second, and it may be given back a few times. */
 const overtakingMs = 4_000;
+/** After a longer gap between two of its jobs, a stream has waited for its turn too, or has had one long job. */
+const maxGapMs = 1_000;
 
 const machineOf = ({ worker }: LostLease): string => worker.slice(0, worker.indexOf('.'));
 
@@ -118,15 +120,18 @@ export class JobChecks {
   }
 
   #isKeptWaiting(waiting: Job, meanwhile: readonly Run[]): boolean {
-    /** When each stream first began a job, and under the key `later`, when the first of the later streams did. */
-    const since = new Map<string, number>();
+    /** For how long each stream has been worked on. All streams that became ready later count as one, under the key `later`. */
+    const served = new Map<string, { readonly ms: number; readonly lastAt: number }>();
     for (const { job, beganAt } of meanwhile) {
       const key = job.isFirst && job.addingAt >= (waiting.addedAt as number) ? 'later' : job.stream;
-      if (!since.has(key)) since.set(key, beganAt);
-      const ms = Math.round(beganAt - (since.get(key) as number));
+      const before = served.get(key) ?? { ms: 0, lastAt: beganAt };
+      const ms = before.ms + Math.min(beganAt - before.lastAt, maxGapMs);
+      served.set(key, { ms, lastAt: beganAt });
       if (ms < overtakingMs) continue;
-      if (key === 'later') this.#journal.report('L6', `later jobs have overtaken job ${waiting.id} for ${ms} ms`);
-      else this.#journal.report('L5', `${key} has been worked on for ${ms} ms while job ${waiting.id} waited`);
+      if (key === 'later')
+        this.#journal.report('L6', `later jobs have overtaken job ${waiting.id} for ${overtakingMs} ms`);
+      else
+        this.#journal.report('L5', `${key} has been worked on for ${overtakingMs} ms while job ${waiting.id} waited`);
       return true;
     }
     return false;
