@@ -123,6 +123,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const { runtime } = source;
     const until = runtime.now() + timeoutMs;
     const options = (): CallOptions => ({ ...(signal && { signal }), timeoutMs: until - runtime.now() });
+    /** A wait must leave time for the call that follows it. */
+    const shortened = (ms: number): number => Math.min(ms, (until - runtime.now()) / 2);
     const catchUp = (some: typeof replicas, outcome: Outcome | undefined): Promise<unknown> =>
       Promise.all(some.map((replica) => replica.#read(false, options()))).catch((error) => {
         throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
@@ -159,7 +161,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 
     const readUpTo = async (offsets: readonly string[]): Promise<void> => {
       const behind = (): typeof replicas => replicas.filter((replica, i) => replica.#offset < (offsets[i] as string));
-      await Promise.all(behind().map((replica) => replica.#offset !== noOffset && replica.#nextPage(followerWaitMs)));
+      const waitMs = shortened(followerWaitMs);
+      await Promise.all(behind().map((replica) => replica.#offset !== noOffset && replica.#nextPage(waitMs)));
       await catchUp(behind(), 'done');
     };
 
@@ -192,7 +195,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
         for (const [i, replica] of replicas.entries())
           if (replica.#stream === result.stream) replica.#checkTail(result.tail, appends[i]?.expected as string);
         await catchUp(replicas, result.outcome);
-        await sleep(runtime, runtime.random() * Math.min(2 ** (round + 1), maxConflictPauseMs), signal);
+        await sleep(runtime, shortened(runtime.random() * Math.min(2 ** (round + 1), maxConflictPauseMs)), signal);
       }
     };
     const sending = run();
