@@ -1,30 +1,44 @@
 /**
  * Changes on top of a map that will later get the same ones. The leader sees its uncommitted writes this way, without a second copy of
- * the committed table (R43). Each change has the Lamport time of its write, and is forgotten once the map below has caught up with it.
+ * the committed table (R43). Each change has the Lamport time of its write, and is forgotten after the map below has caught up with it.
  */
 import type { Lamport } from './epoch.ts';
 import { addTo, type Packing, type SortedMap } from './packedMap.ts';
 
+/** A deletion has no value. */
+interface Change<K, V> {
+  readonly key: K;
+  readonly value: V | undefined;
+  readonly at: Lamport;
+}
+
 export class Changes<K, V> {
-  /** Oldest first. A deletion has no value. */
-  protected readonly changes = new Map<K, { readonly value: V | undefined; readonly at: Lamport }>();
+  /** The newest change of each key. */
+  protected changes = new Map<K, Change<K, V>>();
+  /** All changes, oldest first. */
+  #history: Change<K, V>[] = [];
   #at: Lamport = 0;
-  #forgottenTo: Lamport = 0;
 
   /** The next changes belong to the write at `at`, and the map below has all writes up to `appliedTo`. */
   begin(at: Lamport, appliedTo: Lamport): void {
     this.#at = at;
-    if (appliedTo === this.#forgottenTo) return;
-    this.#forgottenTo = appliedTo;
-    for (const [key, change] of this.changes) {
-      if (change.at > appliedTo) break;
-      this.changes.delete(key);
-    }
+    const middle = this.#history[this.#history.length >> 1];
+    if (middle && middle.at <= appliedTo) this.#forget(appliedTo);
+  }
+  /**
+   * A change that the map below has too does no harm, so this waits until half of them can go. It builds a new `Map`, because deleting
+   * from a long-lived one leaves garbage that only a full collection frees.
+   */
+  #forget(upTo: Lamport): void {
+    this.#history = this.#history.filter(({ at }) => at > upTo);
+    this.changes = new Map();
+    for (const change of this.#history) this.changes.set(change.key, change);
   }
 
   change(key: K, value: V | undefined): void {
-    this.changes.delete(key);
-    this.changes.set(key, { value, at: this.#at });
+    const change = { key, value, at: this.#at };
+    this.changes.set(key, change);
+    this.#history.push(change);
   }
   lookUp(key: K, below: { get(key: K): V | undefined }): V | undefined {
     const change = this.changes.get(key);
@@ -53,7 +67,9 @@ export class Overlay<V> extends Changes<string, V> implements SortedMap<string, 
   }
 
   *from(low: string): Iterable<V> {
-    const keys = [...this.changes].flatMap(([key, { value }]) => (value && key >= low ? key : [])).sort();
+    const keys: string[] = [];
+    for (const { key, value } of this.changes.values()) if (value && key >= low) keys.push(key);
+    keys.sort();
     let next = 0;
     for (const value of this.#below.from(low)) {
       const key = this.#packing.keyOf(value);
@@ -65,7 +81,7 @@ export class Overlay<V> extends Changes<string, V> implements SortedMap<string, 
 
   sum(low: string, high: string): number[] {
     const sums = this.#below.sum(low, high);
-    for (const [key, { value }] of this.changes) {
+    for (const { key, value } of this.changes.values()) {
       if (key < low || key >= high) continue;
       const before = this.#below.get(key);
       if (before) addTo(sums, this.#packing.weigh?.(before), -1);

@@ -3,6 +3,11 @@
  *
  * It is a list of pages, each a buffer with up to 128 values in the order of their keys. A lookup is two binary searches, and decodes
  * one value. Pages change in place, unless a snapshot shares them.
+ *
+ * Invariants:
+ * - Keys ascend within a page, and from each page to the next. A page is empty only if it is the only one.
+ * - A page's `sums` are the number of its values, followed by the sums of their weights.
+ * - A page keeps its number for as long as it exists, and `onPlaced` has heard that number for each of its values.
  */
 import { ByteReader, ByteWriter } from './formats/bytes.ts';
 
@@ -10,11 +15,18 @@ export interface Packing<K, V> {
   keyOf(value: V): K;
   /** Reads the key of the encoded value that begins at `at`. */
   keyAt(bytes: Buffer, at: number): K;
+  /** Negative if the key comes before that of the encoded value, positive if it comes after it, and otherwise 0. */
+  compareAt(key: K, bytes: Buffer, at: number): number;
   write(out: ByteWriter, value: V): void;
   read(from: ByteReader): V;
   /** The numbers that `sum` adds up. */
   weigh?(value: V): readonly number[];
+  /** The same numbers, read from the encoded value. A packing has both methods or neither. */
+  weighAt?(bytes: Buffer, at: number): readonly number[];
 }
+
+/** Hears that the encoded value which begins at `at` now lies in the page with this number. */
+type OnPlaced = (bytes: Buffer, at: number, page: number) => void;
 
 /** What `PackedMap` and `Overlay` have in common. */
 export interface SortedMap<K, V> {
@@ -63,13 +75,16 @@ class Page {
   /** Removes `count` values at this slot, which is 0 or 1, and inserts one. */
   splice(slot: number, count: number, value?: Buffer): void {
     const { starts, used } = this;
-    const [begin, end] = [this.startOf(slot), this.startOf(slot + count)];
-    const [growth, added] = [(value?.length ?? 0) - (end - begin), (value ? 1 : 0) - count];
+    const begin = this.startOf(slot);
+    const end = this.startOf(slot + count);
+    const growth = (value?.length ?? 0) - (end - begin);
+    const added = (value ? 1 : 0) - count;
     if (used + growth > this.bytes.length) this.resize(used + growth);
     if (growth !== 0 && end < used) this.bytes.copyWithin(end + growth, end, used);
     if (value) this.bytes.set(value, begin);
     if (added !== 0) starts.copyWithin(slot + count + added, slot + count, this.size + 1);
     this.size += added;
+    if (growth === 0) return;
     for (let i = slot + count + added; i <= this.size; i++) starts[i] = (starts[i] as number) + growth;
   }
   resize(needed: number): void {
@@ -88,7 +103,7 @@ class Page {
 
 export class PackedMap<K extends string | number, V> implements SortedMap<K, V> {
   readonly #packing: Packing<K, V>;
-  readonly #onPlaced: ((value: V, page: number) => void) | undefined;
+  readonly #onPlaced: OnPlaced | undefined;
   #pages = [new Page(0, 0, 0)];
   /** `#lows[i]` is the lowest key that belongs to page i + 1. */
   #lows: K[] = [];
@@ -97,9 +112,11 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
   #snapshots = { taken: 0, open: 0 };
   /** Where the last search ended: the page's place in the list, the slot, and whether the key is there. */
   readonly #found = { key: undefined as K | undefined, at: 0, slot: 0, isThere: false };
+  /** The slot at which the last `find` ended. */
+  #scannedTo = 0;
 
   /** `onPlaced` hears the number of each value's page whenever that changes, so that another index can point to it. */
-  constructor(packing: Packing<K, V>, onPlaced?: (value: V, page: number) => void) {
+  constructor(packing: Packing<K, V>, onPlaced?: OnPlaced) {
     this.#packing = packing;
     this.#onPlaced = onPlaced;
   }
@@ -116,11 +133,17 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     return isThere && encoded.compare(page.bytes, page.startOf(slot), page.startOf(slot + 1)) === 0;
   }
 
-  /** The first value in the page with this number whose encoding passes the test. */
+  /** A value in the page with this number whose encoding passes the test. */
   find(number: number, test: (bytes: Buffer, at: number) => boolean): V | undefined {
     const page = this.#byNumber[number];
-    for (let slot = 0; page && slot < page.size; slot++)
-      if (test(page.bytes, page.startOf(slot))) return this.#read(page, slot);
+    if (!page) return undefined;
+    // Neighbours are often wanted one after another, so the scan begins where the previous one ended.
+    for (let tried = 0, slot = this.#scannedTo; tried < page.size; tried++, slot++) {
+      if (slot >= page.size) slot = 0;
+      if (!test(page.bytes, page.startOf(slot))) continue;
+      this.#scannedTo = slot;
+      return this.#read(page, slot);
+    }
     return undefined;
   }
 
@@ -147,13 +170,16 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
   }
 
   set(value: V, encoded = this.encode(value)): void {
-    const page = this.#edit(this.#packing.keyOf(value));
+    this.#put(this.#packing.keyOf(value), encoded);
+  }
+  #put(key: K, encoded: Buffer): void {
+    const page = this.#edit(key);
     const { at, slot, isThere } = this.#found;
     if (isThere) addTo(page.sums, this.#weightsAt(page, slot), -1);
-    addTo(page.sums, this.#packing.weigh?.(value), 1);
     page.splice(slot, isThere ? 1 : 0, encoded);
+    addTo(page.sums, this.#weightsAt(page, slot), 1);
     this.#found.isThere = true;
-    if (!isThere) this.#onPlaced?.(value, page.number);
+    if (!isThere) this.#onPlaced?.(encoded, 0, page.number);
     if (page.size > maxValues || (page.used > maxBytes && page.size > 1)) this.#split(at, slot === page.size - 1);
   }
   encode(value: V): Buffer {
@@ -174,13 +200,17 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     this.#lows.splice(Math.max(0, at - 1), 1);
     this.#byNumber[page.number] = undefined;
     this.#freeNumbers.push(page.number);
-    for (let i = 0; i < page.size; i++) this.set(this.#read(page, i));
+    for (let i = 0; i < page.size; i++) {
+      const encoded = page.bytes.subarray(page.startOf(i), page.startOf(i + 1));
+      this.#put(this.#packing.keyAt(encoded, 0), encoded);
+    }
   }
 
   /** The map as it is now, for reading. Call `release` on it afterwards, or writers go on copying pages. */
   snapshot(): PackedMap<K, V> {
     const copy = new PackedMap(this.#packing);
-    [copy.#pages, copy.#lows] = [this.#pages.slice(), this.#lows.slice()];
+    copy.#pages = this.#pages.slice();
+    copy.#lows = this.#lows.slice();
     copy.#snapshots = this.#snapshots;
     this.#snapshots.taken++;
     this.#snapshots.open++;
@@ -194,7 +224,7 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     return this.#packing.read(new ByteReader(page.bytes, page.startOf(slot)));
   }
   #weightsAt(page: Page, slot: number): readonly number[] | undefined {
-    return this.#packing.weigh?.(this.#read(page, slot));
+    return this.#packing.weighAt?.(page.bytes, page.startOf(slot));
   }
 
   #search(key: K): Page {
@@ -218,9 +248,9 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     let isThere = false;
     let middle = at === found.at ? Math.min(found.slot + 1, end - 1) : end >>> 1;
     for (; slot < end && !isThere; middle = (slot + end) >>> 1) {
-      const other = this.#packing.keyAt(page.bytes, page.startOf(middle));
-      isThere = key === other;
-      if (key < other) end = middle;
+      const order = this.#packing.compareAt(key, page.bytes, page.startOf(middle));
+      isThere = order === 0;
+      if (order < 0) end = middle;
       else slot = isThere ? middle : middle + 1;
     }
     found.key = key;
@@ -255,13 +285,11 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     this.#pages.splice(at + 1, 0, next);
     this.#lows.splice(at, 0, this.#packing.keyAt(next.bytes, 0));
     this.#found.key = undefined;
-    const { weigh } = this.#packing;
     for (let i = 0; i < next.size; i++) {
-      const value = weigh || this.#onPlaced ? this.#read(next, i) : undefined;
-      const weights = value && weigh?.(value);
+      const weights = this.#weightsAt(next, i);
       addTo(page.sums, weights, -1);
       addTo(next.sums, weights, 1);
-      if (value) this.#onPlaced?.(value, next.number);
+      this.#onPlaced?.(next.bytes, next.startOf(i), next.number);
     }
   }
 }

@@ -1,7 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { NumberMap } from '../../actors/protocol/numberMap.ts';
 import { PackedMap, type Packing } from '../../actors/protocol/packedMap.ts';
+import { compareTextAt } from '../../actors/protocol/streams/packing.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
 const Packed = suite('a packed map');
@@ -10,15 +12,18 @@ type Value = { key: number; text: string };
 const packing: Packing<number, Value> = {
   keyOf: ({ key }) => key,
   keyAt: (bytes, at) => bytes.readDoubleBE(at),
+  compareAt: (key, bytes, at) => key - bytes.readDoubleBE(at),
   write: (out, { key, text }) => void out.f64(key).text(text),
   read: (from) => ({ key: from.f64(), text: from.text() }),
   weigh: ({ text }) => [text.length],
+  weighAt: (bytes, at) => [new ByteReader(bytes, at + 8).varint()],
 };
 
 Packed('agrees with a plain map while it grows and shrinks, and its snapshots stay as they were', () => {
   const random = new SeededRandom('packed');
   const pages = new NumberMap();
-  const [map, plain] = [new PackedMap(packing, ({ key }, page) => pages.set(key + 1, page)), new Map<number, Value>()];
+  const map = new PackedMap(packing, (bytes, at, page) => pages.set(packing.keyAt(bytes, at) + 1, page));
+  const plain = new Map<number, Value>();
   const sorted = (): Value[] => [...plain.values()].sort((a, b) => a.key - b.key);
   for (let round = 0; round < 30; round++) {
     const [snapshot, before] = [map.snapshot(), sorted()];
@@ -47,6 +52,15 @@ Packed('agrees with a plain map while it grows and shrinks, and its snapshots st
     if (round % 3 === 0) continue;
     assert.equal([...snapshot.from(0)], before);
     snapshot.release();
+  }
+});
+
+Packed('compares a text with an encoded one in the order of strings', () => {
+  const texts = ['', 'a', 'a\0', 'ab', 'aé', 'aéb', 'b', 'é', '\uffff', '😀', 'a'.repeat(200), `${'a'.repeat(200)}é`];
+  for (const stored of texts) {
+    const encoded = new ByteWriter().u8(0).text(stored).u8(1).finish();
+    for (const text of texts)
+      assert.is(Math.sign(compareTextAt(text, encoded, 1)), Number(text > stored) - Number(text < stored));
   }
 });
 

@@ -3,8 +3,20 @@
  *
  * A group may lag on millions of streams, so it *tracks* only some thousand in memory, and counts the others. A sweep over its streams
  * finds those when there is room again. A stream with a lease, a back-off, a pause, a replayed letter or a kept place
- * is always tracked.
+ * is always tracked if it has lag.
+ *
+ * A stream's *own lag* is the number of its messages after the group's position. Its *lag* also counts the letters that wait in it.
+ * A position is *held* if it has a lease, a back-off or a pause.
+ *
+ * Invariants, over the streams that this node knows (R49):
+ * - `#held` has exactly the held positions, and `leased`, `backingOff`, `postponed` and `paused` count those of each kind.
+ * - Each stream with lag is either in `#lags`, with that lag, or counted in `untracked`. No other stream is in either.
+ * - `#ready` has exactly the streams that are in `#lags` and not in `#held`. So a stream has at most one lease at a time.
+ * - `#counts.lag` is the sum of the own lags, none of which is negative.
+ *
+ * Nodes may differ in which streams they track, and in the order of `#ready`. They agree on all counts but `untracked`.
  */
+import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import { atTailOf, type Stream } from '../streams/packing.ts';
 import type { StreamId } from '../streams/rows.ts';
@@ -14,6 +26,7 @@ import { ReadyQueue } from './readyQueue.ts';
 import { deadLettersOf, type GroupRow, type Point, type Position, startOf } from './rows.ts';
 
 const nothingReady = new ReadyQueue();
+const isHeld = ({ lease, isBackingOff, isPaused }: Position): boolean => !!lease || !!isBackingOff || isPaused;
 
 export class Group {
   row: GroupRow;
@@ -92,8 +105,10 @@ export class Group {
   }
 
   positionIn(id: StreamId): Position {
-    const stream = this.#held.has(id) ? undefined : this.#streams.get(id);
-    return this.#held.get(id) ?? (stream && this.positionOf(stream)) ?? startOf(this.row.id, id);
+    const held = this.#held.get(id);
+    if (held) return held;
+    const stream = this.#streams.get(id);
+    return (stream && this.positionOf(stream)) ?? startOf(this.row.id, id);
   }
   /** Undefined if the group is still at the stream's start. */
   positionOf({ row, positions }: Stream): Position | undefined {
@@ -103,7 +118,7 @@ export class Group {
     return isPassed && row.name !== this.#deadLetters ? atTailOf(id, row) : undefined;
   }
   lagOf(stream: Stream): number {
-    return this.#ownLagOf(stream, this.positionOf(stream)) + (this.letters.waiting.get(stream.row.id)?.size ?? 0);
+    return this.#ownLagOf(stream, this.positionOf(stream)) + this.letters.countWaitingIn(stream.row.id);
   }
   #ownLagOf({ row }: Stream, position: Position | undefined): number {
     return row.isDeleted || row.name === this.#deadLetters ? 0 : row.count - (position?.count ?? 0);
@@ -136,37 +151,43 @@ export class Group {
 
   /** Call this for every change to one of its streams, or to the letters that wait in it. */
   changed(before: Stream | undefined, after: Stream | undefined, mustTrack = false): void {
-    const [counts, { id }] = [this.#counts, (after ?? (before as Stream)).row];
+    const counts = this.#counts;
+    const { id } = (after ?? (before as Stream)).row;
     const position = after && this.positionOf(after);
-    const [lagBefore, own] = [
-      before ? this.#ownLagOf(before, this.positionOf(before)) : 0,
-      after ? this.#ownLagOf(after, position) : 0,
-    ];
-    counts.lag += own - lagBefore;
-    if (lagBefore > 0 && !this.#lags.has(id)) counts.untracked--;
+    const ownLagBefore = before ? this.#ownLagOf(before, this.positionOf(before)) : 0;
+    const ownLag = after ? this.#ownLagOf(after, position) : 0;
+    const lag = after && !after.row.isDeleted ? ownLag + this.letters.countWaitingIn(id) : 0;
+    invariant(ownLag >= 0, 'R53', "a group's position lies beyond the tail of its stream");
+    counts.lag += ownLag - ownLagBefore;
 
-    const isHeld = !!position && (!!position.lease || !!position.isBackingOff || position.isPaused);
-    this.#countHeld(this.#held.get(id), -1);
-    if (isHeld) this.#countHeld(position, 1);
-    if (isHeld) this.#held.set(id, position);
-    else this.#held.delete(id);
+    const heldBefore = this.#held.get(id);
+    const held = position && isHeld(position) ? position : undefined;
+    if (heldBefore) this.#countHeld(heldBefore, -1);
+    if (held) this.#countHeld(held, 1);
+    if (held) this.#held.set(id, held);
+    else if (heldBefore) this.#held.delete(id);
 
-    const lag = after && !after.row.isDeleted ? own + (this.letters.waiting.get(id)?.size ?? 0) : 0;
-    const hasRoom = this.#ready.size < this.#sizes.readyStreams || this.#ready.has(id);
+    const wasTracked = this.#lags.has(id);
+    const wasReady = wasTracked && !heldBefore;
+    const hasRoom = wasReady || this.#ready.size < this.#sizes.readyStreams;
     const isRetry = !!position?.backoff;
     const place = position?.place ?? 0;
-    const isTracked = lag > 0 && (hasRoom || mustTrack || isHeld || lag > own || isRetry || place > 0);
+    const isTracked = lag > 0 && (hasRoom || mustTrack || !!held || lag > ownLag || isRetry || place > 0);
     if (isTracked) this.#lags.set(id, lag);
-    else this.#lags.delete(id);
+    else if (wasTracked) this.#lags.delete(id);
+    if (ownLagBefore > 0 && !wasTracked) counts.untracked--;
     if (lag > 0 && !isTracked) counts.untracked++;
-    if (isTracked && !isHeld) this.#ready.add(id, isRetry, place);
-    else this.#ready.remove(id);
+
+    if (isTracked && !held) this.#ready.add(id, isRetry, place);
+    else if (wasReady) this.#ready.remove(id);
+    invariant(counts.untracked >= 0 && counts.lag >= counts.untracked, 'R76', 'a group has miscounted its lag');
+    invariant(this.#ready.size <= this.#lags.size, 'R76', 'a group has queued a stream that it does not track');
   }
-  #countHeld(position: Position | undefined, sign: 1 | -1): void {
-    if (position?.lease) this.#counts.leased += sign;
-    if (position?.isBackingOff) this.#counts.backingOff += sign;
-    if (position?.isBackingOff === 'forArchive') this.#counts.postponed += sign;
-    if (position?.isPaused) this.#counts.paused += sign;
+  #countHeld(position: Position, sign: 1 | -1): void {
+    if (position.lease) this.#counts.leased += sign;
+    if (position.isBackingOff) this.#counts.backingOff += sign;
+    if (position.isBackingOff === 'forArchive') this.#counts.postponed += sign;
+    if (position.isPaused) this.#counts.paused += sign;
   }
 
   /** Call this before the group's position in a stream is replaced. `finished` is a replayed letter that it has handled. */

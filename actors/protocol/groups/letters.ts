@@ -6,6 +6,9 @@
  *
  * A letter is replayed under the leases of a stream: the one that it came from or, if that is gone, `dead/GROUP`.
  * Nothing here depends on another row, so it is right even at a node that knows only some streams (R49).
+ *
+ * Invariants: `taken` has only letters after `passed`, and the one right after it is not finished. `waiting` has exactly the taken
+ * letters that are not finished, and `replaying` counts them.
  */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { readList, type StreamId, writeList } from '../streams/rows.ts';
@@ -48,6 +51,9 @@ export class Letters {
 
   get row(): Omit<LettersRow, 'group'> {
     return { stream: this.stream, passed: this.passed, taken: [...this.taken.values()] };
+  }
+  countWaitingIn(stream: StreamId): number {
+    return this.replaying === 0 ? 0 : (this.waiting.get(stream)?.size ?? 0);
   }
   isFinished(count: number): boolean {
     return count <= this.passed.count || this.taken.get(count)?.waitsIn === noStream;

@@ -4,6 +4,8 @@
  * 1. retries, whose back-off has ended;
  * 2. streams that were given back and keep their place, in the order of their first lease;
  * 3. all others, in the order in which they became ready.
+ *
+ * Invariant: a stream is in at most one of the three lines.
  */
 import type { Lamport } from '../epoch.ts';
 import type { StreamId } from '../streams/rows.ts';
@@ -25,7 +27,7 @@ class Line {
   }
   remove(id: StreamId): boolean {
     if (id === this.#first) this.#first = undefined;
-    return this.streams.delete(id);
+    return this.streams.size > 0 && this.streams.delete(id);
   }
 }
 
@@ -46,7 +48,7 @@ class SortedLine {
     this.places.set(id, place);
   }
   remove(id: StreamId): boolean {
-    const place = this.places.get(id);
+    const place = this.streams.length > 0 ? this.places.get(id) : undefined;
     if (place === undefined) return false;
     this.streams.splice(this.streams.indexOf(id, this.#countBefore(place)), 1);
     return this.places.delete(id);

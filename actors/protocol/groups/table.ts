@@ -1,5 +1,10 @@
-/** The part of the stream table that holds consumer groups. `StreamTable` owns it, and tells it of every change to a stream. */
+/**
+ * The part of the stream table that holds consumer groups. `StreamTable` owns it, and tells it of every change to a stream.
+ *
+ * Invariant: `#byId` and `#byName` hold the same groups, and the other fields are computed from those by `#index`.
+ */
 import type { Lamport } from '../epoch.ts';
+import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import type { Stream } from '../streams/packing.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
@@ -8,16 +13,24 @@ import type { GroupsSummary } from './letters.ts';
 import { deadLettersOf, type GroupId, type GroupRow, type Position } from './rows.ts';
 
 const noGroups: readonly Group[] = [];
-const noName = { name: '', groups: noGroups };
-const namesOf = ({ name, streams }: GroupRow): readonly string[] => [streams, deadLettersOf(name)];
+
+function addUnder(groups: Map<string, readonly Group[]>, key: string, group: Group): void {
+  groups.set(key, [...(groups.get(key) ?? noGroups), group]);
+}
 
 export class GroupTable {
   readonly #streams: StreamMap;
   readonly #sizes: StreamSizes;
   readonly #byId = new Map<GroupId, Group>();
   readonly #byName = new Map<string, Group>();
-  readonly #byStreams = new Map<string, readonly Group[]>();
-  #last = noName;
+  /** The groups that read one stream, by its name, and those that read a prefix such as `orders/`, by that. */
+  readonly #byStream = new Map<string, readonly Group[]>();
+  readonly #byPrefix = new Map<string, readonly Group[]>();
+  /** The lengths of the prefixes, in ascending order. */
+  #prefixLengths: number[] = [];
+  /** The last answer of `covering`. One write asks several times about the same name. */
+  #lastName = '';
+  #lastGroups = noGroups;
 
   /** With `source`, this is a copy of that table. */
   constructor(streams: StreamMap, sizes: StreamSizes, source?: GroupTable) {
@@ -45,14 +58,14 @@ export class GroupTable {
   /** The groups that read the stream with this name. A group also reads its own dead letters, but only to replay them. */
   covering(name: string): readonly Group[] {
     if (this.#byId.size === 0) return noGroups;
-    // One write asks several times about the same name.
-    if (name === this.#last.name) return this.#last.groups;
-    let groups = this.#byStreams.get(name) ?? noGroups;
-    for (let end = name.indexOf('/'); end >= 0; end = name.indexOf('/', end + 1)) {
-      const more = this.#byStreams.get(`${name.slice(0, end)}/*`);
+    if (name === this.#lastName) return this.#lastGroups;
+    let groups = this.#byStream.get(name) ?? noGroups;
+    for (const length of this.#prefixLengths) {
+      const more = name[length - 1] === '/' ? this.#byPrefix.get(name.slice(0, length)) : undefined;
       if (more) groups = groups.length === 0 ? more : [...groups, ...more];
     }
-    this.#last = { name, groups };
+    this.#lastName = name;
+    this.#lastGroups = groups;
     return groups;
   }
   /** The positions of all groups in this stream, with `moved` in place of its group's. Those of deleted groups are left out. */
@@ -84,24 +97,34 @@ export class GroupTable {
 
   #add(row: GroupRow, source?: Group): Group {
     const group = new Group(row, this.#streams, this.#sizes, source);
-    this.#last = noName;
     this.#byId.set(row.id, group);
     this.#byName.set(row.name, group);
-    for (const name of namesOf(row)) this.#byStreams.set(name, [...(this.#byStreams.get(name) ?? []), group]);
+    this.#index();
     return group;
   }
 
   remove(id: GroupId): void {
     const group = this.#byId.get(id);
     if (!group) return;
-    this.#last = noName;
     this.#byId.delete(id);
     this.#byName.delete(group.row.name);
-    for (const name of namesOf(group.row)) {
-      const others = (this.#byStreams.get(name) ?? []).filter((other) => other !== group);
-      if (others.length > 0) this.#byStreams.set(name, others);
-      else this.#byStreams.delete(name);
+    this.#index();
+  }
+
+  #index(): void {
+    invariant(this.#byName.size === this.#byId.size, 'R52', 'two groups have the same name');
+    this.#byStream.clear();
+    this.#byPrefix.clear();
+    for (const group of this.#byId.values()) {
+      const { name, streams } = group.row;
+      if (streams.endsWith('*')) addUnder(this.#byPrefix, streams.slice(0, -1), group);
+      else addUnder(this.#byStream, streams, group);
+      addUnder(this.#byStream, deadLettersOf(name), group);
     }
+    const lengths = Array.from(this.#byPrefix.keys(), (prefix) => prefix.length);
+    this.#prefixLengths = [...new Set(lengths)].sort((a, b) => a - b);
+    this.#lastName = '';
+    this.#lastGroups = noGroups;
   }
 
   changed(before: Stream | undefined, after: Stream | undefined): void {

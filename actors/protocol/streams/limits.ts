@@ -55,6 +55,8 @@ export interface StreamSizes {
   readonly sweepRows: number;
   /** How many of a group's ready streams wait in a queue. */
   readonly readyStreams: number;
+  /** How many rows the committed table keeps decoded. */
+  readonly cachedRows: number;
 }
 export const streamSizes: StreamSizes = {
   partBytes: 512 * 1024,
@@ -62,6 +64,7 @@ export const streamSizes: StreamSizes = {
   recentBytes: 32 * 1024 * 1024,
   sweepRows: 1_000,
   readyStreams: 20_000,
+  cachedRows: 1_000,
 };
 
 /** Returns why a stream cannot have this name, or null if it can. */

@@ -109,7 +109,26 @@ function textEndAt(bytes: Buffer, at: number): number {
 export const textAt = (bytes: Buffer, at: number): string =>
   bytes.toString('utf8', textStartAt(bytes, at), textEndAt(bytes, at));
 
-/** Reads the id without decoding the rest, because a search by id tries a whole page. */
+/** Compares a text with an encoded one, as `<` would. It decodes that only if it meets a character beyond ASCII. */
+export function compareTextAt(text: string, bytes: Buffer, at: number): number {
+  const start = textStartAt(bytes, at);
+  const length = textEndAt(bytes, at) - start;
+  const shared = Math.min(length, text.length);
+  for (let i = 0; i < shared; i++) {
+    const byte = bytes[start + i] as number;
+    if (byte >= 0x80) return compareTexts(text, textAt(bytes, at));
+    const order = text.charCodeAt(i) - byte;
+    if (order !== 0) return order;
+  }
+  return text.length - length;
+}
+const compareTexts = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
+
+/** A search by id tries a whole page, and the id's first byte rules out most rows. */
+export const hasIdAt = (id: StreamId, bytes: Buffer, at: number): boolean =>
+  ((bytes[textEndAt(bytes, at)] as number) & 0x7f) === (id & 0x7f) && idAt(bytes, at) === id;
+
+/** Reads the id without decoding the rest. */
 export function idAt(bytes: Buffer, at: number): StreamId {
   let id = 0;
   for (let i = textEndAt(bytes, at), scale = 1; ; i++, scale *= 0x80) {
@@ -119,13 +138,38 @@ export function idAt(bytes: Buffer, at: number): StreamId {
   }
 }
 
+/** What a row adds to the totals of a range, in the order of the fields of `Totals`. */
+const weightsOf = (count: number, truncated: number, bytes: number): readonly number[] => [
+  1,
+  count > 0 ? 1 : 0,
+  count,
+  truncated,
+  bytes,
+];
+const weigh = ({ row }: Stream): readonly number[] =>
+  row.isDeleted ? [0, 0, 0, 0, 0] : weightsOf(row.count, row.cut.count, row.bytes);
+
+function weighAt(bytes: Buffer, at: number): readonly number[] {
+  const from = new ByteReader(bytes, afterVarints(bytes, textEndAt(bytes, at), 1));
+  if (from.varint() & (flag.isDeleted | flag.hasCut)) return weigh(read(new ByteReader(bytes, at)));
+  from.skip(afterVarints(bytes, from.at, 3) - from.at); // These are `time`, `first` and `tail`.
+  const count = from.varint();
+  return weightsOf(count, 0, from.varint());
+}
+function afterVarints(bytes: Buffer, from: number, count: number): number {
+  let at = from;
+  for (let left = count; left > 0; at++) if ((bytes[at] as number) < 0x80) left--;
+  return at;
+}
+
 export const streamPacking: Packing<string, Stream> = {
   keyOf: ({ row }) => row.name,
   keyAt: textAt,
+  compareAt: compareTextAt,
   write,
   read,
-  weigh: ({ row: { isDeleted, count, cut, bytes } }) =>
-    isDeleted ? [0, 0, 0, 0, 0] : [1, count > 0 ? 1 : 0, count, cut.count, bytes],
+  weigh,
+  weighAt,
 };
 
 interface PackedStream {
@@ -149,7 +193,8 @@ export function isWellPacked(packed: Buffer): boolean {
 /** The streams in a part of a checkpoint of format 6, each with its producers. */
 export function* packedIn(packed: Buffer): Iterable<PackedStream> {
   for (const from = new ByteReader(packed); from.left > 0; ) {
-    const [encoded, producers] = [from.bytes(), readList(from, readProducerRow)];
+    const encoded = from.bytes();
+    const producers = readList(from, readProducerRow);
     if (!from.ok) throw new Error('a checkpoint holds a malformed stream');
     yield { encoded, producers, decode: () => streamPacking.read(new ByteReader(encoded)) };
   }

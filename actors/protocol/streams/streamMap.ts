@@ -1,9 +1,10 @@
 /** The streams of a table, by name and by id. They are sorted by name, so a prefix is a range. */
 import type { Lamport } from '../epoch.ts';
-import { NumberMap } from '../numberMap.ts';
 import { Changes, Overlay } from '../overlay.ts';
-import { PackedMap, type SortedMap } from '../packedMap.ts';
-import { idAt, type Stream, streamPacking } from './packing.ts';
+import type { SortedMap } from '../packedMap.ts';
+import { CachedRows } from './cachedRows.ts';
+import { streamSizes } from './limits.ts';
+import { type Stream, streamPacking } from './packing.ts';
 import type { StreamId } from './rows.ts';
 
 /** The names from `low` up to but not including `high`. */
@@ -26,11 +27,13 @@ export interface Totals {
   readonly bytes: number;
 }
 
-export abstract class StreamMap {
-  protected abstract readonly byName: SortedMap<string, Stream>;
-  abstract get(id: StreamId): Stream | undefined;
-  abstract set(stream: Stream, encoded?: Buffer): void;
-  abstract delete(stream: Stream): void;
+/** The reads that need only the order of the names. */
+export class SortedStreams<Rows extends SortedMap<string, Stream> = SortedMap<string, Stream>> {
+  readonly byName: Rows;
+
+  constructor(byName: Rows) {
+    this.byName = byName;
+  }
 
   named(name: string): Stream | undefined {
     return this.byName.get(name);
@@ -57,44 +60,41 @@ export abstract class StreamMap {
   }
 }
 
-export class PackedStreams extends StreamMap {
-  /** The index by id does not repeat the names. It says which page has each stream. */
-  readonly #pageOf = new NumberMap();
-  readonly byName: PackedMap<string, Stream>;
+export interface StreamMap extends SortedStreams {
+  get(id: StreamId): Stream | undefined;
+  set(stream: Stream, encoded?: Buffer): void;
+  delete(stream: Stream): void;
+}
 
-  /** With `source`, this is a snapshot of it, which finds streams only by name. Release its `byName` afterwards. */
-  constructor(source?: PackedStreams) {
-    super();
-    this.byName =
-      source?.byName.snapshot() ?? new PackedMap(streamPacking, ({ row }, page) => this.#pageOf.set(row.id, page));
+/** The committed streams. */
+export class PackedStreams extends SortedStreams<CachedRows> implements StreamMap {
+  constructor(cachedRows = streamSizes.cachedRows) {
+    super(new CachedRows(cachedRows));
   }
 
   has(id: StreamId): boolean {
-    return this.#pageOf.get(id) !== undefined;
+    return this.byName.hasId(id);
   }
   get(id: StreamId): Stream | undefined {
-    const page = this.#pageOf.get(id);
-    return page === undefined ? undefined : this.byName.find(page, (bytes, at) => idAt(bytes, at) === id);
+    return this.byName.withId(id);
   }
   set(stream: Stream, encoded?: Buffer): void {
-    this.byName.set(stream, encoded);
+    if (encoded) this.byName.setEncoded(stream, encoded);
+    else this.byName.set(stream);
   }
   delete({ row }: Stream): void {
-    this.#pageOf.delete(row.id);
     this.byName.delete(row.name);
   }
 }
 
 /** The committed streams with the leader's uncommitted changes on top. */
-export class DraftStreams extends StreamMap {
+export class DraftStreams extends SortedStreams<Overlay<Stream>> implements StreamMap {
   readonly #below: PackedStreams;
   readonly #byId = new Changes<StreamId, Stream>();
-  protected readonly byName: Overlay<Stream>;
 
   constructor(below: PackedStreams) {
-    super();
+    super(new Overlay(below.byName, streamPacking));
     this.#below = below;
-    this.byName = new Overlay(below.byName, streamPacking);
   }
   begin(at: Lamport, appliedTo: Lamport): void {
     this.#byId.begin(at, appliedTo);

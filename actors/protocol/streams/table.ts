@@ -4,10 +4,18 @@
  *
  * A node may start to apply the log anywhere. It skips operations on streams and groups that it does not know, so every row that
  * it has is right. Once it has applied a whole checkpoint, it has every row (R49).
+ *
+ * Invariants, which also hold at a node that knows only some rows:
+ * - Writes are applied in the order of the log, each once. A draft is never behind its committed table.
+ * - A name belongs to one row at a time. A stream's id and name never change, and its count never decreases.
+ * - `size`, `expiring`, `keptBytes` and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
+ *   (group.ts). They stay right because every change to a row goes through `#replace`.
+ * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
 import type { Lamport } from '../epoch.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { GroupTable } from '../groups/table.ts';
+import { invariant } from '../logicalLog.ts';
 import type { PackedMap, SortedMap } from '../packedMap.ts';
 import { type Erasures, withErasure } from './erasures.ts';
 import { type StreamSizes, streamSizes } from './limits.ts';
@@ -22,7 +30,7 @@ import type {
 import { packedIn, type Stream } from './packing.ts';
 import { type Copy, type ProducerRow, type Settings, type StreamId, type StreamRow, uncut } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
-import { DraftStreams, PackedStreams, type StreamMap } from './streamMap.ts';
+import { DraftStreams, PackedStreams, SortedStreams, type StreamMap } from './streamMap.ts';
 import { type Timer, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
@@ -60,7 +68,7 @@ export class StreamTable {
   constructor(sizes: StreamSizes = streamSizes, base?: StreamTable) {
     this.#sizes = sizes;
     this.#base = base;
-    this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams();
+    this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams(sizes.cachedRows);
     this.groups = new GroupTable(this.streams, sizes, base?.groups);
     this.timers = new TimerTable(base?.timers);
     this.#forks = new Map(base ? base.#forks : []);
@@ -96,7 +104,7 @@ export class StreamTable {
 
   /** The streams and timers as they are now, for a read that takes several turns. Only a committed table has them. */
   snapshot(): TableSnapshot {
-    const streams = new PackedStreams(this.streams as PackedStreams);
+    const streams = new SortedStreams((this.streams as PackedStreams).byName.pages.snapshot());
     const timers = (this.timers.all as PackedMap<string, Timer>).snapshot();
     const release = (): void => {
       streams.byName.release();
@@ -113,6 +121,7 @@ export class StreamTable {
 
   /** Applies the operations of one write, whose first content has the Lamport time `firstAt`. */
   apply(steps: readonly Step<Operation>[], firstAt: Lamport): void {
+    invariant(firstAt > this.appliedTo, 'R43', 'the table got a write twice, or out of order');
     if (this.#base) {
       (this.streams as DraftStreams).begin(firstAt, this.#base.appliedTo);
       this.timers.begin(firstAt, this.#base.appliedTo);
@@ -210,7 +219,8 @@ export class StreamTable {
   }
 
   #place({ position, finished }: PositionOperation): void {
-    const [group, before] = [this.groups.get(position.group), this.streams.get(position.stream)];
+    const group = this.groups.get(position.group);
+    const before = this.streams.get(position.stream);
     group?.move(before, position, finished);
     if (group && before)
       this.#replace(before, { row: before.row, positions: this.groups.positionsIn(before, position) });
@@ -227,13 +237,17 @@ export class StreamTable {
 
   #restoreAll({ groups, summary, streams, packed, timers }: CheckpointOperation): void {
     for (const row of groups) this.groups.restore(row, summary);
-    if (summary) [this.clock, this.firstTime, this.erasures] = [summary.clock, summary.firstTime, summary.erasures];
+    if (summary) {
+      this.clock = summary.clock;
+      this.firstTime = summary.firstTime;
+      this.erasures = summary.erasures;
+    }
     for (const stream of streams) this.#restore(stream, stream.producers);
     // A running node has all of these already, and need not decode them.
     const own = this.streams as PackedStreams;
     let isKnown = true;
     for (const { encoded, producers, decode } of packedIn(packed)) {
-      isKnown &&= own.byName.holds(encoded);
+      isKnown &&= own.byName.pages.holds(encoded);
       if (!isKnown || producers.length > 0) this.#restore(decode(), producers, encoded);
     }
     // Without the stream, a node would skip the write that fires or cancels the timer, and keep it for ever.
@@ -253,10 +267,15 @@ export class StreamTable {
 
   /** Every change to a stream goes through here, so that all that follows from the rows stays right. */
   #replace(before: Stream | undefined, after: Stream | undefined, encoded?: Buffer): void {
+    if (before && after) {
+      invariant(after.row.id === before.row.id, 'R43', 'two streams have the same name');
+      invariant(after.row.count >= before.row.count, 'R43', 'a stream lost messages');
+    }
     if (after) this.streams.set(after, encoded);
     else if (before) this.streams.delete(before);
     if (before) this.#count(before.row, -1);
     if (after) this.#count(after.row, 1);
+    invariant(this.size >= this.expiring && this.expiring >= 0, 'R49', 'the table removed a row that it did not have');
     this.groups.changed(before, after);
   }
   #count({ settings: { fork, keep, ttlSeconds, expiresAt }, bytes }: StreamRow, sign: 1 | -1): void {

@@ -4,7 +4,7 @@ import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { Overlay } from '../overlay.ts';
 import { PackedMap, type Packing, type SortedMap } from '../packedMap.ts';
 import { timerLimits } from './limits.ts';
-import { textAt } from './packing.ts';
+import { compareTextAt, textAt } from './packing.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
 
 export interface Timer {
@@ -55,17 +55,20 @@ function queueEntryOf(timer: Timer): QueueEntry {
 const timerPacking: Packing<string, Timer> = {
   keyOf: timerKeyOf,
   keyAt: textAt,
+  compareAt: compareTextAt,
   write: (out, timer) => void out.text(timerKeyOf(timer)).varint(timer.dueAt).varint(timer.setAt).text(timer.value),
   read: (from) => {
     const key = from.text();
     const nameAt = 1 + Number.parseInt(key[0] as string, 36);
-    const [stream, name] = [Number.parseInt(key.slice(1, nameAt), 36), key.slice(nameAt)];
+    const stream = Number.parseInt(key.slice(1, nameAt), 36);
+    const name = key.slice(nameAt);
     return { stream, name, dueAt: from.varint(), setAt: from.varint(), value: from.text() };
   },
 };
 const queuePacking: Packing<string, QueueEntry> = {
   keyOf: ({ key }) => key,
   keyAt: textAt,
+  compareAt: compareTextAt,
   write: (out, { key, timerAt }) => void out.text(key).u8(timerAt),
   read: (from) => ({ key: from.text(), timerAt: from.u8() }),
 };
@@ -80,6 +83,7 @@ export function* timersOf(timers: SortedMap<string, Timer>, stream: StreamId, fi
 export const timerCountOf = (timers: SortedMap<string, Timer>, stream: StreamId): number =>
   timers.sum(sortable(stream), sortable(stream + 1))[0] ?? 0;
 
+/** Each timer has one row in `all` and one in the queue, and `size` counts them. */
 export class TimerTable {
   /** By stream and name. */
   readonly all: SortedMap<string, Timer>;
@@ -93,7 +97,8 @@ export class TimerTable {
     this.size = base?.size ?? 0;
   }
   begin(at: Lamport, appliedTo: Lamport): void {
-    for (const map of [this.all, this.#queue]) if (map instanceof Overlay) map.begin(at, appliedTo);
+    if (this.all instanceof Overlay) this.all.begin(at, appliedTo);
+    if (this.#queue instanceof Overlay) this.#queue.begin(at, appliedTo);
   }
 
   get(stream: StreamId, name: string): Timer | undefined {

@@ -7,6 +7,7 @@ import { afterDeadline, pointAfterLetter } from '../../../actors/protocol/groups
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
 import { covers } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
+import { streamSizes } from '../../../actors/protocol/streams/limits.ts';
 import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
 import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
@@ -27,6 +28,7 @@ import {
   toGroup,
   truncation,
 } from '../../support/streamWorld.ts';
+import { miscountsOf } from '../../support/tableAudit.ts';
 
 const Table = suite('the stream table');
 
@@ -136,7 +138,7 @@ Table('is rebuilt exactly from a checkpoint and the writes around it', () => {
 });
 
 Table('would not be rebuilt from rows that lag behind the end of the log', () => {
-  assert.ok(seeds.some((seed) => !isRebuilt(seed, replayed)));
+  assert.throws(() => seeds.filter((seed) => isRebuilt(seed, replayed)), /a stream lost messages/);
 });
 
 Table("keeps each group's lag, leases and ready streams in step with its rows", () => {
@@ -169,6 +171,31 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
   }
   assert.ok(leases > 100, `${leases} leases`);
 });
+
+Table(
+  'keeps all its counts in step with its rows, also with a tiny cache and at a node that knows only some rows',
+  () => {
+    for (const seed of seeds.slice(0, seeds.length / 15)) {
+      const random = new SeededRandom(`counts ${seed}`);
+      const world = new StreamWorld();
+      for (let i = 0; i < 3; i++) {
+        const checkpoint = new Checkpoint(world.table, 100);
+        do {
+          writeAtRandom(world, random, 10);
+          world.own(checkpoint.nextPart());
+        } while (!checkpoint.isComplete);
+      }
+      const table = new StreamTable({ ...streamSizes, sweepRows: 2, readyStreams: 2, cachedRows: 1 + random.int(4) });
+      for (const { steps, at } of world.log.slice(random.int(world.log.length >> 2))) {
+        table.apply(steps, at);
+        // The audit flushes the cache, so it must not follow every write.
+        if (random.chance(0.1)) assert.equal(miscountsOf(table), [], `seed ${seed}, time ${at}`);
+        if (random.chance(0.1)) for (const group of table.groups.all) group.sweep();
+      }
+      assert.equal(contentsOf(table), contentsOf(world.table));
+    }
+  },
+);
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
   const random = new SeededRandom('drafts');

@@ -16,6 +16,7 @@ import { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
+import { miscountsOf } from '../../support/tableAudit.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import { LetterLedger } from '../groups/letterLedger.ts';
 import { TimerLedger } from '../timers/ledger.ts';
@@ -84,6 +85,8 @@ export class StreamLedger {
   readonly #now: () => number;
   /** Every batch of stream writes that any node has appended, by first index and checksum, and when it was first appended. */
   readonly #appended = new Map<string, { readonly writes: readonly LoggedWrite[]; readonly at: number }>();
+  /** The last write that each table had when its counts were last recomputed. */
+  readonly #auditedTo = new Map<string, Lamport>();
   #replayed: Replayed;
   #rescues = 0;
 
@@ -123,6 +126,9 @@ export class StreamLedger {
 
   /** I26 */
   checkTable(whose: string, { table, commitIndex }: Pick<StreamsView, 'table' | 'commitIndex'>): void {
+    const miscounts = this.#auditedTo.get(whose) === table.appliedTo ? [] : miscountsOf(table as StreamTable);
+    this.#auditedTo.set(whose, table.appliedTo);
+    this.#invariants.check(miscounts.length === 0, 'I26', () => `${whose} has miscounted: ${miscounts.join(', ')}`);
     // A node's table may be a few events ahead of the commits that it has announced.
     if (commitIndex > (this.#invariants.committedLog.at(-1)?.endIndex ?? 0)) return;
     const expected = this.committed.tables.findLast(({ index }) => index <= commitIndex)?.contents ?? '{}';

@@ -1,0 +1,84 @@
+/** Recomputes from the rows of a stream table all that the table and its groups keep count of. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { noStream } from '../../actors/protocol/groups/letters.ts';
+import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import type { Stream } from '../../actors/protocol/streams/packing.ts';
+import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import type { StreamTable } from '../../actors/protocol/streams/table.ts';
+
+/** What the table says, and what follows from its rows. */
+type Comparisons = Record<string, readonly [kept: unknown, recomputed: unknown]>;
+
+const sumOf = <T>(list: readonly T[], numberOf: (each: T) => number | boolean): number =>
+  list.reduce((sum, each) => sum + Number(numberOf(each)), 0);
+
+function compareTable(table: StreamTable, streams: readonly Stream[]): Comparisons {
+  const rows = streams.map(({ row }) => row);
+  const live = rows.filter(({ isDeleted }) => !isDeleted);
+  const totals = {
+    streams: live.length,
+    withMessages: sumOf(live, ({ count }) => count > 0),
+    count: sumOf(live, ({ count }) => count),
+    truncated: sumOf(live, ({ cut }) => cut.count),
+    bytes: sumOf(live, ({ bytes }) => bytes),
+  };
+  const timers = [...table.timers.all.from('')];
+  return {
+    size: [table.size, rows.length],
+    totals: [table.streams.totalsOf(rangeBelow('')), totals],
+    expiring: [table.expiring, sumOf(rows, ({ settings }) => (settings.ttlSeconds ?? settings.expiresAt) !== null)],
+    keptBytes: [table.keptBytes, sumOf(rows, ({ settings, bytes }) => settings.keep && bytes)],
+    producers: [table.producerCount, sumOf(live, ({ id }) => table.producersOf(id).size)],
+    timers: [table.timers.size, sumOf(timers, ({ stream }) => live.some(({ id }) => id === stream))],
+    queuedTimers: [[...table.timers.inTurn()].length, timers.length],
+    forks: [
+      rows.map(({ id }) => table.forkCountOf(id)),
+      rows.map(({ id }) => sumOf(rows, ({ settings }) => settings.fork?.source === id)),
+    ],
+  };
+}
+
+function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
+  const dead = deadLettersOf(group.row.name);
+  const waiting = [...group.letters.taken.values()].filter(({ waitsIn }) => waitsIn !== noStream);
+  const streams = all
+    .filter(({ row }) => !row.isDeleted && (row.name === dead || covers(group.row.streams, row.name)))
+    .map((stream) => {
+      const { id, name, count } = stream.row;
+      const position = group.positionOf(stream);
+      const ownLag = name === dead ? 0 : count - (position?.count ?? 0);
+      const lag = ownLag + sumOf(waiting, ({ waitsIn }) => waitsIn === id);
+      return { id, position, ownLag, lag, isHeld: !!(position?.lease || position?.isBackingOff || position?.isPaused) };
+    });
+  const held = streams.filter(({ isHeld }) => isHeld);
+  const lagging = streams.filter(({ lag }) => lag > 0);
+  const tracked = lagging.filter(({ id, isHeld }) => isHeld || group.lags.has(id));
+  const ready = group.row.isPaused ? [] : lagging.filter(({ isHeld }) => !isHeld);
+  return {
+    lag: [group.lag, sumOf(streams, ({ ownLag }) => ownLag) + waiting.length],
+    laggingStreams: [group.laggingStreams, lagging.length],
+    lags: [group.lags, new Map(tracked.map(({ id, lag }) => [id, lag]))],
+    held: [group.held, new Map(held.map(({ id, position }) => [id, position]))],
+    leased: [group.leased, sumOf(held, ({ position }) => !!position?.lease)],
+    backingOff: [group.backingOff, sumOf(held, ({ position }) => !!position?.isBackingOff)],
+    postponed: [group.postponed, sumOf(held, ({ position }) => position?.isBackingOff === 'forArchive')],
+    paused: [group.pausedStreams, sumOf(held, ({ position }) => !!position?.isPaused)],
+    readyCount: [group.readyCount, ready.length],
+    ready: [[...group.ready].sort(), ready.flatMap(({ id }) => (group.lags.has(id) ? id : [])).sort()],
+  };
+}
+
+const differencesIn = (comparisons: Comparisons): string[] =>
+  Object.entries(comparisons).flatMap(([name, [kept, recomputed]]) =>
+    isDeepStrictEqual(kept, recomputed) ? [] : name,
+  );
+
+/** The names of the counts and indexes that disagree with the rows. The table may know only some streams (R49). */
+export function miscountsOf(table: StreamTable): string[] {
+  const streams = [...table.streams.within(rangeBelow(''))];
+  const ofGroups = table.groups.all.flatMap((group) =>
+    differencesIn(compareGroup(group, streams)).map((name) => `${name} of the group ${group.row.name}`),
+  );
+  return [...differencesIn(compareTable(table, streams)), ...ofGroups];
+}
