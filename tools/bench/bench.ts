@@ -17,7 +17,7 @@ import { machineOf } from './machine.ts';
 import { pictureOf } from './picture.ts';
 import { allSteps } from './publish/plan.ts';
 import { publish, writePages } from './publish/publish.ts';
-import { comparedSystems, systemOf } from './registry.ts';
+import { comparedSystems, logsAmong, systemOf } from './registry.ts';
 import type { BenchResult } from './result.ts';
 import { scenarios } from './scenarios.ts';
 import { type Bench, type Run, settleDisk } from './stage.ts';
@@ -75,7 +75,7 @@ async function runAll(wanted: BenchOptions, book: SampleStore): Promise<void> {
       await attempt(scenario.name, names, (bench) => compare(bench, sides, scenario.contests(wanted)));
       continue;
     }
-    for (const system of scenario.systems ?? wanted.systems.map(systemOf).filter((each) => each.missing() === null))
+    for (const system of scenario.systems ?? logsAmong(wanted.systems).filter((each) => each.missing() === null))
       for (const run of 'run' in scenario ? [scenario.run] : scenario.runsOf(wanted))
         await attempt(scenario.name, system.name, (bench) => staged(bench, system, run));
   }
@@ -126,7 +126,7 @@ async function main(): Promise<void> {
   const wanted = optionsOrExit('npm run bench', parseBenchArgs(process.argv.slice(2), choice), usage(choice));
   if (wanted === 'list')
     for (const { name, words, isLong } of choice.scenarios)
-      say(`${name.padEnd(18)} ${words}${isLong ? ' (long)' : ''}`);
+      say(`${name.padEnd(21)} ${words}${isLong ? ' (long)' : ''}`);
   else if (wanted === 'pages') process.exitCode = writePages();
   else {
     const folders = { dir: resolve(wanted.dir), out: resolve(wanted.out) };

@@ -21,12 +21,14 @@ export interface BenchOptions {
   readonly million: number;
   /** Overrides the number of messages in `million`, `keyed`, `learner`, `catch-up`, `replica-start`, `soak` and `keep`. */
   readonly messages?: number;
-  /** Overrides the number of streams in the `stream-…`, `group-…` and `workflows` scenarios. */
+  /** Overrides the number of streams in the `stream-…`, `group-…`, `application…` and `workflows` scenarios. */
   readonly streams?: number;
-  /** Overrides the size of the log in `stream-cold` and `archive`. */
+  /** Overrides the size of the log in `stream-cold`, `archive` and the `application…` scenarios. */
   readonly logMb?: number;
   /** Selects the long part of `archive`, and says how much it writes. */
   readonly gb?: number;
+  /** Overrides the duration of `application-steady`. */
+  readonly minutes?: number;
   readonly dir: string;
   readonly out: string;
 }
@@ -47,7 +49,7 @@ export interface Choice {
 
 export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
-                [--messages N] [--streams N] [--log-mb N] [--gb N] [--dir FOLDER] [--out FOLDER]
+                [--messages N] [--streams N] [--log-mb N] [--gb N] [--minutes N] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
 npm run bench -- --publish   measures all published figures in at most 55 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
@@ -64,15 +66,16 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
-                  and the number of waiting instances in workflows (100,000)
-  --log-mb N      size of the log in MB, for stream-cold (default: 10,000) and archive (300)
+                  the aged log of application… and versus-release (200,000), and the number of waiting instances in workflows (100,000)
+  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
+  --minutes N     duration of application-steady (default: 10, or 0.1 with --quick)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
   --out FOLDER    where to write bench-<time>.json and bench-<time>.svg (default: results)
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.
 `;
 
-const sizes = ['systems', 'runs', 'seconds', 'warm', 'clients', 'messages', 'streams', 'log-mb', 'gb'];
+const sizes = ['systems', 'runs', 'seconds', 'warm', 'clients', 'messages', 'streams', 'log-mb', 'gb', 'minutes'];
 const accepted = {
   flags: ['quick', 'list', 'publish', 'pages'],
   values: ['only', ...sizes, 'dir', 'out'],
@@ -115,6 +118,8 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const streams = given.integer('streams', { min: 10, max: 5_000_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
   const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
+  const minutes =
+    given.number('minutes', 'a number from 0.1 to 600', (n) => n >= 0.1 && n <= 600) ?? (quick ? 0.1 : undefined);
   const clients = given.text('clients')?.split(',').map(Number) ?? [1, 16, 64, 256];
   if (clients.some((count) => !Number.isSafeInteger(count) || count < 1 || count > 10_000))
     given.refuse('clients', 'integers 1..10000, separated by commas');
@@ -133,6 +138,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     ...(streams !== undefined && { streams }),
     ...(logMb !== undefined && { logMb }),
     ...(gb !== undefined && { gb }),
+    ...(minutes !== undefined && { minutes }),
     ...foldersOf(given),
   };
 }

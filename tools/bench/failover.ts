@@ -3,6 +3,7 @@ import type { Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import { measured, pause, type Scenario, textBytes, times, warmUpLoad, words } from './stage.ts';
+import type { Running } from './systems.ts';
 
 const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
 const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
@@ -17,34 +18,42 @@ async function acknowledging(load: LoadProcess): Promise<void> {
     await pause(100);
 }
 
+/** The load under which gaps are measured: 1,000 writes per second, spread over all nodes. */
+export async function steadyJob(running: Running): Promise<EngineJob> {
+  const { leader, others } = await running.endpoints();
+  return { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };
+}
+
+/** Kills the leader and brings it back. Returns the longest gap in the load during each step and the `watchMs` after it. */
+export async function crashAndMend(running: Running, load: LoadProcess, watchMs: number) {
+  const gapOf = async (step: () => Promise<void>): Promise<number> => {
+    await load.mark();
+    await step();
+    await pause(watchMs);
+    await acknowledging(load);
+    return (await load.look()).longestGapMs;
+  };
+  const crashMs = await gapOf(running.crashLeader!);
+  return { crashMs, returnMs: await gapOf(running.mend!) };
+}
+
 export const failover: Scenario = {
   name: 'failover',
   words: 'the leader is killed under steady load, and comes back: longest gap in acknowledged writes',
   run: async (stage) => {
     const { system, running, book, wanted, say } = stage;
-    const { crashLeader, mend } = running;
     const way = system.ways.find(({ isSingle }) => isSingle);
-    if (!crashLeader || !mend || !way) return;
-    const { leader, others } = await running.endpoints();
+    if (!running.crashLeader || !running.mend || !way) return;
+    const { leader } = await running.endpoints();
     await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
-    const job: EngineJob = { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };
-    const load = await LoadProcess.start(system.name, way.name, job);
+    const load = await LoadProcess.start(system.name, way.name, await steadyJob(running));
     try {
       await pause(2_000);
       for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
-        await load.mark();
-        await crashLeader();
-        await pause(afterMs);
-        await acknowledging(load);
-        const crash = await load.look();
-        await load.mark();
-        await mend();
-        await pause(afterMs);
-        await acknowledging(load);
-        const back = await load.look();
-        book.add(crashRow, system.name, crash.longestGapMs);
-        book.add(returnRow, system.name, back.longestGapMs);
-        say(`    gap ${words(crash.longestGapMs)} ms after kill -9, ${words(back.longestGapMs)} ms when it came back`);
+        const { crashMs, returnMs } = await crashAndMend(running, load, afterMs);
+        book.add(crashRow, system.name, crashMs);
+        book.add(returnRow, system.name, returnMs);
+        say(`    gap ${words(crashMs)} ms after kill -9, ${words(returnMs)} ms when it came back`);
       }
     } finally {
       await load.end();

@@ -1,12 +1,27 @@
 /** Measures what a large log costs. Systems are measured one after another, each on a fresh cluster. */
 import { rowMaker } from './book.ts';
+import type { LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import { pause, type Scenario, textBytes, times, words } from './stage.ts';
-import { peakLoads } from './systems.ts';
+import { peakLoads, type Running, type System } from './systems.ts';
 import { bytesIn, residentMiB } from './usage.ts';
 
 const short = (count: number): string =>
   count % 1_000_000 === 0 ? `${count / 1_000_000} M` : count % 1_000 === 0 ? `${count / 1_000},000` : `${count}`;
+
+/** Writes `count` messages, in batches if the system has them. */
+export async function writeMillion(system: System, running: Running, count: number): Promise<LoadStats> {
+  const { leader } = await running.endpoints();
+  const tries = peakLoads(system, textBytes);
+  const { way, load } = tries.find((each) => each.load.batch > 1) ?? tries[0]!;
+  const writer = await LoadProcess.start(system.name, way, {
+    ...load,
+    at: [leader],
+    bytes: textBytes,
+    messages: count,
+  });
+  return writer.finished().finally(() => writer.end());
+}
 
 export const million: Scenario = {
   name: 'million',
@@ -15,16 +30,8 @@ export const million: Scenario = {
     const count = wanted.messages ?? wanted.million;
     const row = rowMaker('million');
     const { leader } = await running.endpoints();
-    const tries = peakLoads(system, textBytes);
-    const { way, load } = tries.find((each) => each.load.batch > 1) ?? tries[0]!;
     const before = await Promise.all(running.folders.map(bytesIn));
-    const writer = await LoadProcess.start(system.name, way, {
-      ...load,
-      at: [leader],
-      bytes: textBytes,
-      messages: count,
-    });
-    const written = await writer.finished().finally(() => writer.end());
+    const written = await writeMillion(system, running, count);
     say(`    ${short(count)} messages in ${(written.ms / 1000).toFixed(1)} s`);
     await pause(2_000);
     for (const { pid } of running.processes())

@@ -2,13 +2,18 @@
 import { bareServers } from './limits.ts';
 import { ours } from './ours.ts';
 import { peers } from './peers/index.ts';
+import { rabbitmq } from './peers/rabbitmq.ts';
 import { reference } from './peers/reference.ts';
 import type { System } from './systems.ts';
 
-export const comparedSystems: readonly System[] = [ours, ...peers];
+export const comparedSystems: readonly System[] = [ours, ...peers, rabbitmq];
 
 export function systemOf(name: string): System {
   const found = [...comparedSystems, reference, ...bareServers].find((system) => system.name === name);
   if (!found) throw new Error(`unknown system: ${name}`);
   return found;
 }
+
+/** Those of the named systems that the load generator can write to. The others take part only in the application's rows. */
+export const logsAmong = (names: readonly string[]): System[] =>
+  names.map(systemOf).filter(({ ways }) => ways.length > 0);

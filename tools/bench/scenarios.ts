@@ -17,6 +17,7 @@ import { million } from './million.ts';
 import { firstViews, page } from './page.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
+import { steady } from './shop/steady.ts';
 import type { Scenario } from './stage.ts';
 import { strangers } from './strangers.ts';
 import { streamCold } from './streams/coldRead.ts';
@@ -32,6 +33,7 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...presets.filter(({ isLong }) => !isLong),
   ...[failover, million],
   ...presets.filter(({ isLong }) => isLong),
+  steady,
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],

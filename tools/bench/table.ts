@@ -4,7 +4,7 @@ import type { Measured, Row } from './book.ts';
 /** Formats a value with about three meaningful digits. Counts have no unit, and have a fraction only if they are a median. */
 export function figureWords(value: number, unit: string): string {
   if (unit === '') return value.toLocaleString('en-US');
-  const digits = unit === 'ms' && value < 10 ? 2 : value < 100 && !unit.endsWith('/s') ? 1 : 0;
+  const digits = (unit === 'ms' || unit === '×') && value < 10 ? 2 : value < 100 && !unit.endsWith('/s') ? 1 : 0;
   return value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { median, type Row } from '../book.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { LoadProcess } from '../load.ts';
+import type { OpenShop } from '../shop/shop.ts';
 import {
   type Bench,
   type Described,
@@ -38,8 +39,10 @@ export interface Side {
   readonly more?: Readonly<Record<string, string>>;
   /** The load generator leaves it alone, because its contests have a warm-up of their own. */
   readonly skipsWarmUp?: boolean;
+  /** How it runs the README's application. Default: as this log does. */
+  readonly openShop?: OpenShop;
   /** Runs before the warm-up. */
-  prepare?(leader: Endpoint): Promise<void>;
+  prepare?(leader: Endpoint, bench: Bench): Promise<void>;
   /** Counts the stored messages, and throws if their contents are wrong. The contest `readBack` judges such a side. */
   count?(leader: Endpoint): Promise<number>;
 }
@@ -71,6 +74,10 @@ export interface Entrant extends Cluster {
   readonly isAtFollower?: boolean;
 }
 
+/** The first side's sample divided by this side's, in each round of turns. */
+const ratiosTo = (samples: readonly (readonly number[])[], side: number): number[] =>
+  samples[0]!.map((first, turn) => first / samples[side]![turn]!);
+
 /** Saves and prints each side's samples, one from each turn, with the ratio of the first side to it. */
 export function record(
   { book, say }: Bench,
@@ -81,11 +88,24 @@ export function record(
   for (const [i, { name, note }] of sides.entries()) {
     const own = samples[i]!;
     for (const sample of own) book.add(row, name, sample, note);
-    const ratio = median(samples[0]!.map((first, turn) => first / own[turn]!));
+    const ratio = median(ratiosTo(samples, i));
     const figure = `${figureWords(median(own), row.unit)} ${row.unit}${note ? ` (${note})` : ''}`;
     const versus = i > 0 && Number.isFinite(ratio) ? `; ${sides[0]!.name} ÷ ${name} = ${ratio.toFixed(2)}` : '';
     say(`    ${row.words}: ${name} ${figure}${versus}`);
   }
+}
+
+/** Like `record`, and also saves the ratios, in a row whose id ends in `ratio`. Each is in the column of its divisor. */
+export function recordWithRatios(
+  bench: Bench,
+  row: Row,
+  sides: readonly { readonly name: string }[],
+  samples: readonly (readonly number[])[],
+): void {
+  record(bench, row, sides, samples);
+  const ratioRow = { ...row, id: `${row.id} ratio`, words: `${row.words}: ${sides[0]?.name} ÷ this`, unit: '×' };
+  for (const [i, { name }] of sides.entries())
+    if (i > 0) for (const ratio of ratiosTo(samples, i).filter(Number.isFinite)) bench.book.add(ratioRow, name, ratio);
 }
 
 /** How long a system gets to reach its rate before a turn, and to finish its requests after it. */
@@ -147,7 +167,7 @@ export async function compare(bench: Bench, sides: readonly Side[], contests: re
     const cluster = { ...side, running, generator: new LoadProcess(), writes };
     started.push(cluster);
     book.describe(side.name, side.system, running);
-    await side.prepare?.((await running.endpoints()).leader);
+    await side.prepare?.((await running.endpoints()).leader, bench);
     if (!side.skipsWarmUp)
       await ratesOf(bench, [{ ...cluster, load: warmUpLoad }], { turns: 0, ms: 0, warmMs: 2 * wanted.warmMs });
     warm.push(cluster);

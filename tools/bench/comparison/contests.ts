@@ -11,7 +11,7 @@ import { type Cluster, type Contest, type Entrant, ratesOf, record } from './com
 type Enter = (cluster: Cluster, bench: Bench) => Promise<(Entrant & { readonly note?: string }) | undefined>;
 
 /** Rows are grouped by `scenario` in the chart. Presets that share a row add their columns to it. */
-export function throughput(scenario: string, id: string, text: string, enter: Enter): Contest {
+export function throughput(scenario: string, id: string, text: string, enter: Enter, save = record): Contest {
   const row: Row = { id: `${scenario} ${id}`, scenario, words: text, unit: 'messages/s', best: 'high' };
   return {
     words: text,
@@ -23,7 +23,7 @@ export function throughput(scenario: string, id: string, text: string, enter: En
         if (entrant) entrants.push(entrant);
       }
       const rates = await ratesOf(bench, entrants, { turns: runs, ms: seconds * 1000, warmMs: warmMs / 2 });
-      record(bench, row, entrants, rates);
+      save(bench, row, entrants, rates);
     },
   };
 }

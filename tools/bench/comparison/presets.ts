@@ -3,13 +3,19 @@ import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { bareServers, diskAlone } from '../limits.ts';
 import { ours, startOurs } from '../ours.ts';
+import { rabbitmq } from '../peers/rabbitmq.ts';
 import { loneRedis } from '../peers/redis.ts';
-import { systemOf } from '../registry.ts';
-import { billing, placing } from '../shop/contests.ts';
+import { logsAmong, systemOf } from '../registry.ts';
+import { age } from '../shop/ageing.ts';
+import { bullShop } from '../shop/bullShop.ts';
+import { bill, billing, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
+import { natsShop } from '../shop/natsShop.ts';
+import { buryingShop } from '../shop/ourShop.ts';
+import { rabbitShop } from '../shop/rabbitShop.ts';
 import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
-import type { Comparison, Side } from './compare.ts';
+import { type Comparison, recordWithRatios, type Side } from './compare.ts';
 import {
   alike,
   atFollower,
@@ -23,6 +29,7 @@ import {
   single,
   throughput,
 } from './contests.ts';
+import { failoverGap, logSize, memoryAfterAgeing, memoryAfterMessages } from './costs.ts';
 
 // ------------------------------------------------------------------------------------------------------------- sides
 
@@ -39,7 +46,7 @@ const variant = (name: string, options: ClusterOptions): Side =>
   sideOf({ ...ours, start: (folder) => startOurs(folder, options) }, name);
 const release = (name: string): Side => variant(name, { release: name });
 
-const selected = ({ systems }: BenchOptions): Side[] => systems.map((name) => sideOf(systemOf(name)));
+const selected = ({ systems }: BenchOptions): Side[] => logsAmong(systems).map((system) => sideOf(system));
 /** This log takes part even if `--systems` leaves it out. */
 const versus = (wanted: BenchOptions): Side[] => [own, ...selected(wanted).filter(({ system }) => system !== ours)];
 const withHttp = (sides: readonly Side[]): Side[] =>
@@ -62,11 +69,26 @@ const sixtyFour = (scenario: string, text: string) => [
   readBack,
 ];
 
+/** The application's rows have a warm-up of their own. */
+const inShop = (side: Side): Side => ({ ...side, skipsWarmUp: true });
+const aged = inShop({ ...own, prepare: age });
+const newLog = inShop({ ...own, name: 'new-log' });
+/** Only this log is aged. The others begin empty. */
 const shops = (wanted: BenchOptions): Side[] =>
-  among(wanted, [own, sideOf(systemOf('nats')), sideOf(loneRedis, 'bullmq')]).map((side) => ({
-    ...side,
-    skipsWarmUp: true,
-  }));
+  among(wanted, [
+    aged,
+    inShop({ name: 'rabbitmq', system: rabbitmq, way: 'none', openShop: rabbitShop }),
+    inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }),
+    inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop }),
+  ]);
+const plainAppends = (clients: number) =>
+  throughput(
+    'versus-release',
+    `plain ${clients}`,
+    `plain appends, ${clientWords(clients)}`,
+    alike({ load: closedLoop(clients) }),
+    recordWithRatios,
+  );
 /** What one caller could reach at best. */
 const bareAppend = throughput(
   'application',
@@ -144,10 +166,48 @@ export const presets: readonly Comparison[] = [
   {
     name: 'application',
     words:
-      "the README's application places and bills orders, beside NATS JetStream and BullMQ, each through its own library",
+      "the README's application places and bills orders on an aged log, beside RabbitMQ, NATS JetStream and BullMQ",
     isLong: true,
     sides: shops,
-    contests: () => [...placing, bareAppend, ...billing],
+    contests: () => [logSize('at first'), warmUp, ...placing, bareAppend, ...billing],
+  },
+  {
+    name: 'application-conflicts',
+    words: 'placing orders when a tenth of the appends have an offset conflict, beside none',
+    isLong: true,
+    sides: () => [aged],
+    contests: () => [warmUp, placeWithConflicts],
+  },
+  {
+    name: 'application-aged',
+    words: 'placing and billing on a log that holds 200 MB and 200,000 streams, beside a new log',
+    isLong: true,
+    sides: () => [{ ...aged, name: 'aged-log' }, newLog],
+    // The new log ages with every turn. Billing suffers most from that, so it comes first.
+    contests: () => [warmUp, bill(64), place(64), logSize('at the end')],
+  },
+  {
+    name: 'application-backlog',
+    words: "billing a backlog that lies in an aged log's closed segments and in no node's cache, beside a new log",
+    isLong: true,
+    sides: () => [{ ...aged, name: 'closed-segments', openShop: buryingShop }, newLog],
+    contests: () => [warmUp, bill(64), logSize('at the end')],
+  },
+  {
+    name: 'versus-release',
+    words: 'the time to an idle handler, memory, plain appends and the failover gap, beside the nodes of release 0.9.0',
+    isLong: true,
+    sides: () => [own, release('0.9.0')].map(inShop),
+    // Memory comes before the plain appends, of which the faster side would store more.
+    contests: ({ messages, million }) => [
+      warmUp,
+      wake('wake new', ', new log'),
+      memoryAfterMessages(messages ?? million),
+      memoryAfterAgeing,
+      wake('wake aged', ', aged log'),
+      ...[64, 1].map(plainAppends),
+      failoverGap,
+    ],
   },
   {
     name: 'group-throughput',
@@ -155,7 +215,7 @@ export const presets: readonly Comparison[] = [
     notice: 'The workers that took batches without results were replaced. This runs those of the application.',
     isLong: true,
     sides: shops,
-    contests: () => billing,
+    contests: () => [warmUp, ...billing],
   },
   // TLS raised the CPU time of a peer frame, at both ends together, from 27 to 45 µs for 200 B, and from 60 to 208 µs for 60 kB.
   {

@@ -6,8 +6,9 @@
  *
  * Protocol: https://redis.io/docs/latest/develop/reference/protocol-spec/ (RESP2)
  */
+import { realpathSync } from 'node:fs';
 import { connect } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { freePort } from '../../../test/support/realCluster.ts';
 import {
   type Client,
@@ -21,7 +22,7 @@ import {
   type WritePath,
 } from '../systems.ts';
 import { tcpClient } from '../wires.ts';
-import { missing, type PeerStatus, runPeer } from './servers.ts';
+import { commandPath, missing, type PeerStatus, runPeer, versionOf } from './servers.ts';
 
 const stream = 'log';
 
@@ -185,6 +186,15 @@ const infoOf = (text: Reply): Map<string, string> =>
       .map((line) => line.split(':') as [string, string]),
   );
 
+/** Valkey is a fork of Redis with the same options, and serves as well. */
+const serverName = (): string => ['redis-server', 'valkey-server'].find((name) => commandPath(name)) ?? 'redis-server';
+
+/** Valkey's packages also install it as `redis-server`, so the version says which of the two ran. */
+async function version(): Promise<string> {
+  const file = realpathSync(commandPath(serverName())!);
+  return `${versionOf(file)}${basename(file).startsWith('valkey') ? ' (Valkey)' : ''}`;
+}
+
 async function start(folder: string, replicas: number): Promise<Running> {
   // Compression is off because the benchmark's repetitive messages would shrink to almost nothing when Redis rewrites its file.
   const settings = { appendonly: 'yes', appendfsync: 'always', save: '', rdbcompression: 'no' };
@@ -198,7 +208,8 @@ async function start(folder: string, replicas: number): Promise<Running> {
     return { name, folder: own, args, at: { host: '127.0.0.1', port } };
   });
   return runPeer({
-    command: 'redis-server',
+    command: serverName(),
+    version,
     settings: { ...settings, save: 'none', failover: 'manual' },
     nodes,
     way: xadd,
@@ -224,7 +235,7 @@ export const redis: System = {
   ackMeans: 'the primary has it on disk (fsync), a replica has received it; no consensus, no automatic failover',
   isLeaderOnly: true,
   ways: [xadd],
-  missing: () => missing('redis-server', 'redis-server'),
+  missing: () => missing(serverName(), 'redis-server'),
 
   start: (folder) => start(folder, 2),
 

@@ -34,6 +34,8 @@ export interface PeerNode {
   readonly name: string;
   readonly folder: string;
   readonly args: readonly string[];
+  /** Environment variables in addition to those of this process. */
+  readonly env?: Readonly<Record<string, string>>;
   readonly at: Endpoint;
 }
 
@@ -46,16 +48,20 @@ export interface PeerStatus {
 
 export interface Peer {
   readonly command: string;
+  /** Where to look for the command. Default: the PATH. */
+  readonly path?: string;
   readonly settings: Readonly<Record<string, string>>;
   readonly nodes: readonly PeerNode[];
-  /** The write path used to probe whether the cluster accepts writes. */
-  readonly way: WritePath;
+  /** The write path used to probe whether the cluster accepts writes. A peer without one cannot be reopened. */
+  readonly way?: WritePath;
   /** Whether another node takes over when the leader crashes. */
   readonly isFailingOver: boolean;
   /** Queries the nodes with these indices. Rejects or resolves with undefined while there is no leader. */
   status(alive: readonly number[]): Promise<PeerStatus | undefined>;
   /** Called once, after all nodes have been started. */
   prepare?(): Promise<void>;
+  /** Called once the nodes are in sync. Default: what the command prints for `--version`. */
+  version?(): Promise<string>;
 }
 
 class Server {
@@ -75,7 +81,8 @@ class Server {
   start(): void {
     mkdirSync(this.node.folder, { recursive: true });
     const log = openSync(`${this.node.folder}.log`, 'a');
-    const child = spawn(this.#command, this.node.args, { stdio: ['ignore', log, log], cwd: this.node.folder });
+    const env = { ...process.env, ...this.node.env };
+    const child = spawn(this.#command, this.node.args, { stdio: ['ignore', log, log], cwd: this.node.folder, env });
     this.#child = tracked(child);
     const forget = (): void => {
       if (this.#child === child) this.#child = undefined;
@@ -125,7 +132,7 @@ const startLimitMs = 60_000;
 const askEveryMs = 50;
 
 export async function runPeer(peer: Peer): Promise<Running> {
-  const command = commandPath(peer.command);
+  const command = commandPath(peer.command, peer.path);
   if (command === undefined) throw new Error(`${peer.command} is not installed`);
   const servers = peer.nodes.map((node) => new Server(command, node));
   const alive = (): number[] => servers.flatMap(({ pid }, index) => (pid === undefined ? [] : [index]));
@@ -146,14 +153,14 @@ export async function runPeer(peer: Peer): Promise<Running> {
     );
   };
   /** Waits until any node accepts a write. A peer system may accept writes before it reports a leader. */
-  const writesPass = (): Promise<void> =>
-    untilDone(`a write to ${peer.command}`, () => Promise.any(peer.nodes.map(({ at }) => writeOnce(peer.way, at))));
+  const writesPass = (way: WritePath): Promise<void> =>
+    untilDone(`a write to ${peer.command}`, () => Promise.any(peer.nodes.map(({ at }) => writeOnce(way, at))));
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
     await Promise.all(servers.map((server) => server.end(signal)));
   };
 
-  const running: Running = {
-    version: versionOf(command),
+  const { way } = peer;
+  const running: Omit<Running, 'version'> = {
     settings: peer.settings,
     folders: peer.nodes.map(({ folder }) => folder),
     async endpoints() {
@@ -172,15 +179,17 @@ export async function runPeer(peer: Peer): Promise<Running> {
       for (const server of servers) if (server.pid === undefined) server.start();
       await inStep();
     },
-    async reopen() {
-      await stop('SIGTERM');
-      const before = performance.now();
-      for (const server of servers) server.start();
-      await writesPass();
-      const took = performance.now() - before;
-      await inStep();
-      return took;
-    },
+    ...(way && {
+      async reopen() {
+        await stop('SIGTERM');
+        const before = performance.now();
+        for (const server of servers) server.start();
+        await writesPass(way);
+        const took = performance.now() - before;
+        await inStep();
+        return took;
+      },
+    }),
     stop: () => stop('SIGKILL'),
   };
 
@@ -188,11 +197,11 @@ export async function runPeer(peer: Peer): Promise<Running> {
     for (const server of servers) server.start();
     if (peer.prepare) await peer.prepare();
     await inStep();
+    return { ...running, version: (await peer.version?.()) ?? versionOf(command) };
   } catch (error) {
     await running.stop();
     throw error;
   }
-  return running;
 }
 
 /** The first dotted number in the output of `--version`. */

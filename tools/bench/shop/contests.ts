@@ -3,55 +3,71 @@
  * time. A billing turn is timed from its first job until the last invoice is durable. Then each order must have exactly one.
  */
 import { median } from '../book.ts';
-import { type Cluster, type Contest, record } from '../comparison/compare.ts';
+import { type Cluster, type Contest, recordWithRatios } from '../comparison/compare.ts';
 import { type Bench, inTurns, pause, restMs, settleDisk } from '../stage.ts';
-import { bullShop } from './bullShop.ts';
-import { natsShop } from './natsShop.ts';
-import { ourShop } from './ourShop.ts';
-import { type Books, Counter, inParallel, type OpenShop, orderOf } from './shop.ts';
+import type { Running } from '../systems.ts';
+import { conflictingShop, ourShop } from './ourShop.ts';
+import { type Books, Counter, inParallel, orderOf, type Shop } from './shop.ts';
+import { cpuWords, type Spent, stopwatch } from './stopwatch.ts';
 
-const scenario = 'application';
-const shops: Readonly<Record<string, OpenShop>> = { nats: natsShop, bullmq: bullShop };
-/** The orders and invoices of a turn must stay below the limit of streams. */
+/** This bounds the time that a turn takes to place its backlog, and to remove it. */
 const maxOrders = 40_000;
 let turns = 0;
 
-/** Handles `count` orders, and returns the figure and the milliseconds that count towards a turn's time. */
-type Measure = (books: Books, count: number) => Promise<{ readonly figure: number; readonly ms: number }>;
+/** `ms` is what counts towards a turn's time. */
+interface Turn extends Spent {
+  readonly figure: number;
+}
+/** Handles `count` orders. */
+type Measure = (books: Books, count: number, running: Running) => Promise<Turn>;
 
-function contest(id: string, words: string, unit: 'orders/s' | 'ms', turn: Measure): Contest {
-  const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
+interface Seller {
+  readonly shop: Shop;
+  readonly running: Running;
+  /** The orders that it handled per millisecond in its last turn. */
+  perMs: number;
+}
+
+/** Warms each side up for `warmMs`, and returns its results in each of `runs` turns. */
+async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure: Measure) {
+  const take = async (seller: Seller, ms: number) => {
+    const count = Math.min(maxOrders, Math.ceil(seller.perMs * ms));
+    const books = await seller.shop.open(`shop${++turns}`);
+    const turn = await measure(books, count, seller.running);
+    seller.perMs = count / turn.ms;
+    await books.remove();
+    settleDisk();
+    return { ...turn, count };
+  };
+  const sellers: Seller[] = [];
+  try {
+    for (const { openShop = ourShop, running } of clusters) {
+      const { leader, others } = await running.endpoints();
+      sellers.push({ shop: await openShop([leader, ...others]), running, perMs: 0.2 });
+    }
+    for (const seller of sellers) for (const share of [0.3, 0.7]) await take(seller, share * wanted.warmMs);
+    return await inTurns(sellers, wanted.runs, (seller) => take(seller, wanted.seconds * 1000));
+  } finally {
+    for (const { shop } of sellers) await shop.close();
+  }
+}
+
+function contest(id: string, words: string, unit: 'orders/s' | 'ms', measure: Measure): Contest {
   const run = async (bench: Bench, clusters: readonly Cluster[]): Promise<void> => {
-    const { runs, seconds, warmMs } = bench.wanted;
-    const sides = await Promise.all(clusters.map(async (cluster) => ({ shop: await shopOf(cluster), perMs: 0.2 })));
-    const take = async (side: (typeof sides)[number], ms: number): Promise<number> => {
-      const count = Math.min(maxOrders, Math.ceil(side.perMs * ms));
-      const books = await side.shop.open(`shop${++turns}`);
-      const done = await turn(books, count);
-      side.perMs = count / done.ms;
-      await books.remove(count);
-      settleDisk();
-      return done.figure;
-    };
-    try {
-      for (const side of sides) for (const share of [0.3, 0.7]) await take(side, share * warmMs);
-      record(bench, row, clusters, await inTurns(sides, runs, (side) => take(side, seconds * 1000)));
-    } finally {
-      for (const { shop } of sides) await shop.close();
+    const { scenario, say } = bench;
+    const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
+    const results = await turnsOf(bench, clusters, measure);
+    const samples = results.map((own) => own.map(({ figure }) => figure));
+    recordWithRatios(bench, row, clusters, samples);
+    for (const [i, own] of results.entries()) {
+      const orders = own.reduce((sum, { count }) => sum + count, 0);
+      say(`      ${clusters[i]!.name}: ${cpuWords(own, orders)}`);
     }
   };
   return { words, run };
 }
 
-async function shopOf({ name, running }: Cluster) {
-  const { leader, others } = await running.endpoints();
-  return (shops[name] ?? ourShop)([leader, ...others]);
-}
-
-const rateSince = (beganAt: number, count: number) => {
-  const ms = performance.now() - beganAt;
-  return { figure: (1000 * count) / ms, ms };
-};
+const rateOf = (spent: Spent, count: number): Turn => ({ ...spent, figure: (1000 * count) / spent.ms });
 
 async function checkInvoices(books: Books, count: number): Promise<void> {
   const ids = (await books.invoices()).sort((a, b) => a - b);
@@ -59,50 +75,79 @@ async function checkInvoices(books: Books, count: number): Promise<void> {
     throw new Error(`${count} orders have ${ids.length} invoices, for ${new Set(ids).size} different orders`);
 }
 
-const place = (callers: number): Contest =>
-  contest(`place ${callers}`, `place orders, ${callers} at a time`, 'orders/s', async (books, count) => {
-    const beganAt = performance.now();
+export const place = (callers: number): Contest =>
+  contest(`place ${callers}`, `place orders, ${callers} at a time`, 'orders/s', async (books, count, running) => {
+    const spent = stopwatch(running);
     await inParallel(callers, count, (id) => books.place(orderOf(id)));
-    return rateSince(beganAt, count);
+    return rateOf(spent(), count);
   });
 
-const bill = (concurrency: number): Contest =>
-  contest(`bill ${concurrency}`, `bill orders, concurrency ${concurrency}`, 'orders/s', async (books, count) => {
+const billBacklog =
+  (concurrency: number): Measure =>
+  async (books, count, running) => {
     await inParallel(256, count, (id) => books.place(orderOf(id)));
+    await books.afterBacklog?.();
     const jobs = new Counter();
-    let beganAt = 0;
+    let spent: (() => Spent) | undefined;
     const billing = await books.bill(concurrency, () => {
-      beganAt ||= performance.now();
+      spent ??= stopwatch(running);
       jobs.add();
     });
     await jobs.reach(count);
     await billing.invoiced(count);
-    const rate = rateSince(beganAt, count);
+    const rate = rateOf(spent!(), count);
     await billing.stop();
     await checkInvoices(books, count);
     return rate;
-  });
+  };
 
-const wake = contest('wake', 'from placing an order to its handler, idle, p50', 'ms', async (books, count) => {
-  const [jobs, times] = [new Counter(), [] as number[]];
+export const bill = (concurrency: number): Contest =>
+  contest(`bill ${concurrency}`, `bill orders, concurrency ${concurrency}`, 'orders/s', billBacklog(concurrency));
+
+const wakeIdleWorker: Measure = async (books, count, running) => {
+  const jobs = new Counter();
+  const times: number[] = [];
   let placedAt = 0;
   const billing = await books.bill(1, () => {
     times.push(performance.now() - placedAt);
     jobs.add();
   });
-  const beganAt = performance.now();
+  const spent = stopwatch(running);
   for (let id = 0; id < count; id++) {
     await pause(2 * restMs); // The previous invoice is written meanwhile.
     placedAt = performance.now();
     await books.place(orderOf(id));
     await jobs.reach(id + 1);
   }
-  const ms = performance.now() - beganAt;
+  const turn = { ...spent(), figure: median(times) };
   await billing.invoiced(count);
   await billing.stop();
   await checkInvoices(books, count);
-  return { figure: median(times), ms };
-});
+  return turn;
+};
+
+export const wake = (id = 'wake', where = ''): Contest =>
+  contest(id, `from placing an order to its handler, idle${where}, p50`, 'ms', wakeIdleWorker);
+
+/** Places and bills orders before the first row, so that every side's code is optimized, whatever that side has done before. */
+export const warmUp: Contest = {
+  words: 'the warm-up of the application',
+  run: async (bench, clusters) => {
+    const wanted = { ...bench.wanted, runs: 2, seconds: bench.wanted.warmMs / 2000 };
+    bench.say('    warming up');
+    await turnsOf({ ...bench, wanted }, clusters, billBacklog(64));
+  },
+};
+
+/** Both columns take their turns on the same cluster. The rate counts all calls, including those that are refused. */
+export const placeWithConflicts: Contest = {
+  words: 'place orders with conflicts',
+  run: (bench, [cluster]) =>
+    place(64).run(bench, [
+      { ...cluster!, name: 'conflicts', openShop: conflictingShop },
+      { ...cluster!, name: 'no-conflicts' },
+    ]),
+};
 
 export const placing: readonly Contest[] = [place(64), place(1)];
-export const billing: readonly Contest[] = [bill(64), bill(8), bill(1), wake];
+export const billing: readonly Contest[] = [bill(64), bill(8), bill(1), wake()];

@@ -1,39 +1,82 @@
 /** The application on this log: a stream for each order and each invoice, and a consumer group. */
-import { connect } from '../../../client/node.ts';
+import { connect, LogError } from '../../../client/node.ts';
+import type { Log } from '../../../client/types.ts';
+import { times } from '../stage.ts';
 import { request } from '../streams/calls.ts';
-import { inParallel, type OpenShop, type Order } from './shop.ts';
+import type { Endpoint } from '../systems.ts';
+import { bury } from './ageing.ts';
+import type { Books, OpenShop, Order } from './shop.ts';
 
-export const ourShop: OpenShop = async ([leader]) => {
-  const log = connect(`http://${leader.host}:${leader.port}`);
+/** All streams of a turn are below its name. */
+function booksOf(log: Log<unknown>, leader: Endpoint, name: string): Books {
+  const orders = `${name}/orders/`;
+  const invoices = `${name}/invoices/`;
+  let isBilled = false;
   return {
-    close: () => log.close(),
-    open: async (name) => {
-      const [orders, invoices] = [`${name}/orders/`, `${name}/invoices/`];
-      let isBilled = false;
-      return {
-        place: (order) => log.stream(orders + order.id).append([order], { key: `${name}-${order.id}` }),
-        bill: async (concurrency, got) => {
-          isBilled = true;
-          const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency }, ({ value }) => {
-            got(value);
-            return [{ stream: invoices + value.id, values: [{ order: value.id, due: value.total }] }];
-          });
-          const invoiced = async (): Promise<void> => {
-            while ((await log.describeGroup(name)).lag > 0);
-          };
-          return { invoiced, stop: pool.stop };
-        },
-        invoices: async () => {
-          const ids: number[] = [];
-          for await (const { value } of log.stream<{ order: number }>(`${invoices}*`).read()) ids.push(value.order);
-          return ids;
-        },
-        remove: async (count) => {
-          if (isBilled) await request(leader, 'DELETE', `/v1/groups/${name}`);
-          for (const prefix of isBilled ? [orders, invoices] : [orders])
-            await inParallel(256, count, (id) => log.stream(prefix + id).delete());
-        },
+    place: (order) => log.stream(orders + order.id).append([order], { key: `${name}-${order.id}` }),
+    bill: async (concurrency, got) => {
+      isBilled = true;
+      const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency }, ({ value }) => {
+        got(value);
+        return [{ stream: invoices + value.id, values: [{ order: value.id, due: value.total }] }];
+      });
+      const invoiced = async (): Promise<void> => {
+        while ((await log.describeGroup(name)).lag > 0);
       };
+      return { invoiced, stop: pool.stop };
+    },
+    invoices: async () => {
+      const ids: number[] = [];
+      for await (const { value } of log.stream<{ order: number }>(`${invoices}*`).read()) ids.push(value.order);
+      return ids;
+    },
+    remove: async () => {
+      if (isBilled) await request(leader, 'DELETE', `/v1/groups/${name}`);
+      await log.deleteStreams({ prefix: `${name}/` });
     },
   };
-};
+}
+
+/** Returns the members in which a variant's books differ from the ordinary ones. */
+type Variation = (log: Log<unknown>, name: string, ordinary: Books) => Promise<Partial<Books>>;
+
+const shopWith =
+  (vary: Variation): OpenShop =>
+  async ([leader]) => {
+    const log = connect(`http://${leader.host}:${leader.port}`);
+    return {
+      close: () => log.close(),
+      open: async (name) => {
+        const ordinary = booksOf(log, leader, name);
+        return { ...ordinary, ...(await vary(log, name, ordinary)) };
+      },
+    };
+  };
+
+export const ourShop: OpenShop = shopWith(async () => ({}));
+
+/** Its backlog lies in closed segments when billing begins. */
+export const buryingShop: OpenShop = shopWith(async (log, name) => ({
+  afterBacklog: () => bury(log, `${name}/later`),
+}));
+
+const conflictEvery = 10;
+/** There are more of them than callers, so two conflicts that are in flight together are in different streams. */
+const takenStreams = 100;
+
+/** Every tenth order expects an empty stream where there is a message already, and must be refused for that reason. */
+export const conflictingShop: OpenShop = shopWith(async (log, name, ordinary) => {
+  const takenOf = (n: number): string => `${name}/taken/${n % takenStreams}`;
+  await log.appendAll(times(takenStreams).map((n) => ({ stream: takenOf(n), values: [n] })));
+  const conflict = async (order: Order): Promise<void> => {
+    const stream = takenOf(order.id / conflictEvery);
+    try {
+      await log.stream(stream).append([order], { key: `${name}-${order.id}`, expected: '-1' });
+    } catch (error) {
+      if (error instanceof LogError && error.code === 'OFFSET_CONFLICT') return;
+      throw error;
+    }
+    throw new Error(`${stream} accepted an append that expected it to be empty`);
+  };
+  return { place: (order) => (order.id % conflictEvery === 0 ? conflict(order) : ordinary.place(order)) };
+});

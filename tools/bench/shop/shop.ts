@@ -13,11 +13,13 @@ export const orderOf = (id: number): Order => ({ id, total: 30, note: '.'.repeat
 export interface Books {
   /** Resolves when the order is stored. Placing its id again would change nothing. */
   place(order: Order): Promise<unknown>;
+  /** Runs after a backlog has been placed and before it is billed, and is not timed. */
+  afterBacklog?(): Promise<void>;
   /** Starts a worker that calls `got` with each order, and writes its invoice. */
   bill(concurrency: number, got: (order: Order) => void): Promise<Billing>;
   /** The order ids of all stored invoices. */
   invoices(): Promise<number[]>;
-  remove(orders: number): Promise<void>;
+  remove(): Promise<void>;
 }
 
 export interface Billing {
@@ -36,15 +38,22 @@ export type OpenShop = (addresses: readonly [Endpoint, ...Endpoint[]]) => Promis
 /** Counts events, and lets one caller wait for a count. */
 export class Counter {
   #count = 0;
-  #goal: { readonly count: number; readonly reached: () => void } | undefined;
+  #goal: { readonly count: number; readonly reached: () => void; readonly failed: (error: Error) => void } | undefined;
+  #error: Error | undefined;
 
   add(): void {
     if (++this.#count === this.#goal?.count) this.#goal.reached();
   }
+  /** Rejects the present wait, and all later ones. */
+  readonly fail = (error: Error): void => {
+    this.#error = error;
+    this.#goal?.failed(error);
+  };
   readonly reach = (count: number): Promise<void> =>
-    new Promise((reached) => {
-      this.#goal = { count, reached };
-      if (this.#count >= count) reached();
+    new Promise((reached, failed) => {
+      this.#goal = { count, reached, failed };
+      if (this.#error) failed(this.#error);
+      else if (this.#count >= count) reached();
     });
 }
 

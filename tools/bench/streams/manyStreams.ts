@@ -79,7 +79,7 @@ async function rates(running: OwnRunning, count: number) {
   await billing.invoiced(count);
   const billed = performance.now();
   await billing.stop();
-  await books.remove(count);
+  await books.remove();
   await shop.close();
   return { placing: (1000 * count) / (placed - began), billing: (1000 * count) / (billed - placed) };
 }

@@ -1,0 +1,30 @@
+/** Measures the time of a stretch of work, and the CPU time that the client and the servers spend on it. */
+import { words } from '../stage.ts';
+import type { Running } from '../systems.ts';
+import { cpuMs } from '../usage.ts';
+
+export interface Spent {
+  readonly ms: number;
+  /** The CPU time of this process, which is the client, and then that of each node. */
+  readonly cpuMs: readonly number[];
+}
+
+/** Starts measuring, and returns the function that reads what has been spent since. */
+export function stopwatch(running: Running): () => Spent {
+  const pids = running.processes().map(({ pid }) => pid);
+  const read = (): number[] => {
+    const { user, system } = process.cpuUsage();
+    return [(user + system) / 1000, ...pids.map(cpuMs)];
+  };
+  const before = read();
+  const beganAt = performance.now();
+  return () => ({ ms: performance.now() - beganAt, cpuMs: read().map((now, i) => now - before[i]!) });
+}
+
+/** Describes the CPU time for each of `count` orders. The busiest node comes first, and is normally the leader. */
+export function cpuWords(all: readonly Spent[], count: number): string {
+  const perOrder = (i: number): number => (1000 * all.reduce((sum, spent) => sum + spent.cpuMs[i]!, 0)) / count;
+  const [client = 0, ...nodes] = all[0]!.cpuMs.map((_, i) => perOrder(i));
+  const sorted = nodes.sort((a, b) => b - a).map(words);
+  return `CPU µs per order: client ${words(client)}, nodes ${sorted.join(' / ')}`;
+}
