@@ -1,22 +1,26 @@
 /**
- * Runs the scenarios for streams and groups at tiny sizes, without rivals. A scenario fails unless it reads back what it wrote, and
+ * Runs the scenarios for streams and groups at tiny sizes. A scenario fails unless it reads back what it wrote, and
  * unless every message was delivered and acknowledged. The figures are not judged.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SampleStore } from '../../tools/bench/book.ts';
-import { compare } from '../../tools/bench/comparison/compare.ts';
+import { type Contest, compare } from '../../tools/bench/comparison/compare.ts';
 import { oneNode, ours, startOurs } from '../../tools/bench/ours.ts';
+import { rabbitmq } from '../../tools/bench/peers/rabbitmq.ts';
 import { scenarios } from '../../tools/bench/scenarios.ts';
+import { bill } from '../../tools/bench/shop/contests.ts';
+import { rabbitShop } from '../../tools/bench/shop/rabbitShop.ts';
 import type { System } from '../../tools/bench/systems.ts';
+import { allowed } from '../support/needs.ts';
 import { longTimeouts } from '../support/realCluster.ts';
 
 const Scenarios = suite('bench: scenarios for streams and groups');
 
-const sizes = { runs: 1, seconds: 0.1, warmMs: 100, streams: 10, logMb: 1, rounds: 1, million: 1_000 };
+const sizes = { runs: 1, seconds: 0.1, warmMs: 100, streams: 10, logMb: 1, rounds: 1, million: 1_000, minutes: 0.02 };
 const wanted = { ...sizes, systems: ['ours'], scenarios: [], clients: [], tryMs: 0, calmMs: 0, dir: '', out: '' };
 
 /** The scenarios share one cluster of `system`, apart from the comparisons, which start their own. */
@@ -54,6 +58,38 @@ Scenarios('each scenario for groups records its figures', () => {
     'replica-start',
     'group-failover',
   ]);
+});
+
+Scenarios('each variant of the application records its figures', () =>
+  eachRecordsFigures(oneNode, [
+    'application-conflicts',
+    'application-aged',
+    'application-backlog',
+    'application-steady',
+    'versus-release',
+  ]),
+);
+
+// Working on this log does not require RabbitMQ, so its absence is not a failure, even in CI.
+const withRabbit = allowed(rabbitmq.missing() ?? undefined, {}) ? Scenarios : Scenarios.skip;
+
+withRabbit('RabbitMQ writes one invoice for each order, and its nodes end with the run', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'bench-rabbitmq-'));
+  const book = new SampleStore();
+  const pids: number[] = [];
+  const notePids: Contest = {
+    words: 'noting the pids',
+    run: async (_, [cluster]) => void pids.push(...cluster!.running.processes().map(({ pid }) => pid)),
+  };
+  const side = { name: 'rabbitmq', system: rabbitmq, way: 'none', skipsWarmUp: true, openShop: rabbitShop };
+  await compare({ scenario: 'test', book, folder, wanted, say() {} }, [side], [notePids, bill(8)]).finally(() =>
+    rmSync(folder, { recursive: true, force: true }),
+  );
+  assert.equal(book.failures, []);
+  assert.equal(
+    pids.map((pid) => existsSync(`/proc/${pid}`)),
+    [false, false, false],
+  );
 });
 
 Scenarios.run();

@@ -51,7 +51,7 @@ export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
                 [--messages N] [--streams N] [--log-mb N] [--gb N] [--minutes N] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
-npm run bench -- --publish   measures all published figures in at most 55 minutes, saves them in docs/speed.json, and rewrites
+npm run bench -- --publish   measures all published figures in at most 80 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
                              --quick it makes a trial run. A check that does not hold does not change its exit code.
 npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring

@@ -176,8 +176,8 @@ export async function startOurs(
       crashed?.start();
       await inOrder();
     },
-    reopen: async () => {
-      await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
+    reopen: async (signal = 'SIGTERM') => {
+      await Promise.all(cluster.nodes.map((node) => node.kill(signal)));
       const beganAt = performance.now();
       cluster.start();
       await until(

@@ -125,8 +125,8 @@ export interface Running {
   crashLeader?(): Promise<void>;
   /** Restarts the crashed node. Resolves when it has caught up, and leads again if the system is designed that way. */
   mend?(): Promise<void>;
-  /** Stops all nodes gracefully and restarts them on their data. Resolves with the milliseconds until a write succeeds. */
-  reopen?(): Promise<number>;
+  /** Stops all nodes and restarts them on their data. Resolves with the milliseconds until a write succeeds. Default: SIGTERM. */
+  reopen?(signal?: NodeJS.Signals): Promise<number>;
   /** Kills all the system's processes by pid, whatever state they are in. */
   stop(): Promise<void>;
 }

@@ -40,9 +40,9 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
     const figures = { failover: { ours: [ms, 0, 0], etcd: [2000, 0, 0], nats: [5000, 0, 0] } } as const;
     return pagesOf(changed('failover', { figures }), read);
   };
-  assert.match(pagesWith(20)['README.md']!, '| **20 ms** | 5,000 ms | | wins |');
+  assert.match(pagesWith(20)['README.md']!, /\| \*\*20 ms\*\* (\| )+5,000 ms \| \| wins \|/);
   assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly |');
-  assert.match(pagesWith(6000)['README.es.md']!, '| 6.000 ms | **5.000 ms** | | pierde |');
+  assert.match(pagesWith(6000)['README.es.md']!, /\| 6\.000 ms (\| )+\*\*5\.000 ms\*\* \| \| pierde \|/);
 });
 
 Pages('show a value without its limit, and a check that did not hold, and treat neither as a failure', () => {
@@ -71,6 +71,16 @@ Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   ]);
   const figures = { memory: { ours: [0, 0, 0] } } as const;
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
+});
+
+Pages('have a column for RabbitMQ, which can win a row, only if it took part', () => {
+  const rates = { ours: [50, 0, 0], rabbitmq: [80, 0, 0], nats: [20, 0, 0], bullmq: [30, 0, 0] } as const;
+  const figures = { 'application place 64': rates };
+  const pages = pagesOf(changed('application', { figures, versions: { rabbitmq: '4.2.0' } }), read);
+  for (const file of ['README.md', 'docs/speed.md'])
+    assert.match(pages[file]!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
+  assert.match(pages['README.md']!, '| a majority | a majority | no node | one node |');
+  assert.match(pagesOf(changed('application', { figures }), read)['README.md']!, '| **50/s** | 20/s | 30/s | wins |');
 });
 
 Pages('all say so if any figure is from a trial run', () => {

@@ -180,8 +180,8 @@ export async function runPeer(peer: Peer): Promise<Running> {
       await inStep();
     },
     ...(way && {
-      async reopen() {
-        await stop('SIGTERM');
+      async reopen(signal: NodeJS.Signals = 'SIGTERM') {
+        await stop(signal);
         const before = performance.now();
         for (const server of servers) server.start();
         await writesPass(way);

@@ -1,7 +1,7 @@
 /** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
 
 import { steps } from './plan.ts';
-import { figureOf, publishedRows, systems } from './rows.ts';
+import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
 import { readmeTable, Sheet, speedParts } from './tables.ts';
 
@@ -29,7 +29,7 @@ const zerosIn = (saved: Saved, scenario: string): string[] =>
   publishedRows
     .filter((published) => published.scenario === scenario)
     .flatMap((published) =>
-      systems
+      published.systems
         .filter((system) => figureOf(saved, published, system)?.[0] === 0)
         .map((system) => `${system} has 0 for ${published.words}`),
     );

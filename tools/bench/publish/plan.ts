@@ -1,7 +1,7 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
 import type { Findings } from './saved.ts';
 
-export const limitSeconds = 55 * 60;
+export const limitSeconds = 80 * 60;
 
 export interface Step {
   readonly scenario: string;
@@ -25,8 +25,13 @@ export const steps: readonly Step[] = [
   { scenario: 'million', options: '--runs 3', seconds: 330, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
-  { scenario: 'application', options: '--runs 3 --seconds 1', seconds: 200, needs: ['nats', 'redis'] },
+  { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
+  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 120, isOptional: true },
+  { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 120, isOptional: true },
+  { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
+  { scenario: 'application-steady', options: '--minutes 10', seconds: 620, isOptional: true },
+  { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
     options: '--runs 5 --seconds 2 --streams 5000',
@@ -38,7 +43,7 @@ export const steps: readonly Step[] = [
   { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 360, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
-  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 280, isOptional: true },
+  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 340, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
   { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 145, isOptional: true },
 ];
@@ -52,7 +57,7 @@ export const allSteps: readonly Step[] = [
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
 export function optionsOf({ options }: Step, isTrial: boolean): string {
   if (!isTrial) return `${options} --warm 2`;
-  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals}`;
+  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals},rabbitmq`;
   return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --log-mb 2`;
 }
 

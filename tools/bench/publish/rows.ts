@@ -2,7 +2,14 @@
 import type { Row } from '../book.ts';
 import { type Figure, figureIn, type Saved } from './saved.ts';
 
-export const systemNames = { ours: 'this log', etcd: 'etcd', nats: 'NATS', redis: 'Redis', bullmq: 'BullMQ' } as const;
+export const systemNames = {
+  ours: 'this log',
+  rabbitmq: 'RabbitMQ',
+  etcd: 'etcd',
+  nats: 'NATS',
+  redis: 'Redis',
+  bullmq: 'BullMQ',
+} as const;
 export type SystemName = keyof typeof systemNames;
 /** The servers that are compared as logs. */
 export const systems: readonly SystemName[] = ['ours', 'etcd', 'nats', 'redis'];
@@ -67,7 +74,7 @@ export const streamRows: readonly PublishedRow[] = [
 ];
 
 const shop = rowsOf('application', "The README's application");
-export const libraries = { systems: ['ours', 'nats', 'bullmq'] } as const;
+const libraries = { systems: ['ours', 'rabbitmq', 'nats', 'bullmq'] } as const;
 
 export const applicationRows: readonly PublishedRow[] = [
   shop('application place 64', 'place orders, 64 callers', {
@@ -90,6 +97,13 @@ export const applicationRows: readonly PublishedRow[] = [
 
 export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...logRows, ...streamRows];
 
+/** Whether the saved result has RabbitMQ. A result from before it joined is still complete, and has no column for it. */
+export const hasRabbit = ({ scenarios }: Saved): boolean => scenarios.application?.versions.rabbitmq !== undefined;
+
+/** The systems that took part in a row of this result. */
+export const entrantsOf = (saved: Saved, { systems }: PublishedRow): readonly SystemName[] =>
+  systems.filter((system) => system !== 'rabbitmq' || hasRabbit(saved));
+
 export const figureOf = (
   saved: Saved,
   { scenario, row, systems }: PublishedRow,
@@ -104,7 +118,7 @@ export interface Outcome {
 
 /** Returns nothing unless every system that takes part was measured. A tie counts as a loss. */
 export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | undefined {
-  const entrants = published.systems;
+  const entrants = entrantsOf(saved, published);
   const medians = entrants.flatMap((system) => figureOf(saved, published, system)?.[0] ?? []);
   if (medians.length < entrants.length) return undefined;
   const [own = 0, ...others] = medians;

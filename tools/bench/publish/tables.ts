@@ -2,7 +2,8 @@
 import { regions } from '../../../scripts/wan/regions.ts';
 import {
   applicationRows,
-  libraries,
+  entrantsOf,
+  hasRabbit,
   logRows,
   outcomeOf,
   type PublishedRow,
@@ -23,7 +24,8 @@ const phrases = {
     loses: 'loses',
     narrowly: 'narrowly',
     absent: 'not measured',
-    synced: ['synced before the answer by', 'a majority', 'no node', 'one node'],
+    synced: 'synced before the answer by',
+    syncedBy: { majority: 'a majority', none: 'no node', one: 'one node' },
     trial:
       '**These figures are from a quick trial run on a busy machine, with far smaller sizes than stated. Do not rely on them.**',
     tally: (won: number, lost: number) => `In the full comparison, this log wins ${won} rows and loses ${lost}.`,
@@ -35,7 +37,8 @@ const phrases = {
     loses: 'pierde',
     narrowly: 'por poco',
     absent: 'sin medir',
-    synced: ['en disco antes de responder en', 'una mayoría', 'ningún nodo', 'un nodo'],
+    synced: 'en disco antes de responder en',
+    syncedBy: { majority: 'una mayoría', none: 'ningún nodo', one: 'un nodo' },
     trial:
       '**Estas cifras son de una prueba rápida en una máquina ocupada, con tamaños mucho menores que los indicados. No son fiables.**',
     tally: (won: number, lost: number) =>
@@ -109,9 +112,20 @@ const headOf = ({ phrases }: Sheet, columns: readonly SystemName[]): Cells => [
   phrases.result,
 ];
 
+/** How many nodes have synced a write when each system answers. */
+const syncedBy = {
+  ours: 'majority',
+  rabbitmq: 'majority',
+  etcd: 'majority',
+  nats: 'none',
+  redis: 'one',
+  bullmq: 'one',
+} as const;
+
 export function readmeTable(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
-  const columns: readonly SystemName[] = libraries.systems;
+  const columns = entrantsOf(saved, applicationRows[0]!);
+  const synced = [phrases.synced, ...columns.map((system) => phrases.syncedBy[syncedBy[system]]), ''];
   const among = (row: PublishedRow) => ({ ...row, systems: row.systems.filter((system) => columns.includes(system)) });
   const rows = publishedRows.flatMap((published) =>
     published.readme
@@ -122,7 +136,7 @@ export function readmeTable(sheet: Sheet, language: Language): string {
   const won = winners.filter((winner) => winner === 'ours').length;
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
-    table(headOf(sheet, columns), [[...phrases.synced, ''], ...rows]),
+    table(headOf(sheet, columns), [synced, ...rows]),
     phrases.tally(won, winners.length - won),
   ].join('\n\n');
 }
@@ -161,12 +175,82 @@ const results = (rows: readonly Cells[]): string => table(['', 'result'], rows);
 
 function tableOf(sheet: Sheet, rows: readonly PublishedRow[]): string {
   const names = Object.keys(systemNames) as SystemName[];
-  const columns = names.filter((system) => rows.some((published) => published.systems.includes(system)));
+  const columns = names.filter((system) =>
+    rows.some((published) => entrantsOf(sheet.saved, published).includes(system)),
+  );
   return table(
     headOf(sheet, columns),
     rows.map((published) => [published.words, ...cellsOf(sheet, published, columns, true)]),
   );
 }
+
+function application(sheet: Sheet): string {
+  const { saved } = sheet;
+  const bare = sheet.figure('application', 'application bare', '/s');
+  const size = figureIn(saved, 'application', 'application size at first');
+  const notes = [
+    size
+      ? `This log held ${sheet.number(size[0], 'MB')} before the first row.`
+      : 'These figures are older than the method above: this log began empty.',
+    ...(hasRabbit(saved)
+      ? [`RabbitMQ is ${versionOf(saved, 'rabbitmq')}, and BullMQ's server is ${versionOf(saved, 'bullmq')}.`]
+      : []),
+    `In the same run, one caller made ${bare} plain appends on a bare WebSocket.`,
+  ];
+  return `${tableOf(sheet, applicationRows)}\n\n${notes.join('\n')}`;
+}
+
+/** The cells of a row that compares two sides: both figures, and the median of their ratios. */
+function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides: readonly [string, string]): Cells {
+  const row = `${scenario} ${id}`;
+  const figures = sides.map((side) => sheet.figure(scenario, row, unit, side));
+  return [...figures, sheet.figure(scenario, `${row} ratio`, '', sides[1])];
+}
+
+function conditions(sheet: Sheet): string {
+  const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
+    pairOf(sheet, scenario, id, '/s', sides);
+  return table(
+    ['', 'with', 'without', 'with ÷ without'],
+    [
+      ['placing, an aged log', ...rates('application-aged', 'place 64', 'aged-log', 'new-log')],
+      ['billing, an aged log', ...rates('application-aged', 'bill 64', 'aged-log', 'new-log')],
+      [
+        'billing, a backlog in closed segments',
+        ...rates('application-backlog', 'bill 64', 'closed-segments', 'new-log'),
+      ],
+      ['placing, 10 % of conflicts', ...rates('application-conflicts', 'place 64', 'conflicts', 'no-conflicts')],
+    ],
+  );
+}
+
+const steadyRows: readonly ValueRow[] = [
+  ['orders in the first minute', 'first', '/s'],
+  ['orders in the last minute', 'last', '/s'],
+  ['last ÷ first', 'ratio'],
+  ['peak memory of a node', 'memoryMiB', 'MiB'],
+];
+
+const releaseRows: readonly Required<ValueRow>[] = [
+  ['from an order to its handler, idle, new log', 'wake new', 'ms'],
+  ['the same, aged log', 'wake aged', 'ms'],
+  ['plain appends, 1 client', 'plain 1', '/s'],
+  ['plain appends, 64 clients', 'plain 64', '/s'],
+  ['gap after kill -9 of the leader', 'failover', 'ms'],
+  ['memory per node, a million plain messages', 'memory', 'MiB'],
+  ['the same, after ageing the log too', 'memory aged', 'MiB'],
+];
+const release = (sheet: Sheet): string =>
+  table(
+    ['', 'this log', '0.9.0', 'this log ÷ 0.9.0'],
+    releaseRows.map(([words, id, unit]) => [words, ...pairOf(sheet, 'versus-release', id, unit, ['ours', '0.9.0'])]),
+  );
+
+/** A result that has only one start time is still complete. */
+const furtherStarts: readonly ValueRow[] = [
+  ['the same, after kill -9', 'killedStartMs', 'ms'],
+  ['the same, after a trim', 'trimmedStartMs', 'ms'],
+];
 
 function streams(sheet: Sheet): string {
   const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
@@ -176,6 +260,7 @@ function streams(sheet: Sheet): string {
     ...valuesOf(sheet, 'stream-table', [
       ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
       ['a million streams: extra start time', 'startMs', 'ms'],
+      ...furtherStarts.filter(([, id]) => sheet.saved.scenarios['stream-table']?.values[id] !== undefined),
       ['a million streams: failover gap ÷ that of no streams', 'gapMs', '%'],
       ['a million streams: longest pause of a node', 'pauseMs', 'ms'],
     ]),
@@ -268,7 +353,10 @@ function tls(sheet: Sheet): string {
 /** The parts of docs/speed.md, by the name of their markers. */
 export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
-  application: `${tableOf(sheet, applicationRows)}\n\nIn the same run, one caller made ${sheet.figure('application', 'application bare', '/s')} plain appends on a bare WebSocket.`,
+  application: application(sheet),
+  conditions: conditions(sheet),
+  steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
+  release: release(sheet),
   workflows: workflows(sheet),
   timers: timers(sheet),
   comparison: tableOf(sheet, logRows),

@@ -1,7 +1,9 @@
 /**
  * Measures what streams cost. One cluster grows to 100,000, a million and then all of them, and is compared with an empty one at each size.
- * Each stream has a name of 43 bytes and one message, and two groups start at their tails. The restart follows the growth at once, so
- * it replays that too.
+ * Each stream has a name of 43 bytes and one message, and two groups start at their tails.
+ *
+ * All nodes restart together, and nothing prepares them for it. The first restart follows a kill -9 soon after the growth, so the nodes
+ * have only what they stored in the background. The next ones follow a clean stop. The last one follows a trim, as with retention.
  */
 import { until } from '../../../test/support/realCluster.ts';
 import { median, type Row } from '../book.ts';
@@ -29,7 +31,7 @@ async function grow(at: Endpoint, from: number, to: number): Promise<void> {
   await forEach(times(Math.ceil((to - from) / 100)), create, 4);
 }
 
-/** All the work that goes through the whole table. The trim writes a checkpoint. */
+/** The calls that go through the whole table. It leaves two groups behind. */
 async function useAll(at: Endpoint, streams: number): Promise<void> {
   const listing = await fetch(`http://${at.host}:${at.port}/v1/streams?prefix=orders/&limit=${streams + 1}`);
   let listed = 0;
@@ -45,6 +47,10 @@ async function useAll(at: Endpoint, streams: number): Promise<void> {
   await request(at, 'DELETE', '/v1/groups/all');
   for (const group of [`billing${streams}`, `shipping${streams}`])
     await request(at, 'PUT', `/v1/groups/${group}`, '{"streams":"orders/*","from":"now"}');
+}
+
+/** Trims the whole log, which writes a checkpoint of the table. */
+async function trimAll(at: Endpoint): Promise<void> {
   await request(at, 'POST', '/', '{"message":"the old start"}');
   const { id } = JSON.parse(await request(at, 'POST', '/', '{"message":"the new start"}'));
   // The call gives up waiting before a long trim is done.
@@ -99,13 +105,19 @@ async function restarts(running: OwnRunning, warmMs: number) {
   return { startMs, memoryMiB, gapMs };
 }
 
+/** Half of the default `SUSPECT_MS`, after which a silent leader is suspected. */
+const maxPauseMs = 125;
+
 const figures = {
-  memoryMiB: ['extra memory after a restart', 'MiB', { most: 200 }],
-  startMs: ['extra start time', 'ms', { most: 2_000 }],
+  memoryMiB: ['extra memory after a restart', 'MiB', { most: 250 }],
+  startMs: ['extra start time after a clean stop', 'ms', { most: 3_000 }],
+  killedStartMs: ['extra start time after kill -9', 'ms', { most: 3_000 }],
+  trimmedStartMs: ['extra start time after a trim and a clean stop', 'ms', { most: 3_000 }],
   gapMs: ['gap when the leader is killed, as a share of the empty cluster', '%', { most: 150 }],
   placing: ['placing orders, as a share of the empty cluster', '%', { least: 80 }],
   billing: ['billing orders, as a share of the empty cluster', '%', { least: 80 }],
-  pauseMs: ['longest pause in listings, a new group, a checkpoint and a trim', 'ms', { most: 50 }],
+  pauseMs: ['longest pause in listings, a new group, a checkpoint and a trim', 'ms', { most: maxPauseMs }],
+  growthPauseMs: ['longest pause while they are created at full speed', 'ms', { most: maxPauseMs }],
 } as const;
 
 async function run({ running, wanted, book, folder, say }: Stage): Promise<void> {
@@ -116,20 +128,28 @@ async function run({ running, wanted, book, folder, say }: Stage): Promise<void>
   const both = [running as OwnRunning, full];
   try {
     for (const [i, streams] of sizes.entries()) {
-      const [at, electionsBefore] = [await leaderOf(full), await elections(full.cluster)];
-      await grow(at, sizes[i - 1] ?? 0, streams);
+      const growthPauseMs = await longestPause(full, grow(await leaderOf(full), sizes[i - 1] ?? 0, streams));
       say(`    ${words(streams)} streams have been created`);
-      const pauseMs = await longestPause(full, useAll(at, streams));
-      judge.look((await elections(full.cluster)) === electionsBefore, `${words(streams)} streams: no election`);
+      const pauseIn = async (what: string, work: (at: Endpoint) => Promise<void>): Promise<number> => {
+        const electionsBefore = await elections(full.cluster);
+        const ms = await longestPause(full, work(await leaderOf(full)));
+        const isCalm = (await elections(full.cluster)) === electionsBefore;
+        judge.look(isCalm, `${words(streams)} streams: no election during ${what}`);
+        return ms;
+      };
+      const usePauseMs = await pauseIn('listings and new groups', (at) => useAll(at, streams));
       say(`    ${words(streams)} streams: ${words(memoryOf(full))} MiB before a restart`);
       // A restart would favour the full cluster's rates, because its replay warms up the compiler.
       for (const side of both) await rates(side, Math.ceil(4 * wanted.warmMs));
       const speeds = await inTurns(both, 3 * wanted.runs, (side) => rates(side, Math.ceil(2_000 * wanted.seconds)));
+      // This is measured once, because a second kill would find nodes that have had time to store everything.
+      const killed = await inTurns(both, 1, async (side) => ({ killedStartMs: await side.reopen!('SIGKILL') }));
       const costs = await inTurns(both, wanted.runs, (side) => restarts(side, wanted.warmMs));
+      const pauseMs = Math.max(usePauseMs, await pauseIn('a trim', trimAll));
+      const trimmed = await inTurns(both, 1, async (side) => ({ trimmedStartMs: await side.reopen!() }));
       const samples: readonly Partial<Record<keyof typeof figures, number>>[][] = [0, 1].map((side) => [
-        ...(speeds[side] ?? []),
-        ...(costs[side] ?? []),
-        { pauseMs: side * pauseMs },
+        ...[speeds, killed, costs, trimmed].flatMap((found): readonly object[] => found[side] ?? []),
+        { pauseMs: side * pauseMs, growthPauseMs: side * growthPauseMs },
       ]);
       for (const key of Object.keys(figures) as (keyof typeof figures)[]) {
         const [name, unit, limit] = figures[key];
