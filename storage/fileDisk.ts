@@ -35,7 +35,7 @@ import type { Disk, DiskCallback, DiskError, DiskFile, DiskOutcome } from '../ac
 import { explainDiskError, kindOf } from './diskErrors.ts';
 import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
 import { open } from './retryingOpen.ts';
-import { SpareFiles } from './spareFiles.ts';
+import { isSpare, SpareFiles } from './spareFiles.ts';
 
 const pieceBytes = 1024 * 1024;
 const zeros = Buffer.alloc(pieceBytes);
@@ -186,6 +186,11 @@ export function fileDisk(
   const spares = new SpareFiles(folder, spareMs);
   /** The files whose descriptor is still open, including closed files with operations in flight. */
   const inUse = new Set<DiskFile>();
+  let isUntouched = true;
+
+  /** A crash may have left unfinished files, and some of those names are never created again. */
+  const removeUnfinished = ([name, ...others]: readonly string[], done: () => void): void =>
+    name === undefined ? done() : unlink(path(name), () => removeUnfinished(others, done));
 
   const syncFolder = (done: DiskCallback): void => {
     open(folder, folderFlags, (error, fd) => {
@@ -246,10 +251,14 @@ export function fileDisk(
         if (error) return done(failure(error));
         spares.find(names);
         const value = names.filter((name) => !name.startsWith('.')).sort();
-        syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced)); // Makes the listed names durable.
+        const unfinished = isUntouched ? names.filter((name) => name.startsWith(hidden('')) && !isSpare(name)) : [];
+        isUntouched = false;
+        // The sync makes the listed names durable.
+        removeUnfinished(unfinished, () => syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced)));
       });
     },
     create(name, bytes, done) {
+      isUntouched = false;
       access(path(name), (missing) => {
         if (!missing) return done({ ok: false, error: { kind: 'exists', message: `${path(name)} exists` } });
         // A crash may have left an unfinished file.

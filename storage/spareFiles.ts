@@ -22,6 +22,7 @@ const restMs = 100;
 const piecesMax = 6_000;
 
 const prefix = '.new-spare-';
+export const isSpare = (name: string): boolean => name.startsWith(prefix);
 
 export class SpareFiles {
   readonly #folder: string;
@@ -42,7 +43,7 @@ export class SpareFiles {
   find(names: readonly string[]): void {
     if (this.#hasLooked || this.#number > 0) return;
     this.#hasLooked = true;
-    const spares = names.filter((name) => name.startsWith(prefix));
+    const spares = names.filter(isSpare);
     this.#number = spares.reduce((highest, name) => Math.max(highest, Number(name.slice(prefix.length)) || 0), 0);
     for (const name of spares) this.#keep(join(this.#folder, name));
     this.#freeSurplus();

@@ -7,13 +7,16 @@ const hashOf = (key: number): number => Math.imul((key >>> 0) ^ (key / 2 ** 32),
 
 class Shard {
   /** Each key is followed by its value. A free place has the key 0. */
-  cells = new Float64Array(8);
+  cells: Float64Array;
   size = 0;
   /** It differs between the shards, so that they do not all grow at the same time. */
   readonly #maxLoad: number;
 
-  constructor(number: number) {
+  constructor(number: number, expectedKeys: number) {
     this.#maxLoad = 0.55 + (0.25 * number) / shardCount;
+    let places = 4;
+    while (expectedKeys > this.#maxLoad * places) places *= 2;
+    this.cells = new Float64Array(2 * places);
   }
   get isCrowded(): boolean {
     return this.size + 1 > (this.#maxLoad * this.cells.length) / 2;
@@ -35,7 +38,8 @@ class Shard {
   }
   grow(): void {
     const old = this.cells;
-    [this.cells, this.size] = [new Float64Array(2 * old.length), 0];
+    this.cells = new Float64Array(2 * old.length);
+    this.size = 0;
     for (let at = 0; at < old.length; at += 2) if (old[at] !== 0) this.put(old[at] as number, old[at + 1] as number);
   }
   /** The keys that follow are put in again, because a search would end at the gap. */
@@ -52,10 +56,16 @@ class Shard {
 
 export class NumberMap {
   readonly #shards: (Shard | undefined)[] = new Array(shardCount);
+  readonly #expectedKeys: number;
+
+  /** A map that is told how many keys to expect need not grow while it gets them. */
+  constructor(expectedKeys = 0) {
+    this.#expectedKeys = expectedKeys;
+  }
 
   #shardOf(key: number): Shard {
     const number = hashOf(key) >>> 24;
-    this.#shards[number] ??= new Shard(number);
+    this.#shards[number] ??= new Shard(number, this.#expectedKeys / shardCount);
     return this.#shards[number];
   }
 

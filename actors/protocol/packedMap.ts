@@ -49,7 +49,21 @@ export function addTo(sums: number[], weights: readonly number[] | undefined, si
   for (let i = 0; weights && i < weights.length; i++) sums[i + 1] = (sums[i + 1] ?? 0) + sign * (weights[i] as number);
 }
 
-class Page {
+/** A page as an image of the table stores it (R79). */
+export interface PageImage {
+  readonly size: number;
+  readonly starts: ArrayLike<number>;
+  readonly sums: readonly number[];
+  readonly bytes: Buffer;
+}
+
+/** An image that shares pages with a map. It stays as it is until it is released. */
+export interface Snapshot<Image> {
+  readonly image: Image;
+  release(): void;
+}
+
+class Page implements PageImage {
   bytes: Buffer;
   /** Value i lies between `starts[i]` and `starts[i + 1]`. */
   readonly starts = new Uint32Array(maxValues + 2);
@@ -59,10 +73,10 @@ class Page {
   /** The number of snapshots that had been taken when this page was made. Later ones share it. */
   readonly version: number;
 
-  constructor(number: number, version: number, capacity: number) {
+  constructor(number: number, version: number, bytes: Buffer) {
     this.number = number;
     this.version = version;
-    this.bytes = Buffer.allocUnsafeSlow(capacity);
+    this.bytes = bytes;
   }
 
   startOf(slot: number): number {
@@ -104,7 +118,7 @@ class Page {
 export class PackedMap<K extends string | number, V> implements SortedMap<K, V> {
   readonly #packing: Packing<K, V>;
   readonly #onPlaced: OnPlaced | undefined;
-  #pages = [new Page(0, 0, 0)];
+  #pages = [new Page(0, 0, Buffer.alloc(0))];
   /** `#lows[i]` is the lowest key that belongs to page i + 1. */
   #lows: K[] = [];
   #byNumber: (Page | undefined)[] = [...this.#pages];
@@ -220,6 +234,25 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     this.#snapshots.open--;
   }
 
+  /** Only the pages of a snapshot stay as they are. */
+  get pages(): readonly PageImage[] {
+    return this.#pages;
+  }
+  /** Fills a new map with the pages of another, and takes over their buffers. */
+  load(pages: readonly PageImage[]): void {
+    this.#pages = pages.map(({ size, starts, sums, bytes }, number) => {
+      const page = new Page(number, this.#snapshots.taken, bytes);
+      page.size = size;
+      page.starts.set(starts);
+      page.sums = [...sums];
+      for (let slot = 0; slot < size; slot++) this.#onPlaced?.(bytes, page.startOf(slot), number);
+      return page;
+    });
+    this.#byNumber = [...this.#pages];
+    this.#lows = this.#pages.slice(1).map(({ bytes }) => this.#packing.keyAt(bytes, 0));
+    this.#found.key = undefined;
+  }
+
   #read(page: Page, slot: number): V {
     return this.#packing.read(new ByteReader(page.bytes, page.startOf(slot)));
   }
@@ -264,7 +297,7 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     const page = this.#search(key);
     const { taken, open } = this.#snapshots;
     if (open === 0 || page.version === taken) return page;
-    const copy = new Page(page.number, taken, page.bytes.length);
+    const copy = new Page(page.number, taken, Buffer.allocUnsafeSlow(page.bytes.length));
     copy.fill(page, 0);
     copy.sums = [...page.sums];
     this.#byNumber[page.number] = copy;
@@ -277,7 +310,8 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     const page = this.#pages[at] as Page;
     const slot = Math.max(page.size >> 1, isAtEnd ? page.size - 2 : 0);
     const capacity = isAtEnd ? page.used : page.used - page.startOf(slot);
-    const next = new Page(this.#freeNumbers.pop() ?? this.#byNumber.length, this.#snapshots.taken, capacity);
+    const number = this.#freeNumbers.pop() ?? this.#byNumber.length;
+    const next = new Page(number, this.#snapshots.taken, Buffer.allocUnsafeSlow(capacity));
     next.fill(page, slot);
     page.size = slot;
     if (page.bytes.length > 1.3 * page.used) page.resize(page.used);

@@ -11,6 +11,16 @@ export function* wait<T = void>(start: (done: (value: T) => void) => void): Task
   return (yield start as Start) as T;
 }
 
+/** Runs a task to its end. Its first step runs at once. */
+export function run<T>(task: Task<T>, done?: (result: T) => void): void {
+  const resume = (value: unknown): void => {
+    const step = task.next(value);
+    if (step.done) done?.(step.value);
+    else step.value(resume);
+  };
+  resume(undefined);
+}
+
 /** Runs tasks side by side, like `Promise.all`. `spawn` starts one. */
 export function* all<T>(tasks: readonly Task<T>[], spawn: (task: Task) => void): Task<T[]> {
   if (tasks.length < 2) return tasks[0] ? [yield* tasks[0]] : [];

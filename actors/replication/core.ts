@@ -33,6 +33,7 @@ import type { BlockedTrim } from '../status.ts';
 
 /** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
 const sparedShare = 1 / 4;
+const reportTableEveryMs = 500;
 
 export interface CoreInput {
   readonly self: NodeId;
@@ -89,6 +90,7 @@ export class Core {
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
   #closedAt = Number.NEGATIVE_INFINITY;
+  #tableReportedAt = Number.NEGATIVE_INFINITY;
   /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
@@ -292,10 +294,24 @@ export class Core {
     this.#fsyncMsMax = 0;
     this.#dropOld(sendingFrom);
     this.#closeErased();
+    this.#reportTable();
+  }
+  #reportTable(): void {
+    const { streams } = this;
+    const now = this.clock.now();
+    if (!streams.lastBatch || now < this.#tableReportedAt + reportTableEveryMs) return;
+    this.#tableReportedAt = now;
+    tell(this.scope, 'writer', {
+      type: 'table.reported',
+      streams,
+      isComplete: this.hasAllStreams,
+      start: this.start.index,
+    });
   }
   /** Retention deletes only whole segments, and a quiet log might never fill the one that holds an erasure (R78). */
   #closeErased(): void {
-    const [newest, now] = [this.streams.table.erasures.at(-1), this.clock.now()];
+    const newest = this.streams.table.erasures.at(-1);
+    const now = this.clock.now();
     const { seconds } = this.configuration.keep;
     if (!newest || seconds === 0 || now < this.#closedAt + closingSeconds(seconds) * 1000) return;
     this.#closedAt = now;

@@ -308,6 +308,14 @@ export type StoreEvent =
   | { readonly type: 'store.close'; readonly closed: () => void };
 
 export type ReadReply = (batches: readonly Batch[]) => void;
+/** The pipeline reports on its committed stream table twice a second, so that the store can keep an image of it (R79). */
+export interface TableReport {
+  readonly type: 'table.reported';
+  readonly streams: CommittedStreams;
+  readonly isComplete: boolean;
+  /** The committed start of the log. */
+  readonly start: Index;
+}
 export type WriterEvent =
   | {
       readonly type: 'log.write';
@@ -347,6 +355,7 @@ export type WriterEvent =
     }
   /** Asks at which index the log would have to start for its files to fit in `bytes`. */
   | { readonly type: 'log.measure'; readonly bytes: number; readonly reply: (first: Index) => void }
+  | TableReport
   | { readonly type: 'writer.finish' }
   | WriterProgress;
 /** Events that the writer sends to itself: completed disk operations and expired timers. */

@@ -6,6 +6,7 @@
  *                 --found-------------------------------->          --damaged------> save `damaged`, quarantine --^
  *
  * - The incarnation and boot number are on disk before any peer hears from this node.
+ * - The stream table comes from its image if the log confirms that (image/tableRecovery.ts).
  * - The `damaged` flag is on disk before anything is quarantined.
  * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
  */
@@ -16,14 +17,14 @@ import type { HashSeed } from '../protocol/dedup/keyHash.ts';
 import { type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
 import type { Index, NodeId } from '../protocol/epoch.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import { Configurations } from '../protocol/membership/configurations.ts';
 import type { StreamSizes } from '../protocol/streams/limits.ts';
-import { CommittedStreams } from '../protocol/streams/logged.ts';
+import { run } from '../protocol/task.ts';
 import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
+import { TableRecovery } from './image/tableRecovery.ts';
 import { endRescue } from './rescue.ts';
 import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
 import { WriteQueue } from './writeQueue.ts';
@@ -51,7 +52,13 @@ export const firstBoots = 2 ** 40;
 const logProgressEvery = 50;
 
 export type StartOutcome =
-  | { readonly kind: 'recovered'; readonly queue: WriteQueue; readonly recovered: Recovered }
+  | {
+      readonly kind: 'recovered';
+      readonly queue: WriteQueue;
+      readonly recovered: Recovered;
+      /** The index that the table's image on disk names, or null if there is none (R79). */
+      readonly image: Index | null;
+    }
   | { readonly kind: 'failed'; readonly reason: string };
 
 export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) => void): void {
@@ -131,11 +138,9 @@ function recoverLog(
   let segmentsRead = 0;
   /** The key table reflects only the committed log, so these key digests wait until their batches are known to be committed. */
   const keyed: BatchMarks[] = [];
-  let streams = new CommittedStreams(input.streamSizes);
-  const streamBatches: Batch[] = [];
+  const table = new TableRecovery(input);
   const commitTo = (commit: Index): void => {
-    while ((streamBatches[0]?.endIndex ?? Number.POSITIVE_INFINITY) <= commit)
-      streams.commit(streamBatches.shift() as Batch);
+    table.commitTo(commit);
     let count = 0;
     for (const marks of keyed) {
       if (marks.endIndex > commit) break;
@@ -146,21 +151,20 @@ function recoverLog(
   };
   segments.recover(
     {
+      onFiles: (names, goOn) => run(table.loadImage(input.memory ? [] : names, identity), goOn),
       onBatch: (batch, previousLamport) => {
         if (batch.baseLamport <= previousLamport) violations.push({ batch: batch.copy(), previousLamport });
         if (batch.hasKeys || batch.type === 'keys') keyed.push(keys.marksOf(batch));
-        if (batch.type === 'streams' && batch.baseIndex >= streams.knownFrom) streamBatches.push(batch);
-        else streams.bytesSinceCheckpoint += batch.bytes.length;
+        table.add(batch);
       },
       onReplaced: (after) => {
         while ((violations.at(-1)?.batch.endIndex ?? 0) > after) violations.pop();
         while ((keyed.at(-1)?.endIndex ?? 0) > after) keyed.pop();
-        while ((streamBatches.at(-1)?.endIndex ?? 0) > after) streamBatches.pop();
+        table.cutAfter(after);
       },
       onCommit: commitTo,
-      onTable: (from) => {
-        streams = new CommittedStreams(input.streamSizes, from);
-      },
+      onTable: (checkpoint) => table.begin(checkpoint),
+      confirm: (commit, isDamaged) => table.confirm(commit, isDamaged),
       onSegment: (segment, last) => {
         input.onSegment?.(segment, last);
         if (++segmentsRead % logProgressEvery === 0)
@@ -178,8 +182,7 @@ function recoverLog(
         keys = new KeyTable(input.keyMemory, seed, keys.floor);
         violations.length = 0;
         keyed.length = 0;
-        streams = new CommittedStreams(input.streamSizes, streams.knownFrom);
-        streamBatches.length = 0;
+        table.beginAnew();
       },
     },
     (read) => {
@@ -204,12 +207,18 @@ function recoverLog(
       promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
       damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost,
     };
+    const { streams } = table;
+    const recovered = {
+      identity: saved,
+      log: outcome.log,
+      keys,
+      streams,
+      violations,
+      memoryLost: lost && input.memory,
+    };
+    const queue = new WriteQueue(segments, file, saved, outcome.commit);
     const finish = (): void =>
-      done({
-        kind: 'recovered',
-        queue: new WriteQueue(segments, file, saved, outcome.commit),
-        recovered: { identity: saved, log: outcome.log, keys, streams, violations, memoryLost: lost && input.memory },
-      });
+      run(table.settle(saved.boot), (image) => done({ kind: 'recovered', queue, recovered, image }));
     file.save(saved, (save) => {
       if (save.kind === 'failed') return fail(words('the identity', save.error));
       if (outcome.verdict.kind !== 'damaged') return finish();

@@ -13,9 +13,12 @@
 import { assign, enqueueActions, fromCallback, setup } from 'xstate';
 import type { Clock, LogLines } from '../ports.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import type { Index } from '../protocol/epoch.ts';
+import { streamSizes } from '../protocol/streams/limits.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import { ImageKeeper } from './image/imageKeeper.ts';
 import { Scrubber } from './scrubber.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 import { type RecoveryInput, recoverNode } from './startup.ts';
@@ -28,7 +31,12 @@ export interface StoreInput extends RecoveryInput {
 
 type Events =
   | StoreEvent
-  | { readonly type: 'recovery.done'; readonly queue: WriteQueue; readonly recovered: Recovered }
+  | {
+      readonly type: 'recovery.done';
+      readonly queue: WriteQueue;
+      readonly recovered: Recovered;
+      readonly image: Index | null;
+    }
   | { readonly type: 'recovery.failed'; readonly reason: string }
   | { readonly type: 'space.due' }
   | { readonly type: 'space.known'; readonly usedRatio: number; readonly freeBytes: number };
@@ -57,7 +65,7 @@ export const store = setup({
       recoverNode(input, (outcome) =>
         sendBack(
           outcome.kind === 'recovered'
-            ? { type: 'recovery.done', queue: outcome.queue, recovered: outcome.recovered }
+            ? { type: 'recovery.done', queue: outcome.queue, recovered: outcome.recovered, image: outcome.image }
             : { type: 'recovery.failed', reason: outcome.reason },
         ),
       );
@@ -76,9 +84,19 @@ export const store = setup({
       event.type === 'space.known' && context.nearlyFull && event.usedRatio < spaceAgainAt,
   },
   actions: {
-    spawnWriter: enqueueActions(({ context: { clock, failpoints, log }, enqueue }, queue: WriteQueue) => {
-      enqueue.spawnChild('writer', { id: 'writer', systemId: 'writer', input: { queue, clock, failpoints, log } });
-    }),
+    spawnWriter: enqueueActions(
+      ({ context, enqueue }, { queue, image }: { queue: WriteQueue; image: Index | null }) => {
+        const { disk, clock, failpoints, log, segmentBytes, streamSizes: sizes = streamSizes } = context;
+        const images = context.memory
+          ? null
+          : new ImageKeeper({ disk, clock, log, segmentBytes, sizes, stored: image });
+        enqueue.spawnChild('writer', {
+          id: 'writer',
+          systemId: 'writer',
+          input: { queue, images, clock, failpoints, log },
+        });
+      },
+    ),
     announceRecovered: ({ self, system }, recovered: Recovered) =>
       tell({ self, system }, 'node', { type: 'store.recovered', recovered }),
     announceFailed: ({ self, system }, reason: string) =>
@@ -149,7 +167,7 @@ export const store = setup({
         'recovery.done': {
           target: 'ready',
           actions: [
-            { type: 'spawnWriter', params: ({ event }) => event.queue },
+            { type: 'spawnWriter', params: ({ event }) => event },
             { type: 'announceRecovered', params: ({ event }) => event.recovered },
             'askSpace',
           ],

@@ -21,15 +21,18 @@
 
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
-import type { ReadReply, WriterEvent, WriterProgress } from '../runtime/events.ts';
+import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { ImageKeeper } from './image/imageKeeper.ts';
 import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
 import type { StreamOutcome } from './streams/streamStore.ts';
 import { beginningFormat, type WriteQueue } from './writeQueue.ts';
 
 export interface WriterInput {
   readonly queue: WriteQueue;
+  /** Null if the log is kept in memory. */
+  readonly images: ImageKeeper | null;
   readonly clock: Clock;
   readonly failpoints: Failpoints;
   readonly log: LogLines;
@@ -89,9 +92,10 @@ export class Writer {
   }
 
   receive(event: WriterEvent): void {
-    const { queue, clock } = this.#input;
+    const { queue, images, clock } = this.#input;
     switch (event.type) {
       case 'log.write':
+        if (event.begins) images?.dropAll();
         queue.addBatch(event.ticket, event.epoch, {
           previous: event.previous,
           batch: event.batch,
@@ -124,7 +128,10 @@ export class Writer {
       case 'commit.noted':
         queue.commit = event.commit;
         return this.#scheduleMarker();
+      case 'table.reported':
+        return this.#reportTable(event);
       case 'space.measured':
+        images?.noteSpace(event.freeBytes);
         return tell(this.#scope, 'pipeline', {
           type: 'space.measured',
           space: { log: this.bytes, free: event.freeBytes },
@@ -139,6 +146,7 @@ export class Writer {
         return this.#readStream(event);
       case 'writer.finish':
         this.#isFinishing = true;
+        images?.stop();
         return this.#state === 'refusing' ? this.#giveUp() : this.#next();
       default:
         this.#progress(event);
@@ -185,10 +193,17 @@ export class Writer {
     }
   }
 
+  #reportTable(report: TableReport): void {
+    const { clusterId, incarnation, boot, damaged } = this.#input.queue.identity;
+    const mayWrite = clusterId !== null && !damaged && !this.#isFull;
+    this.#input.images?.report(report, mayWrite ? { clusterId, incarnation, boot } : null);
+  }
+
   /** Tells the store when the disk becomes full or has room again. Keeps retrying while it is full. */
   #noteRoom(): void {
     if (this.#state === 'finished') return;
     const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom;
+    if (isFull) this.#input.images?.dropAll();
     if (isFull) this.#retry.by(this.#input.clock.now() + retryFullMs);
     if (isFull !== this.#isFull) tell(this.#scope, 'store', { type: isFull ? 'disk.filled' : 'disk.freed' });
     this.#isFull = isFull;

@@ -7,6 +7,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { StreamTable } from '../../actors/protocol/streams/table.ts';
+import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { PrefixReader } from '../../http/streams/prefixReader.ts';
@@ -172,7 +173,7 @@ Streams(
     world.cluster.run(20_000);
     assert.is(await world.texts(1, 'rare', after), '1,2,3,4,5');
     const disk = world.cluster.disk(1);
-    const indexes = (): string[] => disk.names.filter((name) => name.startsWith('index-'));
+    const indexes = (): string[] => disk.names.filter((name) => /^index-\d{10}$/.test(name));
     const [broken = '', ...missing] = indexes().reverse();
     assert.ok(missing.length >= 4, `${indexes()}`);
     world.restartAll();
@@ -182,6 +183,28 @@ Streams(
     assert.ok(indexes().length >= 5, `${indexes()}`);
   },
 );
+
+Streams('nodes start from images of their tables, and a trim removes the names in them (R78, R79)', async () => {
+  const world = new World(1, { streamSizes: { imageGapBytes: 1 } });
+  const imagesOf = (id: NodeId): Buffer[] => {
+    const disk = world.cluster.disk(id);
+    return disk.names.filter(isImageName).map((name) => disk.content(name));
+  };
+  await world.written(1, create('secret', {}, 'one'));
+  world.cluster.run(2000);
+  world.restartAll();
+  assert.is(world.scenario.lines('image_loaded').length, 3);
+  assert.is(await world.texts(2, 'secret'), 'one');
+  // Without room for a new image, only the trim can remove the old one.
+  for (const id of nodes) world.cluster.disk(id).faults.freeBytes = 8 * 1024 * 1024;
+  await world.written(1, remove('secret'));
+  world.fill(1);
+  world.cluster.run(3000);
+  assert.ok(nodes.every((id) => imagesOf(id).some((image) => image.includes('secret'))));
+  world.trimAll(3);
+  world.cluster.run(2000);
+  assert.equal(nodes.flatMap(imagesOf), []);
+});
 
 Streams('a trim keeps every stream, and a read that would skip messages fails (R49, R50)', async () => {
   const world = new World(1);

@@ -168,6 +168,7 @@ const drawNamedStreams = (random: SeededRandom, prefix: string): NamedStreamsPla
     checkpointGapBytes: random.pick([8, 64, 1024]) * 1024,
     sweepRows: random.fork('sweeps').pick([1, 2, 3, 1000]),
     readyStreams: random.fork('ready').pick([1, 2, 3, 1000]),
+    imageGapBytes: random.fork('images').pick([1, 1, 4, 64]) * 1024,
     cachedRows: random.fork('cache').pick([1, 2, 3, 1000]),
   },
 });

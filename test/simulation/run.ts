@@ -420,6 +420,8 @@ class Run implements FaultContext {
       'log_damaged',
       'log_healed',
       'log_recovered',
+      'image_loaded',
+      'image_dropped',
       'disk_full',
       'vote_refused',
       'vote_granted',

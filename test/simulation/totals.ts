@@ -59,6 +59,7 @@ export class Totals {
       `reads        ${n('reads')}, tails ${n('tails')}`,
       `streams      ${n('streamWrites')} writes, ${n('streamRefusals')} refusals, ${n('streamReads')} reads (${n('readsGone')} gone), ` +
         `${n('forks')} forks, ${n('expiries')} expiries, ${n('checkpoints')} checkpoints, ${n('copies')} copies`,
+      `images       ${n('images')} written, ${n('imagesLoaded')} loaded at a start, ${n('imagesDropped')} dropped`,
       `lifetime     ${n('truncations')} truncations, ${n('madeKept')} streams made kept, ${n('idleDeletions')} deleted as idle`,
       `groups       ${n('leases')} leases (${n('leasesRunOut')} ran out, ${n('leasesPostponed')} postponed), ${n('results')} results, ` +
         `${n('deadLetters')} dead letters, ${n('lossNotes')} loss notes`,

@@ -93,10 +93,11 @@ Real('kill -9 at any point loses nothing that was reported as durable', async ()
   }
 });
 
-Real('a half-created segment from a killed process is ignored and created again', async () => {
+Real('a half-created segment from a killed process is created again, and any other such file is deleted', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     writeFileSync(join(folder, '.new-segment-0000000001'), 'half');
+    writeFileSync(join(folder, '.new-index-00000000000000000007'), 'half');
     const { outcome } = await recover(folder);
     assert.ok(outcome.kind === 'recovered' && outcome.fresh);
     assert.equal(readdirSync(folder), ['segment-0000000001']);

@@ -161,6 +161,12 @@ export class CrashDisk {
     this.#options.onTampered?.('foreign');
   }
 
+  /** Replaces a file that is only a cache with another. A node must cope with that, so it does not count as tampering. */
+  replaceCache(name: string, newName: string, content: Uint8Array): void {
+    this.#files.delete(name);
+    this.#files.set(newName, platterOf(Buffer.from(content)));
+  }
+
   /** Permanently deletes one file, or all files, from outside the process. */
   wipe(name?: string): void {
     this.#unsettled = [];

@@ -22,11 +22,24 @@ import { atTailOf, type Stream } from '../streams/packing.ts';
 import type { StreamId } from '../streams/rows.ts';
 import { type NameRange, nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { Letters, type LettersRow } from './letters.ts';
-import { ReadyQueue } from './readyQueue.ts';
+import { type ReadyImage, ReadyQueue } from './readyQueue.ts';
 import { deadLettersOf, type GroupRow, type Point, type Position, startOf } from './rows.ts';
 
 const nothingReady = new ReadyQueue();
 const isHeld = ({ lease, isBackingOff, isPaused }: Position): boolean => !!lease || !!isBackingOff || isPaused;
+
+/** A group in an image of the table (R79). `lags[i]` is the lag of the stream `tracked[i]`. */
+export interface GroupImage {
+  readonly row: GroupRow;
+  readonly isFromNow: boolean;
+  readonly ownLag: number;
+  readonly untracked: number;
+  readonly letters: Omit<LettersRow, 'group'>;
+  readonly held: readonly Position[];
+  readonly tracked: readonly StreamId[];
+  readonly lags: readonly number[];
+  readonly ready: ReadyImage;
+}
 
 export class Group {
   row: GroupRow;
@@ -56,6 +69,33 @@ export class Group {
     if (!source) return;
     this.isFromNow = source.isFromNow;
     this.#counts = { ...source.#counts };
+  }
+
+  image(): GroupImage {
+    return {
+      row: this.row,
+      isFromNow: this.isFromNow,
+      ownLag: this.#counts.lag,
+      untracked: this.#counts.untracked,
+      letters: this.letters.row,
+      held: [...this.#held.values()],
+      tracked: [...this.#lags.keys()],
+      lags: [...this.#lags.values()],
+      ready: this.#ready.image(),
+    };
+  }
+  /** Call this only on a new group. */
+  load(image: GroupImage): void {
+    this.isFromNow = image.isFromNow;
+    this.#counts.lag = image.ownLag;
+    this.#counts.untracked = image.untracked;
+    this.letters = new Letters(image.letters);
+    for (const position of image.held) {
+      this.#held.set(position.stream, position);
+      this.#countHeld(position, 1);
+    }
+    for (const [i, id] of image.tracked.entries()) this.#lags.set(id, image.lags[i] as number);
+    this.#ready.load(image.ready);
   }
 
   /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
@@ -92,7 +132,7 @@ export class Group {
     return this.#lags;
   }
   /** The tracked streams that have unacknowledged messages, and are not held. */
-  get ready(): Omit<ReadyQueue, 'add' | 'remove'> {
+  get ready(): Omit<ReadyQueue, 'add' | 'remove' | 'load'> {
     return this.row.isPaused ? nothingReady : this.#ready;
   }
   /** The number of such streams, tracked or not. */

@@ -66,6 +66,12 @@ class SortedLine {
   }
 }
 
+export interface ReadyImage {
+  readonly retries: readonly StreamId[];
+  readonly givenBack: readonly (readonly [id: StreamId, place: Lamport])[];
+  readonly others: readonly StreamId[];
+}
+
 export class ReadyQueue {
   readonly #retries = new Line();
   readonly #givenBack: SortedLine;
@@ -77,6 +83,16 @@ export class ReadyQueue {
     if (!source) return;
     for (const id of source.#retries.streams) this.#retries.streams.add(id);
     for (const id of source.#others.streams) this.#others.streams.add(id);
+  }
+
+  image(): ReadyImage {
+    const givenBack = [...this.#givenBack.places];
+    return { retries: [...this.#retries.streams], givenBack, others: [...this.#others.streams] };
+  }
+  load({ retries, givenBack, others }: ReadyImage): void {
+    for (const id of retries) this.#retries.streams.add(id);
+    for (const [id, place] of givenBack) this.#givenBack.add(id, place);
+    for (const id of others) this.#others.streams.add(id);
   }
 
   has(id: StreamId): boolean {

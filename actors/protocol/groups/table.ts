@@ -8,7 +8,7 @@ import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import type { Stream } from '../streams/packing.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
-import { Group } from './group.ts';
+import { Group, type GroupImage } from './group.ts';
 import type { GroupsSummary } from './letters.ts';
 import { deadLettersOf, type GroupId, type GroupRow, type Position } from './rows.ts';
 
@@ -93,6 +93,10 @@ export class GroupTable {
     group.isFromNow ||= summary?.fromNow.includes(row.id) ?? false;
     if (!known) group.recount();
     group.replaceLetters(summary?.letters.find((letters) => letters.group === row.id));
+  }
+
+  load(images: readonly GroupImage[]): void {
+    for (const image of images) this.#add(image.row).load(image);
   }
 
   #add(row: GroupRow, source?: Group): Group {

@@ -11,7 +11,7 @@
  * - Whatever reads more than one row goes through `pages`, which flushes first.
  */
 import { NumberMap } from '../numberMap.ts';
-import { PackedMap, type SortedMap } from '../packedMap.ts';
+import { PackedMap, type PageImage, type SortedMap } from '../packedMap.ts';
 import { hasIdAt, idAt, type Stream, streamPacking } from './packing.ts';
 import type { StreamId } from './rows.ts';
 
@@ -24,7 +24,7 @@ export class CachedRows implements SortedMap<string, Stream> {
   readonly #capacity: number;
   readonly #pages: PackedMap<string, Stream>;
   /** The index by id does not repeat the names. It says which page has each stream. */
-  readonly #pageOf = new NumberMap();
+  #pageOf = new NumberMap();
   #byName = new Map<string, CachedRow>();
   #byId = new Map<StreamId, CachedRow>();
   /** The rows that have become dirty since the last flush. Some may have been deleted since. */
@@ -33,6 +33,12 @@ export class CachedRows implements SortedMap<string, Stream> {
   constructor(capacity: number) {
     this.#capacity = capacity;
     this.#pages = new PackedMap(streamPacking, (bytes, at, page) => this.#pageOf.set(idAt(bytes, at), page));
+  }
+
+  /** Call this only on a new map. */
+  load(pages: readonly PageImage[]): void {
+    this.#pageOf = new NumberMap(pages.reduce((sum, { size }) => sum + size, 0));
+    this.#pages.load(pages);
   }
 
   /** The pages with every change in them. They are only for reading, and only until the next change. */

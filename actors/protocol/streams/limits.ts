@@ -45,10 +45,12 @@ export const limitsIn = (format: number, limits: StreamLimits): StreamLimits =>
 
 /** Sizes that only affect speed. The simulator lowers these, so that short runs reach them. */
 export interface StreamSizes {
-  /** The approximate size of one entry of a checkpoint (R49) or of a copy (R51). */
+  /** The approximate size of one entry of a checkpoint (R49) or of a copy (R51), and of one block of an image (R79). */
   readonly partBytes: number;
   /** The log grows by at least this much between two checkpoints, unless a trim needs one. */
   readonly checkpointGapBytes: number;
+  /** A busy node applies at least this many bytes of stream writes between two images of its table (R79). */
+  readonly imageGapBytes: number;
   /** How much of the newest stream writes a node keeps in memory for its readers. */
   readonly recentBytes: number;
   /** The number of streams in one step of any work that goes through the table (R76). */
@@ -61,6 +63,7 @@ export interface StreamSizes {
 export const streamSizes: StreamSizes = {
   partBytes: 512 * 1024,
   checkpointGapBytes: 64 * 1024 * 1024,
+  imageGapBytes: 32 * 1024 * 1024,
   recentBytes: 32 * 1024 * 1024,
   sweepRows: 1_000,
   readyStreams: 20_000,

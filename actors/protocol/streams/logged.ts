@@ -1,12 +1,12 @@
 /** Reads the stream writes in a batch, and applies the committed ones to the stream table. */
-import type { Index, Lamport } from '../epoch.ts';
+import type { Index, Lamport, Position } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
 import type { WriteTag } from '../formats/write.ts';
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from './limits.ts';
 import { type Operation, operationCodec } from './operations.ts';
 import type { Step } from './steps.ts';
-import { StreamTable } from './table.ts';
+import { StreamTable, type TableImage } from './table.ts';
 
 export interface LoggedWrite {
   readonly tag: WriteTag;
@@ -37,6 +37,11 @@ export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
   return writes;
 }
 
+/** Names a batch by its end and its checksum. */
+export interface BatchName extends Position {
+  readonly crc: number;
+}
+
 /** The stream table of the committed log. */
 export class CommittedStreams {
   readonly table: StreamTable;
@@ -44,15 +49,30 @@ export class CommittedStreams {
   readonly knownFrom: Index;
   /** How much log a starting node would have to read since the last checkpoint. */
   bytesSinceCheckpoint = 0;
+  /** The size of the stream writes that the newest image lacks (R79). */
+  bytesSinceImage = 0;
+  /** The last batch of stream writes that the table has applied. */
+  lastBatch: BatchName | null = null;
 
   constructor(sizes?: StreamSizes, knownFrom: Index = 0) {
     this.table = new StreamTable(sizes);
     this.knownFrom = knownFrom;
   }
 
+  /** Starts from the image of a complete table, instead of an empty one. */
+  load(image: TableImage, lastBatch: BatchName, bytesSinceCheckpoint: number): void {
+    this.table.load(image);
+    this.lastBatch = lastBatch;
+    this.bytesSinceCheckpoint = bytesSinceCheckpoint;
+  }
+
   /** Applies the next committed batch, and returns its stream writes. */
   commit(batch: Batch): readonly LoggedWrite[] {
     this.bytesSinceCheckpoint += batch.bytes.length;
+    if (batch.type === 'streams') {
+      this.bytesSinceImage += batch.bytes.length;
+      this.lastBatch = { epoch: batch.epoch, index: batch.endIndex, crc: batch.crc };
+    }
     const writes = streamWritesOf(batch);
     for (const { steps, firstAt } of writes) {
       this.table.apply(steps, firstAt);

@@ -13,10 +13,11 @@
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
 import type { Lamport } from '../epoch.ts';
+import type { GroupImage } from '../groups/group.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { GroupTable } from '../groups/table.ts';
 import { invariant } from '../logicalLog.ts';
-import type { PackedMap, SortedMap } from '../packedMap.ts';
+import type { PackedMap, PageImage, Snapshot, SortedMap } from '../packedMap.ts';
 import { type Erasures, withErasure } from './erasures.ts';
 import { type StreamSizes, streamSizes } from './limits.ts';
 import type {
@@ -31,7 +32,7 @@ import { packedIn, type Stream } from './packing.ts';
 import { type Copy, type ProducerRow, type Settings, type StreamId, type StreamRow, uncut } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
 import { DraftStreams, PackedStreams, SortedStreams, type StreamMap } from './streamMap.ts';
-import { type Timer, TimerTable } from './timers.ts';
+import { type Timer, type TimersImage, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
 
@@ -39,6 +40,21 @@ export interface TableSnapshot {
   readonly streams: Pick<StreamMap, 'within' | 'totalsOf'>;
   readonly timers: SortedMap<string, Timer>;
   release(): void;
+}
+
+type Counts = Pick<
+  StreamTable,
+  'size' | 'producerCount' | 'expiring' | 'keptBytes' | 'appliedTo' | 'clock' | 'firstTime' | 'erasures'
+>;
+
+/** All that a committed table holds, in a form that image.ts can encode while the table changes (R79). */
+export interface TableImage {
+  readonly counts: Counts;
+  readonly streams: readonly PageImage[];
+  readonly timers: TimersImage;
+  readonly forks: readonly (readonly [source: StreamId, count: number])[];
+  readonly producers: readonly (readonly [stream: StreamId, rows: readonly ProducerRow[]])[];
+  readonly groups: readonly GroupImage[];
 }
 
 export class StreamTable {
@@ -74,8 +90,11 @@ export class StreamTable {
     this.#forks = new Map(base ? base.#forks : []);
     if (!base) return;
     for (const [id, producers] of base.#producers) this.#producers.set(id, new Map(producers));
-    const { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures } = base;
-    Object.assign(this, { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures });
+    Object.assign(this, base.#counts);
+  }
+  get #counts(): Counts {
+    const { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures } = this;
+    return { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures };
   }
 
   /** A table that can run ahead of this one, and shares its rows. This one must get the same writes, and no others. */
@@ -111,6 +130,34 @@ export class StreamTable {
       timers.release();
     };
     return { streams, timers, release };
+  }
+
+  /** Only a committed table has an image, or loads one. */
+  image(): Snapshot<TableImage> {
+    const streams = (this.streams as PackedStreams).byName.pages.snapshot();
+    const timers = this.timers.image();
+    const image: TableImage = {
+      counts: this.#counts,
+      streams: streams.pages,
+      timers: timers.image,
+      forks: [...this.#forks],
+      producers: Array.from(this.#producers, ([id, rows]) => [id, [...rows.values()]]),
+      groups: this.groups.all.map((group) => group.image()),
+    };
+    const release = (): void => {
+      streams.release();
+      timers.release();
+    };
+    return { image, release };
+  }
+  load(image: TableImage): void {
+    invariant(this.appliedTo === 0, 'R79', 'only an empty table can load an image');
+    Object.assign(this, image.counts);
+    (this.streams as PackedStreams).byName.load(image.streams);
+    this.timers.load(image.timers);
+    for (const [source, count] of image.forks) this.#forks.set(source, count);
+    for (const [id, rows] of image.producers) this.#producers.set(id, new Map(rows.map((row) => [row.id, row])));
+    this.groups.load(image.groups);
   }
 
   /** A stream with all the rows that belong to it. */

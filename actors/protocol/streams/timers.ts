@@ -2,7 +2,7 @@
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { Overlay } from '../overlay.ts';
-import { PackedMap, type Packing, type SortedMap } from '../packedMap.ts';
+import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../packedMap.ts';
 import { timerLimits } from './limits.ts';
 import { compareTextAt, textAt } from './packing.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
@@ -83,6 +83,8 @@ export function* timersOf(timers: SortedMap<string, Timer>, stream: StreamId, fi
 export const timerCountOf = (timers: SortedMap<string, Timer>, stream: StreamId): number =>
   timers.sum(sortable(stream), sortable(stream + 1))[0] ?? 0;
 
+export type TimersImage = Readonly<Record<'all' | 'queue', readonly PageImage[]>>;
+
 /** Each timer has one row in `all` and one in the queue, and `size` counts them. */
 export class TimerTable {
   /** By stream and name. */
@@ -99,6 +101,22 @@ export class TimerTable {
   begin(at: Lamport, appliedTo: Lamport): void {
     if (this.all instanceof Overlay) this.all.begin(at, appliedTo);
     if (this.#queue instanceof Overlay) this.#queue.begin(at, appliedTo);
+  }
+
+  /** Only a committed table has an image, or loads one. */
+  image(): Snapshot<TimersImage> {
+    const all = (this.all as PackedMap<string, Timer>).snapshot();
+    const queue = (this.#queue as PackedMap<string, QueueEntry>).snapshot();
+    const release = (): void => {
+      all.release();
+      queue.release();
+    };
+    return { image: { all: all.pages, queue: queue.pages }, release };
+  }
+  load({ all, queue }: TimersImage): void {
+    (this.all as PackedMap<string, Timer>).load(all);
+    (this.#queue as PackedMap<string, QueueEntry>).load(queue);
+    this.size = all.reduce((sum, { size }) => sum + size, 0);
   }
 
   get(stream: StreamId, name: string): Timer | undefined {

@@ -87,6 +87,7 @@ export class Recovery {
   readonly #segments: OpenSegments;
   readonly #replay: Replay;
   #done: (outcome: ScanOutcome) => void = () => {};
+  #again: () => void = () => {};
   #ends: number[] = [];
   #lowest = 1;
   /** The files lack the entries up to `#missingTo`. That is fine if a record says that they were trimmed (`#droppedTo`). */
@@ -110,32 +111,49 @@ export class Recovery {
     this.#replay = replay;
   }
 
-  /** Reads the log and reports the verdict. */
-  run(done: (outcome: ScanOutcome) => void): void {
+  /** Reads the log and reports the verdict. If the reader does not confirm what it was told, this calls `again` instead. */
+  run(done: (outcome: ScanOutcome) => void, again: () => void): void {
     this.#done = done;
-    const segments = this.#segments;
-    segments.list(() => {
-      const [lowest] = segments.numbers;
-      this.#fresh = lowest === undefined;
-      if (lowest === undefined) return this.#settle({ segment: 1, offset: 0 }, { kind: 'clean' });
-      this.#lowest = lowest;
-      this.#ends = Array(lowest - 1).fill(0);
-      const summaries = this.#summaries;
-      if (!summaries) return this.#enter(lowest);
-      summaries.read(segments.numbers, segments.names, (known) => {
-        this.#known = known;
-        this.#keyFloor = newestFloor(known);
-        // The stream table is rebuilt from its checkpoint, so later segments with streams must be read (R49).
-        const tableFrom = newestTable(known);
-        for (const [segment, { summary, next }] of known)
-          if (summary.streamsFrom > 0 && next.begin.position.index >= tableFrom) known.delete(segment);
-        this.#replay.reader.onTable?.(tableFrom);
-        const keyed = [...known].filter(([, each]) => this.#hasKeys(each)).sort(([a], [b]) => a - b);
-        this.#keys = new KeysAhead(summaries, keyed);
-        this.#replay.reader.onFloor?.(this.#keyFloor, this.#keys.marks);
-        this.#enter(lowest);
-      });
+    this.#again = again;
+    const { reader } = this.#replay;
+    this.#segments.list(() =>
+      reader.onFiles ? reader.onFiles(this.#segments.names, () => this.#begin()) : this.#begin(),
+    );
+  }
+
+  #begin(): void {
+    const { numbers, names } = this.#segments;
+    const { reader } = this.#replay;
+    const [lowest] = numbers;
+    this.#fresh = lowest === undefined;
+    if (lowest === undefined) return this.#conclude({ segment: 1, offset: 0 }, { kind: 'clean' });
+    this.#lowest = lowest;
+    this.#ends = Array(lowest - 1).fill(0);
+    const summaries = this.#summaries;
+    if (!summaries) return this.#enter(lowest);
+    summaries.read(numbers, names, (known) => {
+      this.#known = known;
+      this.#keyFloor = newestFloor(known);
+      // The stream table is rebuilt from its checkpoint or its image, so later segments with streams must be read (R49, R79).
+      const checkpoint = newestTable(known);
+      const tableFrom = reader.onTable?.(checkpoint) ?? checkpoint;
+      for (const [segment, { summary, next }] of known)
+        if (summary.streamsFrom > 0 && next.begin.position.index >= tableFrom) known.delete(segment);
+      const keyed = [...known].filter(([, each]) => this.#hasKeys(each)).sort(([a], [b]) => a - b);
+      this.#keys = new KeysAhead(summaries, keyed);
+      reader.onFloor?.(this.#keyFloor, this.#keys.marks);
+      this.#enter(lowest);
     });
+  }
+
+  #conclude(end: Place, verdict: Verdict): void {
+    const { reader, locations } = this.#replay;
+    if (reader.confirm?.(locations.commit, verdict.kind === 'damaged') === false) {
+      this.#segments.close(() => false);
+      reader.onBeginning?.();
+      this.#again();
+    } else if (verdict.kind === 'damaged') this.#done({ kind: 'damaged', verdict });
+    else this.#settle(end, verdict);
   }
 
   // ------------------------------------------------------------------------------------------------------ reading
@@ -269,7 +287,7 @@ export class Recovery {
         if (missing) return this.#damaged(bad, `segment ${missing} is missing`);
         if (!this.#beginsWell()) return this.#damaged(bad, `segment ${this.#lowest - 1} is missing`);
         const torn = data.length > 0 || hasData;
-        this.#settle(bad, torn ? { kind: 'torn', at: bad } : { kind: 'clean' });
+        this.#conclude(bad, torn ? { kind: 'torn', at: bad } : { kind: 'clean' });
       });
     });
   }
@@ -330,7 +348,7 @@ export class Recovery {
   // --------------------------------------------------------------------------------------------------- quarantine
 
   #damaged(at: Place, why: string): void {
-    const tell = (place: Place): void => this.#done({ kind: 'damaged', verdict: { kind: 'damaged', at: place, why } });
+    const tell = (place: Place): void => this.#conclude(place, { kind: 'damaged', at: place, why });
     this.#findBeginning(this.#segments.numbers.at(-1) as number, at.segment, () => {
       if (this.#beginsWell()) return tell(at);
       this.#replay.forget();

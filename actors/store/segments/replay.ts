@@ -41,8 +41,15 @@ export interface RecoveryReader {
   onSegment?(segment: number, last: number): void;
   /** Called first. Keys up to `floor` have been evicted, and `onKeys` will deliver `marks` key digests. */
   onFloor?(floor: LogPlace, marks: number): void;
-  /** Called first. From this index on, every `streams` batch is reported. It is the start of a checkpoint, or 0 (R49). */
-  onTable?(from: Index): void;
+  /** Called before anything else, with the names of all files. Recovery waits until `goOn` is called. */
+  onFiles?(names: readonly string[], goOn: () => void): void;
+  /**
+   * Called first, with the start of the newest known checkpoint, or 0 (R49). Returns the index from which every `streams` batch must
+   * be reported.
+   */
+  onTable?(checkpoint: Index): Index;
+  /** Called last, while no file has been changed yet. If it returns false, all is discarded and the log is read again. */
+  confirm?(commit: Index, isDamaged: boolean): boolean;
   /** The log has nothing before this entry. */
   onStart?(first: Index): void;
   /** The whole log was replaced (R34). Discard everything reported so far, except by `onFloor` and `onTable`. */

@@ -33,7 +33,7 @@ import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts
 import { Locations } from './locations.ts';
 import { NextSegment } from './nextSegment.ts';
 import { type ReadOutcome, SegmentReader } from './reader.ts';
-import { Recovery, type Verdict, type WriterState } from './recovery.ts';
+import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './recovery.ts';
 import { type RecoveryReader, Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
 import { Summaries } from './summaries.ts';
@@ -184,10 +184,13 @@ export class SegmentedLog {
   recover(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
     invariant(this.#state === 'new', 'log state', `cannot recover while ${this.#state}`);
     this.#state = 'recovering';
+    this.#scan(reader, done);
+  }
+  #scan(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
     const replay = new Replay(reader, this.#options.cacheBytes);
     const recovery = new Recovery(this.#disk, this.#options.segmentBytes, replay, this.#summaries);
     this.#recovery = recovery;
-    recovery.run((outcome) => {
+    const finish = (outcome: ScanOutcome): void => {
       if (outcome.kind === 'failed') {
         this.#state = 'failed';
         return done(outcome);
@@ -201,7 +204,8 @@ export class SegmentedLog {
       const log = replay.finish();
       const fresh = outcome.kind === 'open' && outcome.fresh;
       done({ kind: 'recovered', verdict: outcome.verdict, log, last, lastLamport, nextId, commit: log.commit, fresh });
-    });
+    };
+    recovery.run(finish, () => this.#scan(reader, done));
   }
 
   /** Moves the damaged part aside without deleting it. Call it after a 'damaged' verdict, once the `damaged` flag is durable. */

@@ -1,4 +1,5 @@
 /** The stream table can be rebuilt from any checkpoint that was written while clients went on writing (R49). */
+import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,11 +8,12 @@ import { afterDeadline, pointAfterLetter } from '../../../actors/protocol/groups
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
 import { covers } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
+import { decodeImage, encodeImage, imageLayout } from '../../../actors/protocol/streams/image.ts';
 import { streamSizes } from '../../../actors/protocol/streams/limits.ts';
 import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import { producersToForget } from '../../../actors/protocol/streams/producers.ts';
 import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
-import { StreamTable } from '../../../actors/protocol/streams/table.ts';
+import { StreamTable, type TableImage } from '../../../actors/protocol/streams/table.ts';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak } from '../../support/seeds.ts';
@@ -196,6 +198,48 @@ Table(
     }
   },
 );
+
+function loaded(image: TableImage): StreamTable {
+  const decoding = decodeImage();
+  let step = decoding.next();
+  for (const block of encodeImage(image, 300)) step = decoding.next(block);
+  const table = new StreamTable({ ...streamSizes, sweepRows: 2, readyStreams: 2 });
+  table.load(step.value as TableImage);
+  return table;
+}
+
+Table('is rebuilt exactly from an image that was encoded while it changed, and the writes after that (R79)', () => {
+  const queuesOf = ({ groups }: StreamTable): number[][] => groups.all.map(({ ready }) => [...ready]);
+  for (const seed of seeds.slice(0, seeds.length / 15)) {
+    const random = new SeededRandom(`image ${seed}`);
+    const world = new StreamWorld({}, { sweepRows: 2, readyStreams: 2 });
+    // Some tables have several pages.
+    for (let i = seed % 5 === 0 ? 300 : 0; i > 0; i--) world.write(create(`p/${i}`, {}, 'one'));
+    writeAtRandom(world, random, 100);
+    const { image, release } = world.table.image();
+    const from = world.log.length;
+    writeAtRandom(world, random, 10);
+    const table = loaded(image);
+    release();
+    assert.equal(miscountsOf(table), []);
+    for (const { steps, at } of world.log.slice(from)) table.apply(steps, at);
+    assert.equal(contentsOf(table), contentsOf(world.table));
+    assert.equal(queuesOf(table), queuesOf(world.table));
+  }
+});
+
+Table('has an image whose bytes change only together with the number of its layout', () => {
+  const world = new StreamWorld();
+  const timers = [{ name: 't', value: '1', ms: 5, isDelay: true }];
+  world.write(putGroup('g', 'p/*'));
+  world.write(
+    append('p/a', { ifMissing: { keep: true }, producer: { id: 'p', epoch: 0, sequence: 0 }, timers }, 'one'),
+  );
+  world.write(create('p/b', forkOf('p/a'), 'two'));
+  world.write(toGroup({ kind: 'claim', group: 1, worker: 'w', max: 1 }));
+  const bytes = Buffer.concat([...encodeImage(world.table.image().image, 300)]);
+  assert.equal([imageLayout, crc32(bytes)], [1, 713_057_122]);
+});
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
   const random = new SeededRandom('drafts');

@@ -140,6 +140,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 4, /^I27/], streams),
   bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 1, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
+  bug(['imageUnconfirmed', 'R79', 'store/image/tableRecovery', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'replication/core', 'copiesStreams', 1, /^I26/], streams),
   bug(['copyDueByPlace', 'R51', 'replication/leader/copier', ['trim'], 2, /^I27/], streams),
   // Consumer groups. The last four bugs above would break them too.

@@ -21,6 +21,7 @@ import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { rowsOf } from '../../support/streamRows.ts';
 import type { ClientPlan, NamedStreamsPlan } from '../plan.ts';
 import { StreamCalls, type Surroundings } from './calls.ts';
+import { ImageSpoiler } from './images.ts';
 import type { StreamLedger } from './ledger.ts';
 
 export const noStreamCounts = {
@@ -37,10 +38,15 @@ export const noStreamCounts = {
   /** Complete checkpoints of the stream table, and complete copies of kept streams. */
   checkpoints: 0,
   copies: 0,
+  /** The images of the table that nodes have written, and those that a start has used or dropped. */
+  images: 0,
+  imagesLoaded: 0,
+  imagesDropped: 0,
 };
 export type StreamCounts = typeof noStreamCounts;
 
 type Plan = NamedStreamsPlan & Pick<ClientPlan, 'thinkMs' | 'textBytes' | 'saysSince'>;
+const spoilEveryMs = 100;
 const timeoutsMs = [300, 1000, 3000] as const;
 
 export class StreamClients {
@@ -79,8 +85,12 @@ export class StreamClients {
     const { counts, expiries, lifetimes } = this.ledger.committed;
     const outcomes = writes.flatMap(({ attempts }) => attempts.map(({ outcome }) => outcome.kind));
     const checkpoints = this.#cluster.invariants.configurations.map(({ tableFrom }) => tableFrom);
+    const logged = (event: string): number => this.#cluster.lines.filter((line) => line.event === event).length;
     return {
       ...counts,
+      images: logged('image_written'),
+      imagesLoaded: logged('image_loaded'),
+      imagesDropped: logged('image_dropped'),
       ...lifetimes.counts,
       streamWrites: outcomes.filter((kind) => kind === 'done').length,
       streamRefusals: outcomes.filter((kind) => kind === 'refused').length,
@@ -103,6 +113,12 @@ export class StreamClients {
       const offsets = new Map<string, Lamport>();
       this.#repeat((next) => this.#read(offsets, next));
     }
+    this.#spoilImages(new ImageSpoiler(this.#cluster, this.#random.fork('images')));
+  }
+  #spoilImages(spoiler: ImageSpoiler): void {
+    if (this.#isStopping) return;
+    spoiler.step();
+    this.#cluster.clock.setTimeout(() => this.#spoilImages(spoiler), spoilEveryMs);
   }
   /** Starts no further calls. Calls in progress finish normally. */
   stop(): void {

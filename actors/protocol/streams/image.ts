@@ -1,0 +1,155 @@
+/**
+ * The encoding of an image of the committed stream table, from which a node starts instead of restoring a checkpoint (R79). It holds
+ * the pages as they are, and all that the table has computed from them, so loading it decodes no stream.
+ *
+ * An image is a sequence of items, cut into blocks between any two of them. It never leaves its node and is not part of the log
+ * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row in the pages does.
+ */
+import { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import type { GroupImage } from '../groups/group.ts';
+import { readLettersRow, writeLettersRow } from '../groups/letters.ts';
+import { readGroup, readPosition, writeGroup, writePosition } from '../groups/rows.ts';
+import type { PageImage } from '../packedMap.ts';
+import { readErasures, writeErasures } from './erasures.ts';
+import { readList, readNumber, readProducerRow, writeList, writeNumber, writeProducerRow } from './rows.ts';
+import type { TableImage } from './table.ts';
+
+export const imageLayout = 1;
+
+/** Yields each block when it is full. */
+type Writing = Generator<Buffer, void>;
+/** Yields when it needs the next block, which the caller passes to `next`. */
+export type Reading<T> = Generator<void, T, Buffer>;
+
+class BlockWriter {
+  readonly #blockBytes: number;
+  #out = new ByteWriter();
+
+  constructor(blockBytes: number) {
+    this.#blockBytes = blockBytes;
+  }
+
+  *item<T>(value: T, write: (out: ByteWriter, value: T) => void): Writing {
+    if (this.#out.length >= this.#blockBytes) yield this.endBlock();
+    write(this.#out, value);
+  }
+  *list<T>(list: readonly T[], write: (out: ByteWriter, value: T) => void): Writing {
+    yield* this.item(list.length, writeNumber);
+    for (const value of list) yield* this.item(value, write);
+  }
+  endBlock(): Buffer {
+    const block = this.#out.finish();
+    this.#out = new ByteWriter(Math.ceil(1.1 * block.length));
+    return block;
+  }
+}
+
+class BlockReader {
+  #from = new ByteReader(Buffer.alloc(0));
+
+  /** Whether every item was well formed, and the last one ended its block. */
+  get done(): boolean {
+    return this.#from.done;
+  }
+  *item<T>(read: (from: ByteReader) => T): Reading<T> {
+    if (this.#from.done) this.#from = new ByteReader(yield);
+    return read(this.#from);
+  }
+  *list<T>(read: (from: ByteReader) => T): Reading<T[]> {
+    const list: T[] = [];
+    for (let left = yield* this.item(readNumber); left > 0 && this.#from.ok; left--) list.push(yield* this.item(read));
+    return list;
+  }
+}
+
+/** The blocks of an image, each of about `blockBytes`. They are the same every time. */
+export function* encodeImage(image: TableImage, blockBytes: number): Writing {
+  const blocks = new BlockWriter(blockBytes);
+  yield* blocks.item(image.counts, writeCounts);
+  yield* blocks.list(image.streams, writePage);
+  yield* blocks.list(image.timers.all, writePage);
+  yield* blocks.list(image.timers.queue, writePage);
+  yield* blocks.list(image.forks, writePair);
+  yield* blocks.list(image.producers, (out, [id, rows]) => writeList(out.varint(id), rows, writeProducerRow));
+  yield* blocks.item(image.groups.length, writeNumber);
+  for (const group of image.groups) yield* encodeGroup(blocks, group);
+  yield blocks.endBlock();
+}
+
+export function* decodeImage(): Reading<TableImage | 'malformed'> {
+  const blocks = new BlockReader();
+  const counts = yield* blocks.item(readCounts);
+  const streams = yield* blocks.list(readPage);
+  const all = yield* blocks.list(readPage);
+  const queue = yield* blocks.list(readPage);
+  const forks = yield* blocks.list(readPair);
+  const producers = yield* blocks.list((from) => [from.varint(), readList(from, readProducerRow)] as const);
+  const groups: GroupImage[] = [];
+  for (let left = yield* blocks.item(readNumber); left > 0; left--) groups.push(yield* decodeGroup(blocks));
+  return blocks.done ? { counts, streams, timers: { all, queue }, forks, producers, groups } : 'malformed';
+}
+
+function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
+  yield* blocks.item(group.row, writeGroup);
+  yield* blocks.item(group, (out) => out.bool(group.isFromNow).varint(group.ownLag).varint(group.untracked));
+  yield* blocks.item({ ...group.letters, group: group.row.id }, writeLettersRow);
+  yield* blocks.list(group.held, writePosition);
+  yield* blocks.list(group.tracked, writeNumber);
+  yield* blocks.list(group.lags, writeNumber);
+  yield* blocks.list(group.ready.retries, writeNumber);
+  yield* blocks.list(group.ready.givenBack, writePair);
+  yield* blocks.list(group.ready.others, writeNumber);
+}
+function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
+  return {
+    row: yield* blocks.item(readGroup),
+    ...(yield* blocks.item((from) => ({ isFromNow: from.bool(), ownLag: from.varint(), untracked: from.varint() }))),
+    letters: yield* blocks.item(readLettersRow),
+    held: yield* blocks.list(readPosition),
+    tracked: yield* blocks.list(readNumber),
+    lags: yield* blocks.list(readNumber),
+    ready: {
+      retries: yield* blocks.list(readNumber),
+      givenBack: yield* blocks.list(readPair),
+      others: yield* blocks.list(readNumber),
+    },
+  };
+}
+
+function writeCounts(out: ByteWriter, counts: TableImage['counts']): void {
+  out.varint(counts.size).varint(counts.producerCount).varint(counts.expiring).varint(counts.keptBytes);
+  out.varint(counts.appliedTo).varint(counts.clock).varint(counts.firstTime);
+  writeList(out, counts.erasures, writeErasures);
+}
+const readCounts = (from: ByteReader): TableImage['counts'] => ({
+  size: from.varint(),
+  producerCount: from.varint(),
+  expiring: from.varint(),
+  keptBytes: from.varint(),
+  appliedTo: from.varint(),
+  clock: from.varint(),
+  firstTime: from.varint(),
+  erasures: readList(from, readErasures),
+});
+
+/** Only the bytes in use are written. The rest of a page's buffer may hold rows that have been deleted (R78). */
+function writePage(out: ByteWriter, { size, starts, sums, bytes }: PageImage): void {
+  out.varint(size);
+  for (let i = 0; i < size; i++) out.varint((starts[i + 1] as number) - (starts[i] as number));
+  writeList(out, sums, writeNumber);
+  out.raw(bytes.subarray(0, starts[size]));
+}
+/** A page gets a buffer of its own, because a view would keep the whole block in memory. */
+function readPage(from: ByteReader): PageImage {
+  const starts = [0];
+  for (let left = from.varint(); left > 0 && from.ok; left--) starts.push((starts.at(-1) as number) + from.varint());
+  const sums = readList(from, readNumber);
+  const used = from.raw(starts.at(-1) as number);
+  const bytes = Buffer.allocUnsafeSlow(used.length);
+  used.copy(bytes);
+  return { size: starts.length - 1, starts, sums, bytes };
+}
+
+type Pair = readonly [number, number];
+const writePair = (out: ByteWriter, [first, second]: Pair): void => void out.varint(first).varint(second);
+const readPair = (from: ByteReader): Pair => [from.varint(), from.varint()];

@@ -1,0 +1,126 @@
+/**
+ * The file that holds an image of the stream table (R79). protocol/streams/image.ts encodes the table into its blocks.
+ *
+ *   header, in a sector of its own: magic u32 | crc u32 | length u32 | the fields of `ImageHeader`
+ *   each block: length u32 | crc u32 | the bytes
+ *
+ * - The header is written last, so a file whose writing was interrupted has none.
+ * - Each block's checksum continues that of the previous block, and the first continues that of the named batch. So blocks cannot
+ *   change places, or come from another image.
+ * - The name is like that of an index file, with more digits. Release 0.9.0 thus ignores the file when it reads a data directory,
+ *   but still recognizes it as a node's file when it deletes one.
+ */
+import { crc32 } from 'node:zlib';
+import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
+import { decodeImage, imageLayout } from '../../protocol/streams/image.ts';
+import type { BatchName } from '../../protocol/streams/logged.ts';
+import type { TableImage } from '../../protocol/streams/table.ts';
+import { type Task, wait } from '../../protocol/task.ts';
+
+export const imageName = (index: Index): string => `index-${String(index).padStart(20, '0')}`;
+export const isImageName = (name: string): boolean => /^index-\d{20}$/.test(name);
+
+const magic = 0x1a6e_0000 + imageLayout;
+export const imageHeaderBytes = 512;
+export const blockHeaderBytes = 8;
+
+/** The process that vouches for an image: the one that wrote it, or the last one that started from it. */
+export interface Owner {
+  readonly clusterId: string;
+  readonly incarnation: string;
+  readonly boot: number;
+}
+export interface ImageHeader extends Owner {
+  /** The last batch that the table has applied. It was committed. */
+  readonly batch: BatchName;
+  readonly bytesSinceCheckpoint: number;
+}
+
+function encodeHeader({ clusterId, incarnation, boot, batch, bytesSinceCheckpoint }: ImageHeader): Buffer {
+  const out = new ByteWriter().text(clusterId).text(incarnation).varint(boot);
+  const fields = out.varint(batch.epoch).varint(batch.index).u32(batch.crc).varint(bytesSinceCheckpoint).finish();
+  return new ByteWriter().u32(magic).u32(crc32(fields)).u32(fields.length).raw(fields).finish();
+}
+function decodeHeader(bytes: Buffer): ImageHeader | null {
+  const frame = new ByteReader(bytes);
+  if (frame.u32() !== magic) return null;
+  const crc = frame.u32();
+  const fields = frame.raw(frame.u32());
+  const from = new ByteReader(fields);
+  const header = {
+    clusterId: from.text(),
+    incarnation: from.text(),
+    boot: from.varint(),
+    batch: { epoch: from.varint(), index: from.varint(), crc: from.u32() },
+    bytesSinceCheckpoint: from.varint(),
+  };
+  return from.done && crc32(fields) === crc ? header : null;
+}
+
+/** An open image file. It reports a disk error like damage, because the node can do without the file. */
+export class ImageFile {
+  readonly #file: DiskFile;
+
+  private constructor(file: DiskFile) {
+    this.#file = file;
+  }
+  static *open(disk: Disk, name: string): Task<ImageFile | null> {
+    const opened = yield* wait<DiskOutcome<DiskFile>>((done) => disk.open(name, done));
+    return opened.ok ? new ImageFile(opened.value) : null;
+  }
+  static *create(disk: Disk, name: string, bytes: number): Task<ImageFile | null> {
+    const created = yield* wait<DiskOutcome<DiskFile>>((done) => disk.create(name, bytes, done));
+    return created.ok ? new ImageFile(created.value) : null;
+  }
+  close(): void {
+    this.#file.close();
+  }
+
+  *readHeader(): Task<ImageHeader | null> {
+    const bytes = yield* this.#read(0, imageHeaderBytes);
+    return bytes && decodeHeader(bytes);
+  }
+  writeHeader(header: ImageHeader): Task<boolean> {
+    return this.#write(0, [encodeHeader(header)]);
+  }
+
+  *readTable({ batch }: ImageHeader): Task<TableImage | null> {
+    const decoding = decodeImage();
+    let step = decoding.next();
+    let offset = imageHeaderBytes;
+    let chain = batch.crc;
+    while (!step.done) {
+      const head = yield* this.#read(offset, blockHeaderBytes);
+      const block = head && (yield* this.#read(offset + blockHeaderBytes, head.readUInt32BE(0)));
+      if (!head || !block) return null;
+      chain = crc32(block, chain);
+      if (chain !== head.readUInt32BE(4)) return null;
+      offset += blockHeaderBytes + block.length;
+      step = decoding.next(block);
+    }
+    return step.value !== 'malformed' && offset === this.#file.bytes ? step.value : null;
+  }
+  /** Writes one block at a time, and then the header. Returns false if that failed, or was cancelled. */
+  *writeTable(header: ImageHeader, blocks: Iterable<Buffer>, isCancelled: () => boolean): Task<boolean> {
+    let offset = imageHeaderBytes;
+    let chain = header.batch.crc;
+    for (const block of blocks) {
+      chain = crc32(block, chain);
+      const head = new ByteWriter(blockHeaderBytes).u32(block.length).u32(chain).finish();
+      if (isCancelled() || !(yield* this.#write(offset, [head, block]))) return false;
+      offset += blockHeaderBytes + block.length;
+    }
+    return yield* this.writeHeader(header);
+  }
+
+  *#read(offset: number, length: number): Task<Buffer | null> {
+    if (length === 0 || offset + length > this.#file.bytes) return null;
+    const outcome = yield* wait<DiskOutcome<Buffer>>((done) => this.#file.read(offset, length, done));
+    return outcome.ok && outcome.value.length === length ? outcome.value : null;
+  }
+  *#write(offset: number, parts: readonly Buffer[]): Task<boolean> {
+    return (yield* wait<DiskOutcome>((done) => this.#file.write(offset, parts, done))).ok;
+  }
+}
