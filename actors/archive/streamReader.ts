@@ -12,6 +12,7 @@ import type { StreamId } from '../protocol/streams/rows.ts';
 import {
   type Block,
   countOf,
+  decodeBlock,
   decodeDirectory,
   directoryEndOf,
   type Entry,
@@ -116,7 +117,7 @@ export class StreamReader {
     const block = blocks.findLast(({ firstId }) => firstId <= id);
     if (!block) return undefined;
     const bytes = yield* bucket.range(chunk.name, chunk.head.indexOffset + block.fileOffset, block.bytes);
-    const entries = findInBlock(bytes, block, id);
+    const entries = findInBlock(decodeBlock(bytes, block), id);
     if (entries === 'malformed') throw corrupt(chunk.name, 'its stream index');
     return entries;
   }

@@ -23,7 +23,7 @@ import { formatOfRuns, type Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration, newestFormat } from '../membership/configuration.ts';
 import { formatOfStreams } from '../streams/limits.ts';
-import { operationCodec } from '../streams/operations.ts';
+import { keepWrites, type LoggedWrite, loggedWriteOf } from '../streams/loggedWrites.ts';
 import { isWellPacked } from '../streams/packing.ts';
 import { ByteReader } from './bytes.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
@@ -213,9 +213,10 @@ export function batchLengthAt(bytes: Buffer, at: number): number {
 
 /**
  * Decodes a batch from a disk or a peer, checking its length, checksum, version and header fields. With `deep` it also checks
- * every write. Batches from peers and the archive need that; batches on disk were checked when they arrived.
+ * every write. Batches from peers and the archive need that; batches on disk were checked when they arrived. A batch `forLog`
+ * is about to enter this node's log, so its stream writes are kept as they were decoded.
  */
-export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
+export function decodeBatch(bytes: Buffer, deep = true, forLog = false): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
   if (crc32(bytes.subarray(8)) !== bytes.readUInt32BE(4)) return 'malformed';
   const version = bytes[8] as number;
@@ -226,9 +227,11 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
   const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
   if (batch.type === 'streams') {
-    if (version < formatOfStreams || (deep && !(hasValidWrites(batch, false) && hasValidOperations(batch))))
-      return 'malformed';
-    return batch;
+    if (version < formatOfStreams) return 'malformed';
+    if (!deep) return batch;
+    const writes = checkedStreamWrites(batch);
+    if (writes !== 'malformed' && forLog) keepWrites(batch, writes);
+    return writes === 'malformed' ? writes : batch;
   }
   if (version >= configurationVersion && !saysRuns) {
     const content = isOne ? (batch.configuration ?? batch.told) : null;
@@ -238,11 +241,23 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   return !deep || batch.type !== 'data' || hasValidWrites(batch, saysRuns) ? batch : 'malformed';
 }
 
-const hasValidOperations = (batch: Batch): boolean =>
-  [...batch.writes()].every(({ write }) => {
-    const steps = operationCodec.decode(write.contents);
-    return steps !== 'malformed' && steps.every(({ head }) => head.kind !== 'checkpoint' || isWellPacked(head.packed));
-  });
+function checkedStreamWrites({ bytes, writeCount, baseLamport, count }: Batch): LoggedWrite[] | 'malformed' {
+  const reader = new ByteReader(bytes, batchHeaderBytes);
+  const writes: LoggedWrite[] = [];
+  let entries = 0;
+  let flags = 0;
+  while (writes.length < writeCount) {
+    const write = readWrite(reader);
+    const logged = reader.ok && !write.run ? loggedWriteOf(write, baseLamport + entries) : 'malformed';
+    if (logged === 'malformed') return logged;
+    for (const { head } of logged.steps)
+      if (head.kind === 'checkpoint' && !isWellPacked(head.packed)) return 'malformed';
+    if (write.key) flags = batchHasKeys;
+    entries += write.contents.length;
+    writes.push(logged);
+  }
+  return reader.done && entries === count && flags === bytes.readUInt16BE(10) ? writes : 'malformed';
+}
 
 function hasValidWrites(batch: Batch, saysRuns: boolean): boolean {
   const { bytes } = batch;

@@ -7,6 +7,10 @@
  */
 import { isUtf8 } from 'node:buffer';
 
+const maxVarintBytes = 8;
+/** Up to this length, a loop over ASCII text is cheaper than a call into Node. Names and keys are mostly shorter. */
+const shortTextBytes = 64;
+
 /** A buffer that grows as needed. Fixed-width numbers are big-endian. */
 export class ByteWriter {
   #bytes: Buffer;
@@ -59,12 +63,14 @@ export class ByteWriter {
   }
   /** Writes a safe integer >= 0 in 1 to 8 bytes, seven bits per byte, least significant first (LEB128). */
   varint(value: number): this {
+    if (value < 0x80) return this.u8(value);
+    let at = this.#reserve(maxVarintBytes);
+    const bytes = this.#bytes;
     let rest = value;
-    while (rest >= 0x80) {
-      this.u8((rest & 0x7f) | 0x80);
-      rest = Math.floor(rest / 0x80);
-    }
-    return this.u8(rest);
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[at] = rest;
+    this.#length = at + 1;
+    return this;
   }
   raw(bytes: Uint8Array): this {
     const at = this.#reserve(bytes.length);
@@ -76,10 +82,27 @@ export class ByteWriter {
     return this.varint(bytes.length).raw(bytes);
   }
   text(text: string): this {
+    if (text.length <= shortTextBytes && this.#wroteAscii(text)) return this;
     const length = Buffer.byteLength(text);
     const at = this.varint(length).#reserve(length);
     this.#bytes.write(text, at);
     return this;
+  }
+
+  /** Returns false, and writes nothing, if the text is not ASCII. Its length must fit into one byte. */
+  #wroteAscii(text: string): boolean {
+    const { length } = text;
+    const at = this.#reserve(1 + length);
+    const bytes = this.#bytes;
+    let bits = 0;
+    bytes[at] = length;
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      bits |= code;
+      bytes[at + 1 + i] = code;
+    }
+    if (bits > 0x7f) this.#length = at;
+    return bits <= 0x7f;
   }
 
   /** The bytes written so far; the writer must not be used afterwards. */
@@ -166,9 +189,14 @@ export class ByteReader {
     return 0;
   }
   varint(): number {
+    const first = this.#bytes[this.#at] ?? 0x80;
+    if (first < 0x80) {
+      this.#at++;
+      return first;
+    }
     let value = 0;
     let scale = 1;
-    for (let read = 0; read < 8; read++) {
+    for (let read = 0; read < maxVarintBytes; read++) {
       const byte = this.u8();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {

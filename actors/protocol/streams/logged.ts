@@ -1,39 +1,19 @@
 /** Reads the stream writes in a batch, and applies the committed ones to the stream table. */
-import type { Index, Lamport, Position } from '../epoch.ts';
+import type { Index, Position } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
-import type { WriteTag } from '../formats/write.ts';
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from './limits.ts';
-import { type Operation, operationCodec } from './operations.ts';
-import type { Step } from './steps.ts';
+import { keepWrites, type LoggedWrite, writesIn } from './loggedWrites.ts';
 import { StreamTable, type TableImage } from './table.ts';
 
-export interface LoggedWrite {
-  readonly tag: WriteTag;
-  /** The Lamport time of its first content. */
-  readonly firstAt: Lamport;
-  /** The steps as they are encoded. These are views of the batch. */
-  readonly contents: readonly Buffer[];
-  readonly steps: readonly Step<Operation>[];
-}
+export type { LoggedWrite };
 
 const none: readonly LoggedWrite[] = [];
 
-/** The table and the index each need the writes of a committed batch. The first to ask leaves them here for the second. */
-const decoded = new WeakMap<Batch, readonly LoggedWrite[]>();
-
 export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
   if (batch.type !== 'streams') return none;
-  const known = decoded.get(batch);
-  if (known && decoded.delete(batch)) return known;
-  const writes: LoggedWrite[] = [];
-  for (const { write, firstLamport } of batch.writes()) {
-    const { tag, contents } = write;
-    const steps = operationCodec.decode(contents);
-    if (steps === 'malformed') invariant(false, 'R43', `batch ${batch.baseIndex} holds a malformed operation`);
-    writes.push({ tag, firstAt: firstLamport, contents, steps });
-  }
-  decoded.set(batch, writes);
+  const writes = writesIn(batch);
+  if (writes === 'malformed') invariant(false, 'R43', `batch ${batch.baseIndex} holds a malformed operation`);
   return writes;
 }
 
@@ -74,6 +54,7 @@ export class CommittedStreams {
       this.lastBatch = { epoch: batch.epoch, index: batch.endIndex, crc: batch.crc };
     }
     const writes = streamWritesOf(batch);
+    if (writes.length > 0) keepWrites(batch, writes);
     for (const { steps, firstAt } of writes) {
       this.table.apply(steps, firstAt);
       if (steps[0]?.head.kind === 'checkpoint') this.bytesSinceCheckpoint = 0;

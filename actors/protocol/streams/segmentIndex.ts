@@ -9,13 +9,15 @@
  * Like a summary, that file is only a cache. A lookup reads its directory and one block. Each chunk of the
  * archive ends with such an index too.
  */
+
 import { crc32 } from 'node:zlib';
 import type { Lamport } from '../epoch.ts';
 import { type Batch, maxBatchBytes } from '../formats/batch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { NumberMap } from '../numberMap.ts';
 import { streamWritesOf } from './logged.ts';
-import type { StreamId } from './rows.ts';
+import { releaseWrites } from './loggedWrites.ts';
+import { readList, readNumber, type StreamId } from './rows.ts';
 
 /** Two checksums that tie an index to the file that it describes. */
 export interface IndexBounds {
@@ -63,8 +65,9 @@ const blockBytes = 16 * 1024;
 const varintBytes = (value: number): number => (value < 0x80 ? 1 : 1 + varintBytes(Math.floor(value / 0x80)));
 
 export class SegmentIndex {
-  /** Each stream's id, previous tail and first entry, as plain numbers. A segment may have some hundred thousand streams. */
-  readonly #firsts: number[] = [];
+  /** Each stream's id, previous tail and first entry, outside the heap. A segment may have some hundred thousand streams. */
+  #firsts = new Float64Array(16 * numbersInFirst);
+  #streams = 0;
   readonly #placeOfFirst = new NumberMap();
   /** Only a stream with more entries gets an object. */
   readonly #longer = new Map<StreamId, StreamEntries>();
@@ -74,30 +77,48 @@ export class SegmentIndex {
   /** Adds the next committed batch, whose first byte is at `fileOffset`. */
   add(batch: Batch, fileOffset: number): void {
     this.from ||= batch.baseLamport;
-    for (const { steps, contents, firstAt } of streamWritesOf(batch)) {
+    const writes = streamWritesOf(batch);
+    releaseWrites(batch);
+    for (const { steps, contents, firstAt } of writes) {
       let i = 0;
       for (const { head, messages } of steps) {
-        const [first, last] = [contents[i] as Buffer, messages.at(-1)];
+        const first = contents[i] as Buffer;
+        const last = messages.at(-1);
         const id = head.kind === 'append' ? head.id : firstAt + i;
         const previous = head.kind === 'append' && head.earlier > 0 ? head.previous : 0;
         i += 1 + messages.length;
         if (!last) continue;
         const begin = first.byteOffset - batch.bytes.byteOffset - varintBytes(first.length);
         const bytes = batch.bytes.subarray(begin, last.byteOffset - batch.bytes.byteOffset + last.length);
-        const numbers = [firstAt + i - 1, fileOffset + begin, bytes.length, crc32(bytes)];
-        const entries = this.find(id);
-        if (entries?.numbers.length === numbersInEntry) this.#longer.set(id, entries);
-        if (entries) entries.numbers.push(...numbers);
-        else this.#placeOfFirst.set(id, this.#firsts.push(id, previous, ...numbers) - numbersInFirst);
+        this.#addEntry(id, previous, {
+          tail: firstAt + i - 1,
+          fileOffset: fileOffset + begin,
+          bytes: bytes.length,
+          crc: crc32(bytes),
+        });
       }
     }
+  }
+  #addEntry(id: StreamId, previous: Lamport, { tail, fileOffset, bytes, crc }: Entry): void {
+    const entries = this.find(id);
+    if (entries?.numbers.length === numbersInEntry) this.#longer.set(id, entries);
+    if (entries) return void entries.numbers.push(tail, fileOffset, bytes, crc);
+    const at = numbersInFirst * this.#streams++;
+    if (at === this.#firsts.length) {
+      const grown = new Float64Array(2 * at);
+      grown.set(this.#firsts);
+      this.#firsts = grown;
+    }
+    this.#firsts.set([id, previous, tail, fileOffset, bytes, crc], at);
+    this.#placeOfFirst.set(id, at);
   }
 
   find(id: StreamId): StreamEntries | undefined {
     const longer = this.#longer.get(id);
     const at = longer ? undefined : this.#placeOfFirst.get(id);
     if (at === undefined) return longer;
-    return { previous: this.#firsts[at + 1] as Lamport, numbers: this.#firsts.slice(at + 2, at + numbersInFirst) };
+    const field = (n: number): number => this.#firsts[at + n] as number;
+    return { previous: field(1), numbers: [field(2), field(3), field(4), field(5)] };
   }
 
   encode(bounds: IndexBounds): Buffer {
@@ -111,7 +132,7 @@ export class SegmentIndex {
   *encodeInSteps(bounds: IndexBounds): Generator<void, Buffer> {
     const directory = new ByteWriter().u32(bounds.header).u32(bounds.next);
     const blocks: Buffer[] = [];
-    const ids = new Float64Array(this.#firsts.length / numbersInFirst);
+    const ids = new Float64Array(this.#streams);
     for (let i = 0; i < ids.length; i++) ids[i] = this.#firsts[i * numbersInFirst] as StreamId;
     ids.sort();
     for (let i = 0; i < ids.length; ) {
@@ -172,17 +193,32 @@ function areSound(numbers: readonly number[]): boolean {
   return numbers.length > 0 && numbers.length % numbersInEntry === 0;
 }
 
-export function findInBlock(bytes: Buffer, { crc }: Block, id: StreamId): StreamEntries | undefined | 'malformed' {
+/** A block whose checksum has been verified, with the place of each stream in it. */
+export interface DecodedBlock {
+  readonly bytes: Buffer;
+  readonly places: ReadonlyMap<StreamId, number>;
+}
+
+export function decodeBlock(bytes: Buffer, { crc }: Block): DecodedBlock | 'malformed' {
   if (crc32(bytes) !== crc) return 'malformed';
   const from = new ByteReader(bytes);
+  const places = new Map<StreamId, number>();
   while (from.left > 0) {
-    const [found, previous, length] = [from.varint(), from.varint(), from.varint()];
+    places.set(from.varint(), from.at);
+    from.varint();
+    const length = from.varint();
     if (length > from.left) return 'malformed';
-    if (found === id) {
-      const numbers = Array.from({ length }, () => from.varint());
-      return from.ok && areSound(numbers) ? { previous, numbers } : 'malformed';
-    }
     for (let left = length; left > 0; left--) from.varint();
   }
-  return from.done ? undefined : 'malformed';
+  return from.done ? { bytes, places } : 'malformed';
+}
+
+export function findInBlock(block: DecodedBlock | 'malformed', id: StreamId): StreamEntries | undefined | 'malformed' {
+  if (block === 'malformed') return block;
+  const at = block.places.get(id);
+  if (at === undefined) return undefined;
+  const from = new ByteReader(block.bytes, at);
+  const previous = from.varint();
+  const numbers = readList(from, readNumber);
+  return areSound(numbers) ? { previous, numbers } : 'malformed';
 }

@@ -37,7 +37,7 @@ export class StepCodec<Head extends Kinded> {
     const contents: Buffer[] = [];
     for (const { head, messages } of steps) {
       const codec = this.#byKind[head.kind] as HeadCodec<Head>;
-      const out = new ByteWriter(64).u8(codec.code).varint(messages.length);
+      const out = new ByteWriter(96).u8(codec.code).varint(messages.length);
       codec.write(out, head);
       contents.push(out.finish());
       for (const message of messages) contents.push(message);

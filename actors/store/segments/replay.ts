@@ -61,6 +61,7 @@ export class Replay {
   readonly streams = new StreamIndex();
   readonly reader: RecoveryReader;
   readonly #tailBytesMax: number;
+  readonly #indexesStreams: boolean;
   #runs: EpochRun[] = [];
   #lowestId = 1;
   #lowestLamport: Lamport = 1;
@@ -74,7 +75,9 @@ export class Replay {
   #end: LogMark = logStart;
   #configurations: Batch[] = [];
 
-  constructor(reader: RecoveryReader, tailBytesMax: number) {
+  /** Without `indexesStreams`, `streams` stays empty, and no stream write is decoded for it. */
+  constructor(reader: RecoveryReader, tailBytesMax: number, indexesStreams = true) {
+    this.#indexesStreams = indexesStreams;
     this.reader = reader;
     this.#tailBytesMax = tailBytesMax;
   }
@@ -160,7 +163,7 @@ export class Replay {
     const firstId = expectedFirstId(this.#end.nextId, batch);
     if (batch.firstId !== firstId) return `first id ${batch.firstId}, expected ${firstId}`;
     locations.append(previous, batch, place);
-    this.streams.append(batch, place);
+    if (this.#indexesStreams) this.streams.append(batch, place);
     this.#hasStreams ||= batch.type === 'streams';
     this.reader.onBatch?.(batch, this.#end.lamport);
     if (batch.epoch !== previous.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
@@ -173,8 +176,9 @@ export class Replay {
 
   commitTo(commit: Index): void {
     this.locations.commitTo(commit);
-    this.streams.commitTo(this.locations.commit);
+    // The table comes first, so that the index finds the writes decoded.
     this.reader.onCommit?.(this.locations.commit);
+    this.streams.commitTo(this.locations.commit);
     while (this.#tailBytes > this.#tailBytesMax && this.#tailFrom < this.#tail.length) {
       const oldest = this.#tail[this.#tailFrom] as Batch;
       if (oldest.endIndex > this.locations.commit) break;
@@ -183,7 +187,7 @@ export class Replay {
       if (oldest.type === 'data') this.#messageLamport = oldest.endLamport;
       this.#tailFrom++;
     }
-    if (this.#tailFrom >= 1024 && this.#tailFrom * 2 > this.#tail.length) {
+    if (this.#tailFrom >= 64 && this.#tailFrom * 2 > this.#tail.length) {
       this.#tail = this.#tail.slice(this.#tailFrom);
       this.#tailFrom = 0;
     }

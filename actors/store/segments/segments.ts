@@ -503,7 +503,8 @@ export class SegmentedLog {
     const summaries = this.#summaries as Summaries;
     const { segment } = full;
     const isKnown = this.#summarized.has(segment);
-    survey({ ...full, disk: this.#disk, summaries, keys, pace }, (found) => {
+    const index = this.streams.index.inMemory(segment);
+    survey({ ...full, disk: this.#disk, summaries, keys, index, pace }, (found) => {
       this.#summarized.add(segment);
       if (segment < this.#firstKept || found.kind === 'failed') done(null);
       else if (found.kind === 'damaged') this.distrust(segment, () => done(`segment ${segment}: ${found.why}`));

@@ -11,6 +11,7 @@ import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
 import { samePosition } from '../../protocol/epoch.ts';
 import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import type { SegmentIndex } from '../../protocol/streams/segmentIndex.ts';
 import type { BuiltIndex } from '../streams/streamStore.ts';
 import { walkFrames } from './frames.ts';
 import { Replay } from './replay.ts';
@@ -44,8 +45,10 @@ export interface Pace {
 export interface SurveyInput extends FullSegment {
   readonly disk: Disk;
   readonly summaries: Summaries;
-  /** Null if only the stream index is wanted. */
+  /** Null if only the stream index is wanted, which is then built from the segment. */
   readonly keys: KeyTable | null;
+  /** The index that the node has kept while it wrote or recovered the segment, if that holds streams. */
+  readonly index?: SegmentIndex | undefined;
   readonly pace: Pace;
 }
 
@@ -86,7 +89,7 @@ function withHeader(disk: Disk, segment: number, done: (opened: Opened | null) =
 }
 
 function surveyFrames(
-  { segment, end, isCrossed, keys, pace }: SurveyInput,
+  { segment, end, isCrossed, keys, pace, index: kept }: SurveyInput,
   file: DiskFile,
   header: SegmentHeader,
   next: SegmentHeader,
@@ -108,6 +111,7 @@ function surveyFrames(
       },
     },
     0,
+    keys === null,
   );
   replay.beginWith(begin);
   walkFrames({
@@ -132,7 +136,7 @@ function surveyFrames(
       const sparseIndex = replay.locations.onlySparseIndex;
       if (!isPlain || !sparseIndex || !samePosition(replay.end.position, next.begin.position))
         return done({ kind: 'whole', summary: null });
-      const index = replay.streams.inMemory(segment);
+      const index = keys ? kept : replay.streams.inMemory(segment);
       const streams = index && { streams: { index, bounds } };
       if (!keys) return done({ kind: 'whole', summary: null, ...streams });
       const { runs, configurations, messageLamport } = replay.finish();

@@ -1,9 +1,12 @@
 /** Reads the bytes that the stream index has located, and verifies them. Entries that lie close together share a disk read. */
-import type { DiskCallback, DiskError } from '../../ports.ts';
+
+import type { DiskError } from '../../ports.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Place } from '../../protocol/formats/record.ts';
 import type { StreamChunk } from '../../protocol/streams/chunks.ts';
 import { chunksIn, endOf, groupsOf } from '../../protocol/streams/entries.ts';
-import type { RecentBatches } from './recentBatches.ts';
+import { type Read, ReadAhead } from './readAhead.ts';
+import { RecentBatches } from './recentBatches.ts';
 import type { Located } from './search.ts';
 
 /** Reading across a gap of this size is cheaper than another call to the disk. */
@@ -13,27 +16,48 @@ export type ChunksOutcome =
   | { readonly kind: 'chunks'; readonly chunks: readonly StreamChunk[] }
   | { readonly kind: 'damaged'; readonly at: Place; readonly why: string }
   | { readonly kind: 'failed'; readonly at: Place; readonly error: DiskError };
-type Read = (place: Place, bytes: number, done: DiskCallback<Buffer>) => void;
 
-export function readChunks(
-  entries: readonly Located[],
-  recent: RecentBatches,
-  read: Read,
-  done: (outcome: ChunksOutcome) => void,
-): void {
-  // Memory has only the newest batches, so the entries that it has are at the end.
-  const newest: StreamChunk[][] = [];
-  for (const entry of entries.toReversed()) {
-    const bytes = recent.read({ segment: entry.segment, offset: entry.fileOffset }, entry.bytes);
-    const found = bytes ? chunksIn(bytes, entry) : 'malformed';
-    if (found === 'malformed') break;
-    newest.push(found);
+export class ChunkReader {
+  readonly #read: Read;
+  readonly #recent: RecentBatches;
+  readonly #ahead: ReadAhead;
+
+  constructor(read: Read, recentBytes: number) {
+    this.#read = read;
+    this.#recent = new RecentBatches(recentBytes);
+    this.#ahead = new ReadAhead(read);
   }
-  readFromDisk(entries.slice(0, entries.length - newest.length), read, (outcome) =>
-    done(
-      outcome.kind === 'chunks' ? { kind: 'chunks', chunks: outcome.chunks.concat(newest.reverse().flat()) } : outcome,
-    ),
-  );
+
+  /** Call this for every batch that is written. */
+  written(batch: Batch, place: Place): void {
+    this.#recent.add(batch, place);
+  }
+
+  read(entries: readonly Located[], done: (outcome: ChunksOutcome) => void): void {
+    // Memory has only the newest batches, so the entries that it has are at the end.
+    const newestFirst: StreamChunk[] = [];
+    let older = entries.length;
+    for (; older > 0; older--) {
+      const entry = entries[older - 1] as Located;
+      const bytes = this.#recent.read({ segment: entry.segment, offset: entry.fileOffset }, entry.bytes);
+      const found = bytes ? chunksIn(bytes, entry) : 'malformed';
+      if (found === 'malformed') break;
+      for (const chunk of found.reverse()) newestFirst.push(chunk);
+    }
+    const newest = newestFirst.reverse();
+    if (older === 0) return done({ kind: 'chunks', chunks: newest });
+    this.#readOlder(entries.slice(0, older), (outcome) =>
+      done(outcome.kind === 'chunks' ? { kind: 'chunks', chunks: outcome.chunks.concat(newest) } : outcome),
+    );
+  }
+
+  /** Reading ahead pays for a stream with a single write. The writes of a longer one are read side by side instead. */
+  #readOlder(entries: readonly Located[], done: (outcome: ChunksOutcome) => void): void {
+    if (entries.length > 1) return readFromDisk(entries, this.#read, done);
+    this.#ahead.find(entries[0] as Located, (chunks) =>
+      chunks ? done({ kind: 'chunks', chunks }) : readFromDisk(entries, this.#read, done),
+    );
+  }
 }
 
 function readFromDisk(entries: readonly Located[], read: Read, done: (outcome: ChunksOutcome) => void): void {
@@ -42,7 +66,6 @@ function readFromDisk(entries: readonly Located[], read: Read, done: (outcome: C
   let left = groups.length;
   let failure: ChunksOutcome | undefined;
   const finish = (): void => done(failure ?? { kind: 'chunks', chunks: chunks.flat() });
-  if (left === 0) return finish();
   for (const [i, group] of groups.entries()) {
     const at = { segment: (group[0] as Located).segment, offset: (group[0] as Located).fileOffset };
     read(at, endOf(group.at(-1) as Located) - at.offset, (outcome) => {

@@ -23,7 +23,7 @@ type PlaceOf = (time: Lamport) => number;
 export type LookUp = (at: number, take: (segment: number, entries: StreamEntries | undefined) => void) => void;
 
 export function search(range: StreamRange, placeOf: PlaceOf, lookUp: LookUp, done: (found: Located[]) => void): void {
-  const { after, tail, backFrom } = range;
+  const { id, after, tail, backFrom } = range;
   const visit = (at: number, later: Located[], onMiss: () => void): void =>
     lookUp(at, (segment, entries) => {
       if (!entries) return onMiss();
@@ -41,7 +41,8 @@ export function search(range: StreamRange, placeOf: PlaceOf, lookUp: LookUp, don
     const at = placeOf(backFrom.last);
     return at < 0 ? done([]) : visit(at, [], () => goBack(tail, []));
   }
-  const first = Math.max(0, placeOf(after + 1));
+  // A stream's id is the time of its creation, so no earlier segment has any of it.
+  const first = Math.max(0, placeOf(Math.max(after + 1, id)));
   const tryAt = (at: number): void => {
     if (at > first + 1 || at >= placeOf(tail)) return goBack(tail, []);
     lookUp(at, (segment, entries) => {

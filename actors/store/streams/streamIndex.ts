@@ -81,6 +81,18 @@ export class StreamIndex {
         rebuild(segment, (index) => (index ? take(segment, index.find(range.id)) : done(segment)));
       });
     };
-    search(range, (time) => segments.findLastIndex(({ from }) => from <= time), lookUp, done);
+    search(range, (time) => placeOf(segments, time), lookUp, done);
   }
+}
+
+/** The position of the last segment that begins at this time or earlier, or -1. A long log has thousands. */
+function placeOf(segments: readonly Indexed[], time: Lamport): number {
+  let low = 0;
+  let high = segments.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((segments[middle] as Indexed).from <= time) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
 }

@@ -7,9 +7,8 @@ import type { StreamRange } from '../../protocol/streams/reading.ts';
 import type { SegmentIndex } from '../../protocol/streams/segmentIndex.ts';
 import type { SegmentReader } from '../segments/reader.ts';
 import type { Bounds } from '../segments/summary.ts';
-import { type ChunksOutcome, readChunks } from './chunkReader.ts';
+import { ChunkReader, type ChunksOutcome } from './chunkReader.ts';
 import { IndexFiles } from './indexFiles.ts';
-import { RecentBatches } from './recentBatches.ts';
 import { StreamIndex } from './streamIndex.ts';
 
 export type StreamOutcome = ChunksOutcome | { readonly kind: 'gone' };
@@ -30,7 +29,7 @@ const searchesAtOnce = 4;
 
 export class StreamStore {
   index = new StreamIndex();
-  readonly #recent: RecentBatches;
+  readonly #chunks: ChunkReader;
   readonly #files: IndexFiles;
   readonly #segments: SegmentAccess;
   /** The searches that are waiting for each index that is being rebuilt. */
@@ -40,7 +39,7 @@ export class StreamStore {
   readonly #waiting: (() => void)[] = [];
 
   constructor(disk: Disk, recentBytes: number, segments: SegmentAccess) {
-    this.#recent = new RecentBatches(recentBytes);
+    this.#chunks = new ChunkReader((place, bytes, done) => segments.reader.readBytes(place, bytes, done), recentBytes);
     this.#files = new IndexFiles(disk);
     this.#segments = segments;
   }
@@ -48,7 +47,7 @@ export class StreamStore {
   /** Call this for every batch that is written. */
   written(batch: Batch, place: Place): void {
     this.index.append(batch, place);
-    this.#recent.add(batch, place);
+    this.#chunks.written(batch, place);
   }
 
   read(range: StreamRange, done: (outcome: StreamOutcome) => void): void {
@@ -73,10 +72,9 @@ export class StreamStore {
     this.#isStarting = false;
   }
   #read(range: StreamRange, done: (outcome: ChunksOutcome) => void): void {
-    const { reader } = this.#segments;
     const rebuild = this.#rebuild.bind(this);
     this.index.locate(range, this.#files, rebuild, (found) => {
-      if (typeof found !== 'number') return readChunks(found, this.#recent, reader.readBytes.bind(reader), done);
+      if (typeof found !== 'number') return this.#chunks.read(found, done);
       done({ kind: 'damaged', at: { segment: found, offset: 0 }, why: `segment ${found} cannot be indexed` });
     });
   }

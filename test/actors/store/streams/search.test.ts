@@ -1,0 +1,61 @@
+/** What it costs to find a stream's messages. The fuzzer of index files checks what is found. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Disk } from '../../../../actors/ports.ts';
+import { SegmentIndex } from '../../../../actors/protocol/streams/segmentIndex.ts';
+import type { SegmentReader } from '../../../../actors/store/segments/reader.ts';
+import { IndexFiles } from '../../../../actors/store/streams/indexFiles.ts';
+import { search } from '../../../../actors/store/streams/search.ts';
+import { type StreamOutcome, StreamStore } from '../../../../actors/store/streams/streamStore.ts';
+import { memoryDisk } from '../../../../storage/memoryDisk.ts';
+import { historyOf } from '../../../fuzz/indexDraws.ts';
+
+const Search = suite('the search for a stream');
+
+Search('looks at no segment that is older than the stream', () => {
+  const visited: number[] = [];
+  const placeOf = (time: number): number => Math.floor(time / 100);
+  search(
+    { id: 910, after: 0, tail: 911, maxBytes: 1 },
+    placeOf,
+    (at, take) => take(visited.push(at), undefined),
+    () => {},
+  );
+  assert.equal(visited, [9]);
+});
+
+Search('reads a backlog of 3,000 streams from a closed segment with a few calls to the disk', async () => {
+  const { parts, streams } = historyOf([Array.from({ length: 3_000 }, (_, stream) => [[stream, 1] as const])]);
+  const index = new SegmentIndex();
+  let bytes = Buffer.alloc(0);
+  for (const batch of parts.flat()) {
+    index.add(batch, bytes.length);
+    bytes = Buffer.concat([bytes, batch.bytes]);
+  }
+  const bounds = { header: 1, next: 2, stamp: 0 };
+  const memory = memoryDisk();
+  await new Promise((resolve) => new IndexFiles(memory).write(0, index.encode(bounds), resolve));
+
+  let calls = 0;
+  const open: Disk['open'] = (name, done) => {
+    calls++;
+    memory.open(name, done);
+  };
+  const readBytes: SegmentReader['readBytes'] = ({ offset }, length, done) => {
+    calls++;
+    setImmediate(done, { ok: true, value: bytes.subarray(offset, offset + length) });
+  };
+  const access = { reader: { readBytes } as SegmentReader, isTrimmed: () => false, buildIndex: assert.unreachable };
+  const store = new StreamStore({ ...memory, open }, 0, access as never);
+  store.index.adopt(0, index.from, bounds);
+  const reads = streams.map(
+    ({ id, tail }) => new Promise<StreamOutcome>((done) => store.read({ id, after: 0, tail, maxBytes: 1 }, done)),
+  );
+  assert.equal(
+    await Promise.all(reads),
+    streams.map(({ chunks }) => ({ kind: 'chunks', chunks })),
+  );
+  assert.ok(calls < 30, `${calls} calls`);
+});
+
+Search.run();
