@@ -14,7 +14,7 @@ const maxSpans = 1_000;
 
 export function withErasure(spans: readonly Erasures[], at: Lamport, time: number): readonly Erasures[] {
   const last = spans.at(-1);
-  if (last && time < last.time + spanMs) return spans.with(-1, { ...last, to: at });
+  if (last && time < last.time + spanMs) return spans.with(-1, { time: last.time, from: last.from, to: at });
   const all = [...spans, { time, from: at, to: at }];
   if (all.length <= maxSpans) return all;
   // Joining two spans makes the later one look older. This picks the pair for which that is the smallest share of its age.

@@ -36,8 +36,12 @@ export const isBusy = (table: Obligations, stream: Stream, format: number): bool
 /** One sweep over five million streams takes about this long. */
 const horizonMs = 300_000;
 const stepEveryMs = 50;
-/** The rest between two sweeps. In a small table, it bounds the effect of a step of the wall clock. */
-const restMs = 10_000;
+/** The shortest rest between two sweeps. In a small table, it bounds the effect of a step of the wall clock. */
+const minRestMs = 10_000;
+/** A larger table is swept for a tenth of the time, as long as each stream is still seen once within the horizon. */
+const restMsAfter = (sweepMs: number): number => Math.max(minRestMs, Math.min(9 * sweepMs, horizonMs - 2 * sweepMs));
+/** When streams expire all the time, those of this long share an entry. Otherwise every client's batch would wait for one. */
+const gatherMs = 100;
 const minRecheckMs = 1_000;
 
 /** The stream clock and the wall clock. */
@@ -62,6 +66,8 @@ export class Expiry {
   );
   #unswept: NameRange | null = null;
   #stepAt = 0;
+  #sweepBeganAt = 0;
+  #gathersUntil = 0;
 
   constructor(table: StreamTable, sweepRows: number, isUseLogged: boolean) {
     this.#table = table;
@@ -80,7 +86,8 @@ export class Expiry {
   }
 
   isDue(clock: number): boolean {
-    return this.#table.expiring > 0 && clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
+    if (this.#table.expiring === 0 || clock < this.#gathersUntil) return false;
+    return clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
   }
 
   /** Looks at up to `max` streams, and returns those that have expired. Only a time to live waits for a group's lag. */
@@ -100,14 +107,16 @@ export class Expiry {
         expired.push(stream.row);
       else this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
     }
+    if (expired.length > 0 && !this.isDue(clock)) this.#gathersUntil = clock + gatherMs;
     return expired;
   }
 
   #sweep(clocks: Clocks): void {
+    if (!this.#unswept) this.#sweepBeganAt = clocks.clock;
     const { streams, rest } = this.#table.streams.step(this.#unswept ?? rangeBelow(''), this.#sweepRows);
     for (const { row } of streams) this.#watch(row, clocks);
     this.#unswept = rest;
-    this.#stepAt = clocks.clock + (rest ? stepEveryMs : restMs);
+    this.#stepAt = clocks.clock + (rest ? stepEveryMs : restMsAfter(clocks.clock - this.#sweepBeganAt));
   }
 
   #leftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
