@@ -68,6 +68,9 @@ export class LamportClock {
         if (this.#trace.isOn) this.#trace.received(event.peer, event.frame, event.lamport, this.#time);
         deliver(this.#scope, event);
         return;
+      case 'batch.extended':
+        this.#time = Math.max(this.#time, event.lastLamport);
+        return;
       case 'batch.stamp': {
         // Each entry gets its own time, so the clock ends up at the time of the batch's last entry.
         const firstLamport = Math.max(this.#time, event.floor) + 1;

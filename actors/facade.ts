@@ -45,6 +45,8 @@ export interface AppendRequest {
   readonly isStreams?: true;
   /** The log format that those requests need. Default: the first one with streams. */
   readonly format?: number;
+  /** The write is a claim that waits at the leader (R80), and is withdrawn when its time is up. */
+  readonly waits?: boolean;
 }
 
 /** A run: many single-message writes for the cost of one. Message i has the idempotency key `session:first + i` (R10e). */
@@ -158,12 +160,26 @@ export interface StreamsView {
 /** Called when a commit changes a stream, with the messages that it added if they are known. It must return quickly. */
 export type StreamListener = (chunk: StreamChunk | null) => void;
 
+export interface StreamWriteOptions extends Pick<AppendRequest, 'keySince' | 'lamportTime' | 'timeoutMs'> {
+  readonly key?: string | undefined;
+  /** For a claim that waits: when this aborts, the claim is withdrawn. It may have been granted by then. */
+  readonly until?: AbortSignal | undefined;
+}
+
+/** One part of a joint write. Its steps must name different streams, and are appended whole or not at all. */
+export interface Part {
+  readonly steps: readonly Step<StreamRequest>[];
+  readonly key?: string | undefined;
+}
+
 export interface StreamsFacade {
   /** The steps must name different streams, and are appended whole or not at all. */
-  write(
-    steps: readonly Step<StreamRequest>[],
-    options: Pick<AppendRequest, 'keySince' | 'lamportTime' | 'timeoutMs'> & { readonly key?: string | undefined },
-  ): Promise<Appended | RequestError>;
+  write(steps: readonly Step<StreamRequest>[], options: StreamWriteOptions): Promise<Appended | RequestError>;
+  /** Makes a joint write (R81). Its parts are sent together and in order, and each has its own outcome. */
+  writeJointly(
+    parts: readonly Part[],
+    options: Omit<StreamWriteOptions, 'key' | 'until'>,
+  ): Promise<readonly (Appended | RequestError)[]>;
   view(): StreamsView | RequestError;
   /** Returns the first writes of the range that still exist. The first may hold messages before `after` too. */
   read(range: StreamRange): Promise<readonly StreamChunk[] | RequestError>;

@@ -6,9 +6,11 @@ import {
   type AppendRequest,
   errorKind,
   type NodeFacade,
+  type Part,
   type ReadPoint,
   type RequestError,
   type StreamsFacade,
+  type StreamWriteOptions,
 } from './facade.ts';
 import { chartsOf } from './observer/chart.ts';
 import type { StateReader } from './observer/stateReader.ts';
@@ -73,7 +75,9 @@ export function readHistory(scope: Scope, look: Pick<StateReader, 'is' | 'log' |
   if (read.type === 'stream.read') {
     const { archive, startLamport } = log.configurations.committedAt(log.commit);
     const isArchived = archive && Math.max(read.range.after + 1, read.range.id) < startLamport;
-    return isArchived ? read.reply(noArchiveUrl) : tell(scope, 'writer', { ...read, commit: log.commit });
+    return isArchived
+      ? read.reply(noArchiveUrl)
+      : tell(scope, 'writer', { type: read.type, range: read.range, reply: read.reply, commit: log.commit });
   }
   const [scale, value] =
     read.type === 'log.read' ? (['index', read.after + 1] as const) : (['firstId', read.afterId + 1] as const);
@@ -84,19 +88,43 @@ export function readHistory(scope: Scope, look: Pick<StateReader, 'is' | 'log' |
   tell(scope, 'pipeline', { ...read, reply });
 }
 
+export function streamRequestOf(
+  { steps, key }: Part,
+  { keySince, lamportTime, timeoutMs }: StreamWriteOptions,
+): AppendRequest {
+  const contents = requestCodec.encode(steps);
+  const first = steps[0]?.head;
+  return {
+    contents,
+    timeoutMs,
+    lamportTime,
+    key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) },
+    keySince,
+    isStreams: true,
+    format: formatFor(steps),
+    waits: first?.kind === 'claim' && first.waits === true,
+  };
+}
+
 function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['append']): StreamsFacade {
   return {
-    write: (steps, { key, keySince, lamportTime, timeoutMs }) => {
-      const contents = requestCodec.encode(steps);
-      const keyed = key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) };
-      return append({
-        contents,
-        timeoutMs,
-        lamportTime,
-        key: keyed,
-        keySince,
-        isStreams: true,
-        format: formatFor(steps),
+    write: (steps, options) => {
+      const request = streamRequestOf({ steps, key: options.key }, options);
+      const { until } = options;
+      const outcome = append(request);
+      if (!until) return outcome;
+      const withdraw = (): void => tell(scope, 'ingress', { type: 'claim.withdraw', request });
+      if (until.aborted) withdraw();
+      until.addEventListener('abort', withdraw);
+      return outcome.finally(() => until.removeEventListener('abort', withdraw));
+    },
+    writeJointly: (parts, options) => {
+      const requests = parts.map((part) => streamRequestOf(part, options));
+      for (const request of requests) mustBeEncodable(request);
+      return new Promise((settle) => {
+        const { refusal } = look;
+        if (refusal) settle(requests.map(() => refusal));
+        else tell(scope, 'ingress', { type: 'jointWrite.requested', requests, settle });
       });
     },
     view: () => {

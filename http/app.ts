@@ -123,10 +123,10 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   add('PATCH', '/cluster', (ctx) => patchCluster(edge, ctx));
   for (const [path, handler] of gets) add('GET', path, (ctx) => handler(edge, ctx));
   add('GET', '/health/ready', readinessRoute(edge.node));
-  const serveCall: ServeCall = (req, res, body) => {
+  const serveCall: ServeCall = (req, res, { body, parts }) => {
     const path = withoutQuery(req.url ?? '');
     const { pattern, handle } = socketRouteOf(req, path);
-    const exchange = new DirectExchange(req, res, edge.node, body);
+    const exchange = new DirectExchange(req, res, edge.node, body, parts);
     return wrap(
       exchange,
       () => handle(edge, exchange, path),
@@ -171,7 +171,9 @@ function createRequestWrapper(edge: Edge): RequestWrapper {
     const waits = waitsFor(incidentHistory, req);
     const { socket } = req;
     const arrivedAt = eventLoop.arrivedAt(begun, socket);
-    waits?.begin(arrivedAt);
+    // Each part of a joint write counts as a request.
+    const count = exchange.parts?.length ?? 1;
+    for (let i = 0; i < count; i++) waits?.begin(arrivedAt);
     try {
       const refusal = guard(req, res);
       if (refusal) refuse(exchange, refusal);
@@ -185,10 +187,15 @@ function createRequestWrapper(edge: Edge): RequestWrapper {
     eventLoop.answered(now, socket);
     if (res.headersSent) discardRest(req); // The route may not have read the whole body.
     // 499 means that the client disconnected before the response.
-    const status = state.status ?? (res.headersSent ? res.statusCode : 499);
-    waits?.end(arrivedAt, now, state.tail === true ? null : isDone(status));
-    metrics.observe(routeOf(), status, (now - begun) / 1000, state.tail !== true, req.method);
-    if (status >= 400) failures.report(exchange, status, now - begun, now);
+    const callStatus = state.status ?? (res.headersSent ? res.statusCode : 499);
+    const route = routeOf();
+    for (let i = 0; i < count; i++) {
+      const error = state.partErrors?.[i];
+      const status = error?.status ?? callStatus;
+      waits?.end(arrivedAt, now, state.tail === true ? null : isDone(status));
+      metrics.observe(route, status, (now - begun) / 1000, state.tail !== true, req.method);
+      if (status >= 400) failures.report(exchange, status, now - begun, now, error);
+    }
   };
 }
 

@@ -10,6 +10,7 @@
  * - The writes of one producer keep their order (writeOrder.ts): a write that must be resent goes ahead of later ones.
  * - Writes linger briefly for clients that have just been answered, and are then sent together (ingress/linger.ts).
  * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
+ * - A claim that waits at the leader (R80) is no load: it counts neither for a linger nor for the window.
  */
 
 import { type Appended, type AppendRequest, isError, type RequestError, type RunRequest } from '../facade.ts';
@@ -18,7 +19,14 @@ import { formatOfRuns } from '../protocol/dedup/keys.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import { type ForwardedWrite, type ForwardNo, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
-import { defaultStream, type EncodedWrite, encodeWrite, streamsMark } from '../protocol/formats/write.ts';
+import {
+  defaultStream,
+  type EncodedWrite,
+  encodeWrite,
+  streamsMark,
+  streamWriteOf,
+} from '../protocol/formats/write.ts';
+import { invariant } from '../protocol/logicalLog.ts';
 import { SortedNumberMap } from '../protocol/numbered.ts';
 import { formatOfStreams } from '../protocol/streams/limits.ts';
 import type { LoggedWrite } from '../protocol/streams/logged.ts';
@@ -29,9 +37,9 @@ import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.
 import { Wake } from '../runtime/wake.ts';
 import { Admission } from './admission.ts';
 import { Linger } from './linger.ts';
-import { numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
+import { collector, numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
 import { Sends } from './sends.ts';
-import { formatTooOld, refused, stopped, stopping, tooLate } from './writeErrors.ts';
+import { formatTooOld, refused, stopped, stopping, tooLate, withdrawn } from './writeErrors.ts';
 import { type Route, WriteOrder } from './writeOrder.ts';
 
 export interface IngressInput {
@@ -49,6 +57,8 @@ export interface IngressInput {
 /** A FORWARD frame is sent as soon as its writes reach this size. */
 const forwardBytes = 256 * 1024;
 const retryMs = 15;
+/** How long a withdrawn claim waits to hear whether it was granted first, and how long if the node is stopping. */
+const withdrawalMs = { running: 10_000, stopping: 500 };
 
 export class Ingress {
   readonly #input: IngressInput;
@@ -63,6 +73,8 @@ export class Ingress {
   readonly #orders = new WeakMap<object, WriteOrder>();
   /** Writes that have been sent and whose outcome is still open. */
   readonly #sends: Sends;
+  /** The claims that wait, whether they are held or sent. */
+  readonly #claims = new Map<AppendRequest, Pending>();
   readonly #connections = new Map<NodeId, ConnectionKey>();
   #leader: NodeId | null = null;
   #epoch: Epoch = 0;
@@ -86,7 +98,7 @@ export class Ingress {
   }
 
   get waiting(): number {
-    return this.#held.size + this.#sends.size;
+    return this.#held.size + this.#sends.size - this.#claims.size;
   }
 
   receive(event: IngressEvent): void {
@@ -95,6 +107,10 @@ export class Ingress {
         return this.#take(event.request, event.settle);
       case 'run.requested':
         return this.#takeRun(event.request, event.settle);
+      case 'jointWrite.requested':
+        return this.#takeJoint(event.requests, event.settle);
+      case 'claim.withdraw':
+        return this.#withdraw(event.request);
       case 'send.due':
         return this.#sendHeld();
       case 'write.done':
@@ -134,12 +150,13 @@ export class Ingress {
       case 'node.stopping':
         this.#stopping = true;
         for (const pending of this.#held.all) this.#settle(pending, stopping);
+        for (const request of this.#claims.keys()) this.#withdraw(request);
         return this.#tellSettled();
     }
   }
 
   #tellSettled(): void {
-    if (this.waiting === 0) tell(this.#scope, 'node', { type: 'writes.settled' });
+    if (this.#held.size + this.#sends.size === 0) tell(this.#scope, 'node', { type: 'writes.settled' });
   }
 
   stop(): void {
@@ -153,6 +170,12 @@ export class Ingress {
   #takeRun(request: RunRequest, settleParts: PendingRun['settleParts']): void {
     const keys = { session: request.session, first: request.first, count: request.contents.length };
     this.#take(request, (outcome) => settleParts([outcome]), { keys, settleParts });
+  }
+
+  /** From here on each part is a write of its own, because it may be a duplicate, be refused or be resent by itself (R81). */
+  #takeJoint(requests: readonly AppendRequest[], settle: PendingRun['settleParts']): void {
+    const settlePart = collector(requests.length, settle);
+    for (const [i, request] of requests.entries()) this.#take(request, settlePart(i));
   }
 
   #take(request: AppendRequest, settle: Pending['settle'], run: PendingRun | null = null): void {
@@ -184,15 +207,30 @@ export class Ingress {
       send: null,
       sentAt: Number.NEGATIVE_INFINITY,
       isDoubtful: false,
+      isWithdrawn: false,
       notBefore: 0,
     };
     this.#arrivals += numbersFor(pending);
     this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
+    if (request.waits) this.#claims.set(request, pending);
     if (run && this.#format < formatOfRuns) this.#splitRun(pending, run);
     if (waitsFor > this.#commitLamport) tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
+  }
+
+  /** If the claim has been sent, only the leader or the log can tell whether it was granted. */
+  #withdraw(request: AppendRequest): void {
+    const pending = this.#claims.get(request);
+    if (!pending) return;
+    if (!pending.send) return this.#settle(pending, withdrawn);
+    pending.isWithdrawn = true;
+    pending.deadlineAt = this.#input.clock.now() + withdrawalMs[this.#stopping ? 'stopping' : 'running'];
+    this.#deadlines.by(pending.deadlineAt);
+    const { to, n } = pending.send;
+    if (to === this.#input.self) tell(this.#scope, 'pipeline', { type: 'claim.withdrawn', n });
+    else send(this.#scope, to, { kind: 'withdraw', n });
   }
 
   /** Replaces a run with its single writes (R10e). */
@@ -288,10 +326,10 @@ export class Ingress {
 
   #encode(pending: Pending, route: Route): EncodedWrite {
     const { self, boot } = this.#input;
-    const { contents, key, isStreams } = pending.request;
+    const { contents, key, isStreams, waits } = pending.request;
     const tag = { origin: self, boot, n: this.#sends.nextN(numbersFor(pending)) };
     const run = pending.run?.keys;
-    const bytes = encodeWrite({
+    const write = {
       tag,
       stream: isStreams ? streamsMark : defaultStream,
       seen: pending.seen,
@@ -299,11 +337,16 @@ export class Ingress {
       contents,
       key,
       run,
-    });
+    };
+    const bytes = encodeWrite(write);
     this.#held.delete(pending.arrival);
-    this.#sends.add(pending, route, tag.n, bytes.length);
+    this.#sends.add(pending, route, tag.n, waits ? 0 : bytes.length);
     const count = contents.length;
-    if (isStreams) return { bytes, tag, count, key, isStreams };
+    if (isStreams) {
+      const decoded = streamWriteOf(write, bytes);
+      invariant(decoded !== 'malformed', 'R43', 'a malformed request was accepted');
+      return decoded;
+    }
     if (run) return { bytes, tag, count, run };
     return key ? { bytes, tag, count, key } : { bytes, tag, count };
   }
@@ -337,12 +380,14 @@ export class Ingress {
         repeated: earlier !== null,
         ...(steps && { steps }),
       });
+      if (pending.request.waits) continue;
       answered.count++;
       answered.bytes += pending.bytes;
       answered.tookMs = now - pending.sentAt;
       if (earlier === null && !steps) taken += pending.request.contents.length;
     }
-    if (answered.count > 0) this.#linger.answered(answered, this.#sends.size, this.#held.size, now);
+    const inFlight = Math.max(0, this.#sends.size - this.#claims.size);
+    if (answered.count > 0) this.#linger.answered(answered, inFlight, this.#held.size, now);
     if (taken > 0) tell(this.#scope, 'metrics', { type: 'messages.taken', count: taken });
     this.#sendSoon();
   }
@@ -360,6 +405,7 @@ export class Ingress {
 
   /** Queues a write to be resent with a new n. Its last send must have definitely failed, or its key must make a resend safe. */
   #hold(pending: Pending, notBefore = 0): void {
+    if (pending.isWithdrawn) return this.#settle(pending, withdrawn);
     this.#forget(pending);
     pending.notBefore = notBefore;
     this.#held.set(pending.arrival, pending);
@@ -427,6 +473,7 @@ export class Ingress {
 
   #settle(pending: Pending, outcome: Appended | RequestError): void {
     this.#forget(pending);
+    if (pending.request.waits) this.#claims.delete(pending.request);
     this.#admission.went(pending.bytes);
     const told = pending.isDoubtful && isError(outcome) ? { ...outcome, outcome: 'unknown' as const } : outcome;
     if (isError(told)) pending.order?.failed(told);
@@ -437,8 +484,9 @@ export class Ingress {
   #expire(): void {
     const now = this.#input.clock.now();
     for (const pending of [...this.#held.all, ...this.#sends.all]) {
-      if (pending.deadlineAt <= now) this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport));
-      else this.#deadlines.by(Math.max(pending.deadlineAt, now + 10));
+      if (pending.deadlineAt > now) this.#deadlines.by(Math.max(pending.deadlineAt, now + 10));
+      else if (pending.request.waits && !pending.isWithdrawn) this.#withdraw(pending.request);
+      else this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport));
     }
     this.#sendSoon();
   }

@@ -26,7 +26,7 @@ export interface Pending {
   /** The write's sequence number in order of arrival. */
   readonly arrival: number;
   readonly settle: (outcome: Appended | RequestError) => void;
-  readonly deadlineAt: number;
+  deadlineAt: number;
   /** The size of its content. */
   readonly bytes: number;
   seen: number;
@@ -38,17 +38,28 @@ export interface Pending {
   sentAt: number;
   /** An earlier send may be in the log after all, so any failure must be reported as unknown (R36). */
   isDoubtful: boolean;
+  /** The write is a waiting claim that has been taken back, so it is not sent again. */
+  isWithdrawn: boolean;
   notBefore: number;
 }
 
 /** How many arrival or send numbers a write uses. A run also reserves one per message, in case it is split. */
 export const numbersFor = ({ run }: Pick<Pending, 'run'>): number => 1 + (run?.keys.count ?? 0);
 
+/** Collects the outcomes of `count` parts, and reports them once all are in. Returns the function that makes each part's callback. */
+export function collector(count: number, report: PendingRun['settleParts']): (part: number) => Pending['settle'] {
+  const outcomes: (Appended | RequestError)[] = Array(count);
+  let open = count;
+  return (part) => (outcome) => {
+    outcomes[part] = outcome;
+    if (--open === 0) report(outcomes);
+  };
+}
+
 /** Splits a run into its single writes (R10e), without sends. The client is answered when the last one is settled. */
 export function partsOf(whole: Pending, { keys, settleParts }: PendingRun): readonly Pending[] {
   const { contents: all, timeoutMs } = whole.request;
-  const outcomes: (Appended | RequestError)[] = Array(keys.count);
-  let open = keys.count;
+  const settlePart = collector(keys.count, settleParts);
   return all.map((content, i) => {
     const contents = [content];
     return {
@@ -58,10 +69,7 @@ export function partsOf(whole: Pending, { keys, settleParts }: PendingRun): read
       arrival: whole.arrival + 1 + i,
       bytes: content.length,
       send: null,
-      settle: (outcome) => {
-        outcomes[i] = outcome;
-        if (--open === 0) settleParts(outcomes);
-      },
+      settle: settlePart(i),
     };
   });
 }

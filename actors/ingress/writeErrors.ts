@@ -23,6 +23,8 @@ export const notDone = (code: RequestErrorCode, detail: string, retryAfterMs?: n
   requestError(code, 'not_done', detail, retryAfterMs);
 
 export const stopping: RequestError = notDone('STOPPING', 'this node is stopping');
+/** No client sees this error: its claim goes on waiting at this node, or ends with nothing. */
+export const withdrawn: RequestError = notDone('LEADER_UNREACHABLE', 'the claim no longer waits at the leader');
 export const formatTooOld = (format: number): RequestError =>
   notDone('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
 export const stopped = ({ send }: Pending): RequestError =>
@@ -36,6 +38,8 @@ export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean)
       return requestError('OVERLOADED', outcome, 'too many writes are waiting at the leader', shortRetryAfterMs);
     case 'diskFull':
       return requestError('DISK_FULL', outcome, 'too few nodes have disk space: /health shows which disks are full');
+    case 'withdrawn':
+      return withdrawn;
     case 'keyReused':
       return requestError('KEY_REUSED', outcome, 'this Idempotency-Key was already used with a different body');
     case 'keysFull':

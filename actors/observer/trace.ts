@@ -48,6 +48,7 @@ const groups: Readonly<Record<FrameKind, { readonly group: Group; readonly sampl
   forward: { group: 'client', sampled: true },
   forwardOk: { group: 'client', sampled: true },
   forwardNo: { group: 'client', sampled: true },
+  withdraw: { group: 'client', sampled: true },
   readIndex: { group: 'client', sampled: true },
   readIndexOk: { group: 'client', sampled: true },
   readIndexNo: { group: 'client', sampled: true },

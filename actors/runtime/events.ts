@@ -61,6 +61,8 @@ export type FrameReceived<K extends FrameKind> = {
 // -------------------------------------------------------------------------------------------------- clock, wire, link
 
 export type ClockEvent =
+  /** Leases have made a batch longer than it was stamped. It ends at this time. */
+  | { readonly type: 'batch.extended'; readonly lastLamport: Lamport }
   | { readonly type: 'frame.send'; readonly peer: NodeId; readonly frame: Frame }
   | {
       readonly type: 'frame.received';
@@ -247,7 +249,17 @@ export interface LogReadBack {
 export type PipelineEvent =
   | RoleEvent
   | FrameReceived<
-      'append' | 'ack' | 'reject' | 'fetch' | 'fetchBack' | 'gone' | 'data' | 'forward' | 'readIndex' | 'ask'
+      | 'append'
+      | 'ack'
+      | 'reject'
+      | 'fetch'
+      | 'fetchBack'
+      | 'gone'
+      | 'data'
+      | 'forward'
+      | 'withdraw'
+      | 'readIndex'
+      | 'ask'
     >
   /** An admin request that was made at this node. */
   | { readonly type: 'order.asked'; readonly nonce: number; readonly order: Order }
@@ -262,6 +274,8 @@ export type PipelineEvent =
   /** Reads committed batches, from memory or from the disk. */
   | Extract<WriterEvent, { readonly type: 'log.read' }>
   | { readonly type: 'write.submitted'; readonly epoch: Epoch; readonly writes: readonly ForwardedWrite[] }
+  /** The local equivalent of WITHDRAW. */
+  | { readonly type: 'claim.withdrawn'; readonly n: number }
   /** The election's part of a ping. The pipeline adds its own fields and sends it. */
   | { readonly type: 'ping.fill'; readonly ping: Ping; readonly timing: Timing; readonly quorumConnected: boolean }
   | { readonly type: 'ping.noted'; readonly peer: NodeId; readonly ping: Ping; readonly rttMs: number }
@@ -397,6 +411,14 @@ export type IngressEvent =
       readonly request: AppendRequest;
       readonly settle: (outcome: Appended | RequestError) => void;
     }
+  | {
+      readonly type: 'jointWrite.requested';
+      /** One request for each part. There must be at least one. */
+      readonly requests: readonly AppendRequest[];
+      readonly settle: (outcomes: readonly (Appended | RequestError)[]) => void;
+    }
+  /** Takes back a claim that waits. It is still settled, perhaps with leases that were granted meanwhile. */
+  | { readonly type: 'claim.withdraw'; readonly request: AppendRequest }
   | LeaderChanged
   | PeerGreeted
   | PeerDisconnected

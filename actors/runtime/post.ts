@@ -32,6 +32,7 @@ const deliveredTo = {
   ack: 'pipeline',
   reject: 'pipeline',
   forward: 'pipeline',
+  withdraw: 'pipeline',
   readIndex: 'pipeline',
   forwardOk: 'ingress',
   forwardNo: 'ingress',

@@ -36,14 +36,22 @@ export const beginsInArchive = (
   { id, after }: Pick<StreamRange, 'id' | 'after'>,
 ): boolean => start < localStart && Math.max(after + 1, id) < localStart;
 
+/** Reads a range. If it begins in the archive, the read fails after `waitMs`. */
+export function readWithArchiveWait(
+  streams: StreamsFacade,
+  range: StreamRange,
+  waitMs: number,
+): ReturnType<StreamsFacade['read']> {
+  const view = streams.view();
+  const read = streams.read(range);
+  return view.kind === 'view' && beginsInArchive(view, range) ? archiveRead(read, waitMs) : read;
+}
+
 /** The same streams, except that each read from the archive fails after `waitMs`. */
 export function withArchiveWait(streams: StreamsFacade, waitMs: number): StreamsFacade {
   return {
     ...streams,
-    read: (range) => {
-      const [view, read] = [streams.view(), streams.read(range)];
-      return view.kind === 'view' && beginsInArchive(view, range) ? archiveRead(read, waitMs) : read;
-    },
+    read: (range) => readWithArchiveWait(streams, range, waitMs),
     scan: (after, maxBytes) => {
       const [view, read] = [streams.view(), streams.scan(after, maxBytes)];
       return view.kind === 'view' && after + 1 < view.localStartIndex ? archiveRead(read, waitMs) : read;

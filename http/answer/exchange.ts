@@ -36,16 +36,32 @@ export interface LiveExchange extends Exchange {
   readonly res: LiveAnswer;
 }
 
+/** One part of a joint write, as it has arrived. */
+export interface RawPart {
+  readonly key: string;
+  readonly body: Buffer;
+}
+
 /** The subset of Koa's context that the write routes and responses need. */
 export interface Exchange {
   readonly req: IncomingMessage;
   readonly res: Answer;
   /** The body, if all of it arrived together with the headers. */
   readonly whole?: Buffer | undefined;
+  /** Set if the call is a joint write (streams/parts.ts). */
+  readonly parts?: readonly RawPart[] | undefined;
   /** False if the response bypasses Koa. */
   respond?: boolean | undefined;
   /** What the log and the metrics should record, where that differs from the response. */
-  readonly state: { refusal?: HttpError; status?: number; tail?: boolean; asked?: string; result?: LogFields };
+  readonly state: {
+    refusal?: HttpError;
+    status?: number;
+    tail?: boolean;
+    asked?: string;
+    result?: LogFields;
+    /** For each part of a joint write, its error or undefined. */
+    partErrors?: readonly (HttpError | undefined)[];
+  };
   logId(): string | null;
 }
 
@@ -60,14 +76,22 @@ export class DirectExchange<Res extends Answer = Answer> implements Exchange {
   readonly req: IncomingMessage;
   readonly res: Res;
   readonly whole: Buffer | undefined;
+  readonly parts: readonly RawPart[] | undefined;
   respond = false;
   readonly state: Exchange['state'] = {};
   readonly #node: Pick<NodeFacade, 'logId'>;
 
-  constructor(req: IncomingMessage, res: Res, node: Pick<NodeFacade, 'logId'>, whole?: Buffer) {
+  constructor(
+    req: IncomingMessage,
+    res: Res,
+    node: Pick<NodeFacade, 'logId'>,
+    whole?: Buffer,
+    parts?: readonly RawPart[],
+  ) {
     this.req = req;
     this.res = res;
     this.whole = whole;
+    this.parts = parts;
     this.#node = node;
   }
 

@@ -26,10 +26,9 @@ export class FailureLog {
   }
 
   /** `nowMs` is monotonic. */
-  report(ctx: Exchange, status: number, tookMs: number, nowMs: number): void {
+  report(ctx: Exchange, status: number, tookMs: number, nowMs: number, refusal = ctx.state.refusal): void {
     const serverFailed = status >= 500;
     if (serverFailed && !this.#mayWarn(nowMs)) return;
-    const { refusal } = ctx.state;
     const method = ctx.req.method ?? '';
     const fields = {
       method,

@@ -133,14 +133,14 @@ export class AdmissionControl {
     for (const socket of this.#stopped) this.#goOn(socket);
   }
 
-  /** Counts a request until `leave` is called, without tracking its connection. Returns false if the node is full. */
-  enter(): boolean {
+  /** Counts requests until `leave` is called, without tracking their connection. Returns false if the node is full. */
+  enter(count = 1): boolean {
     if (this.#isFull) return false;
-    this.#all++;
+    this.#all += count;
     return true;
   }
-  leave(): void {
-    this.#all--;
+  leave(count = 1): void {
+    this.#all -= count;
     this.#callTurn();
   }
 

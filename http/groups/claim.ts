@@ -1,51 +1,16 @@
-/**
- * A claim: waits for ready streams, gets a lease on the next messages of each, and delivers them (R52). Each lease is a write of its
- * own, but they are submitted together, and so share a commit.
- *
- * It reaches the node and time only through `ClaimPorts`, so the HTTP route (claimRoute.ts) and the simulator run the same code.
- */
-import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
-import type { Clock } from '../../actors/ports.ts';
+/** A claim: gets a lease on the next messages of each ready stream (grants.ts), and delivers those messages (R52). */
+import { isError, type RequestError } from '../../actors/facade.ts';
 import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
-import { expectedBytesOf, type Outcome } from '../../actors/protocol/groups/delivery.ts';
-import type { Group } from '../../actors/protocol/groups/group.ts';
-import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
+import { claimBytes, type Outcome } from '../../actors/protocol/groups/delivery.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import { formatOfSharedLeases } from '../../actors/protocol/streams/limits.ts';
-import type { Operation } from '../../actors/protocol/streams/operations.ts';
-import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { bytesOf, type Step } from '../../actors/protocol/streams/steps.ts';
+import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
-import type { ClaimQueue } from './claimQueue.ts';
+import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
+import { Grants } from './grants.ts';
 import { GrantedLease } from './leases.ts';
-
-export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
-  readonly clock: Clock;
-  /** All claims at a node share it. */
-  readonly queue: ClaimQueue;
-  /** Finds the claim's group, if the worker may use it. */
-  findGroup(linearizable: boolean): Task<Group | HttpError>;
-  /** Returns what was logged for the first step. */
-  write(steps: readonly Step<StreamRequest>[]): Task<Operation | HttpError>;
-  /** A read from the archive fails after `archiveWaitMs`. */
-  read(range: StreamRange, archiveWaitMs: number): Task<readonly StreamChunk[] | RequestError>;
-  /** Runs a task beside the current one. */
-  spawn(task: Task<unknown>): void;
-  /** Whether the worker has disconnected. */
-  isWorkerGone(): boolean;
-}
-
-export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared'> {
-  /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
-  readonly timeoutMs: number;
-  /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
-  readonly leases?: number | undefined;
-}
 
 /** The leases and their messages as JSON, an error, or null if there is nothing to deliver. */
 export type ClaimAnswer = string | HttpError | null;
@@ -53,9 +18,8 @@ export type ClaimAnswer = string | HttpError | null;
 /** What came of one lease: its fields for the worker, or an error. Without either, the claim may try another stream. */
 type Attempt = string | HttpError | { readonly postponedBy: HttpError } | null;
 
-/** A claim asks for no more leases than probably fit into this, and gives back those that make it several times as large. */
-const answerBytes = 1024 * 1024;
-const maxAnswerBytes = 8 * answerBytes;
+/** A claim gives back the leases that make its answer several times as large as was expected. */
+const maxAnswerBytes = 8 * claimBytes;
 
 /** Any message that a client wrote fits, even in base64. Only a dead letter of dead letters can be larger. */
 const maxLetterBytes = (maxBatchBytes * 3) / 4;
@@ -85,11 +49,12 @@ export class Claim {
 
   *run(): Task<ClaimAnswer> {
     const ports = this.#ports;
-    const { clock, queue } = ports;
+    const { clock } = ports;
     const { timeoutMs, leases } = this.#options;
     const { signal } = this.#waiting;
     const timer = clock.setTimeout(this.stopWaiting, timeoutMs);
     const giveUpAt = clock.now() + timeoutMs + archiveWaitMs;
+    const grants = new Grants(ports, this.#options, signal);
     let outage = postponed;
     try {
       while (!ports.isWorkerGone()) {
@@ -98,11 +63,11 @@ export class Claim {
         const group = yield* ports.findGroup(isLastTry);
         if (group instanceof HttpError) return group;
         const { leaseMs } = group.row;
-        const granted = yield* queue.inTurn(group.row.id, leases ?? 1, signal, (count) => this.#ask(group, count));
+        const granted = yield* grants.next(group);
         if (granted instanceof HttpError) return granted;
         // While a stream waits for the archive, "nothing" would tell the worker that the group has caught up.
-        if (!granted?.length && isLastTry) return group.postponed > 0 ? outage : null;
-        if (!granted?.length) continue;
+        if (granted.length === 0 && isLastTry) return group.postponed > 0 ? outage : null;
+        if (granted.length === 0) continue;
         // The setting may have changed before or after the grant, and the shorter time is the safe one.
         const attempts = yield* this.#useAll({ ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) }, granted);
         const [first, ...more] = attempts.filter((attempt) => typeof attempt === 'string');
@@ -118,34 +83,6 @@ export class Claim {
     } finally {
       clock.clearTimeout(timer);
     }
-  }
-
-  /** Asks the leader for up to `count` leases. It is an error only if none was granted. */
-  *#ask(group: Group, count: number): Task<Position[] | HttpError> {
-    const ports = this.#ports;
-    const { worker, max } = this.#options;
-    // An older log format cannot store that a lease is shared, and the worker then gets an ordinary one.
-    const view = ports.view();
-    const isShared = this.#options.isShared === true && view.kind === 'view' && view.format >= formatOfSharedLeases;
-    const steps = [{ head: { kind: 'claim', group: group.row.id, worker, max, isShared }, messages: [] }] as const;
-    const writes = Array.from({ length: this.#fitting(group, count) }, () => ports.write(steps));
-    const logged = yield* all(writes, ports.spawn);
-    const granted = logged.flatMap((one) =>
-      !(one instanceof HttpError) && one.kind === 'position' ? one.position : [],
-    );
-    return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
-  }
-
-  /** How many of the next `count` ready streams fit into an answer, and at least one. Those that this node does not track may fit. */
-  #fitting({ ready, lags }: Group, count: number): number {
-    const view = this.#ports.view();
-    let [fitting, bytes] = [0, 0];
-    for (const id of ready) {
-      const row = view.kind === 'view' ? view.table.get(id) : undefined;
-      bytes += row ? expectedBytesOf(row, Math.min(this.#options.max, lags.get(id) ?? 1)) : 0;
-      if (bytes > answerBytes || ++fitting === count) return Math.max(1, fitting);
-    }
-    return count;
   }
 
   /** Renews the leases while the reads take their time, because a lease that runs out counts as a failure (R55). */
@@ -208,8 +145,9 @@ export class Claim {
       return new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`);
     const logged = yield* ports.write(skip);
     if (logged instanceof HttpError) return logged;
-    if (logged.kind !== 'refused' || logged.reason === 'leaseLost' || logged.reason === 'groupNotFound') return null;
-    return errorFor(logged, group.name);
+    const [head] = logged;
+    if (head?.kind !== 'refused' || head.reason === 'leaseLost' || head.reason === 'groupNotFound') return null;
+    return errorFor(head, group.name);
   }
 
   *#read(lease: GrantedLease): Task<Outcome | RequestError | null> {

@@ -1,15 +1,26 @@
 /**
- * The claims that wait at this node (R52). Every claim that reaches the leader becomes a log entry, so a node submits no more of
- * them than it sees ready streams. The others wait here, in the order of their arrival.
+ * The claims that wait at this node, in the order of their arrival (R52).
+ *
+ * Every claim that the leader decides becomes a log entry, so a node submits no more of them than it sees ready streams. When it sees
+ * none, the first claim of each group goes on to wait at the leader, which can grant it in the batch of the next message (R80).
  */
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 
+export interface Wish {
+  readonly leases: number;
+  readonly mayWaitAtLeader: boolean;
+}
+
+/** What a claim may do: ask for this many ready streams, or wait at the leader. With 0, it may do neither. */
+export type Turn = number | 'atLeader';
+
 interface Line {
-  /** Each claim with the number of leases that it wants. It is told how many it may ask for. */
-  readonly waiting: Map<(count: number) => void, number>;
+  readonly waiting: Map<(turn: Turn) => void, Wish>;
+  /** The number of leases that the claims in flight ask for, except the one that waits at the leader. */
   submitted: number;
+  hasClaimAtLeader: boolean;
   readonly unwatch: () => void;
 }
 
@@ -24,30 +35,30 @@ export class ClaimQueue {
   }
 
   /**
-   * Calls `submit` with the number of streams that are ready for it, from 1 to `wanted`.
-   * Returns null without calling it if the group is deleted or `until` aborts.
+   * Calls `submit` when it is the claim's turn. Returns null without calling it if the group is deleted or `until` aborts.
    * A claim whose signal has already aborted is still submitted if it need not wait.
    */
-  *inTurn<T>(group: GroupId, wanted: number, until: AbortSignal, submit: (count: number) => Task<T>): Task<T | null> {
+  *inTurn<T>(group: GroupId, wish: Wish, until: AbortSignal, submit: (turn: Turn) => Task<T>): Task<T | null> {
     const line = this.#lineOf(group);
-    const count = yield* wait<number>((resume) => {
+    const turn = yield* wait<Turn>((resume) => {
       const giveUp = (): void => tell(0);
-      const tell = (count: number): void => {
+      const tell = (turn: Turn): void => {
         if (!line.waiting.delete(tell)) return;
         until.removeEventListener('abort', giveUp);
-        resume(count);
+        resume(turn);
       };
-      line.waiting.set(tell, wanted);
+      line.waiting.set(tell, wish);
       until.addEventListener('abort', giveUp);
       this.#advance(group, line);
       if (until.aborted) giveUp();
     });
     try {
-      return count > 0 ? yield* submit(count) : null;
+      return turn === 0 ? null : yield* submit(turn);
     } finally {
-      line.submitted -= count;
+      if (turn === 'atLeader') line.hasClaimAtLeader = false;
+      else line.submitted -= turn;
       this.#advance(group, line);
-      if (line.waiting.size + line.submitted === 0 && this.#lines.get(group) === line) {
+      if (line.waiting.size + line.submitted === 0 && !line.hasClaimAtLeader && this.#lines.get(group) === line) {
         this.#lines.delete(group);
         line.unwatch();
       }
@@ -58,6 +69,7 @@ export class ClaimQueue {
     const line: Line = this.#lines.get(group) ?? {
       waiting: new Map(),
       submitted: 0,
+      hasClaimAtLeader: false,
       unwatch: this.#streams.watch('*', () => this.#advance(group, line)),
     };
     this.#lines.set(group, line);
@@ -65,13 +77,19 @@ export class ClaimQueue {
   }
 
   #advance(group: GroupId, line: Line): void {
+    if (line.waiting.size === 0) return;
     const view = this.#streams.view();
     const ready = view.kind === 'view' ? view.table.groups.get(group)?.readyCount : undefined;
-    for (const [tell, wanted] of line.waiting) {
-      const count = ready === undefined ? 0 : Math.min(wanted, ready - line.submitted);
-      if (ready !== undefined && count <= 0) return;
-      line.submitted += count;
-      tell(count);
+    for (const [tell, { leases, mayWaitAtLeader }] of line.waiting) {
+      if (ready === undefined) tell(0);
+      else if (ready > line.submitted) {
+        const count = Math.min(leases, ready - line.submitted);
+        line.submitted += count;
+        tell(count);
+      } else if (mayWaitAtLeader && !line.hasClaimAtLeader) {
+        line.hasClaimAtLeader = true;
+        tell('atLeader');
+      } else return;
     }
   }
 }

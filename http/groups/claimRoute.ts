@@ -2,10 +2,9 @@
 
 import type { Clock } from '../../actors/ports.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
-import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
-import { withArchiveWait } from '../answer/archiveWait.ts';
+import { readWithArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
@@ -15,7 +14,8 @@ import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { claimIn } from './bodies.ts';
 import { groupFor, sayFormat } from './calls.ts';
-import { Claim, type ClaimAnswer, type ClaimPorts } from './claim.ts';
+import { Claim, type ClaimAnswer } from './claim.ts';
+import type { ClaimPorts } from './claimPorts.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 
@@ -58,13 +58,13 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     view: () => node.streams.view(),
     findGroup: (linearizable) =>
       awaited(groupFor(edge, ctx, name, { ...step, lamportTime: call.lamportTime ?? 0, linearizable })),
-    *write(steps) {
-      const result = yield* awaited(write(edge, steps, step));
+    *write(steps, waiting) {
+      const result = yield* awaited(write(edge, steps, { ...step, ...waiting }));
       if (result instanceof HttpError) return result;
       token = Math.max(token ?? 0, result.token);
-      return result.head as Operation; // Only a write with a key can lack it.
+      return result.steps?.map(({ head }) => head) ?? []; // Only a write with a key can lack its steps.
     },
-    read: (range, waitMs) => awaited(withArchiveWait(node.streams, waitMs).read(range)),
+    read: (range, waitMs) => awaited(readWithArchiveWait(node.streams, range, waitMs)),
     spawn: (task) => void run(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
   };

@@ -19,6 +19,12 @@ import { envelopeFieldsOf } from '../streams/values.ts';
 import { letterOf, originalOf } from './letters.ts';
 import { receiptText } from './receipts.ts';
 
+/** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
+export function giveBackOf({ group, stream, lease, offset, count }: Position): Step<StreamRequest>[] {
+  const receipt = { stream, lease: lease?.number ?? 0, offset, count };
+  return [{ head: { kind: 'ack', group, receipt, keepsPlace: lease?.sharing === 'shared' }, messages: [] }];
+}
+
 export class GrantedLease {
   readonly #group: GroupRow;
   readonly #stream: StreamRow;
@@ -71,13 +77,18 @@ export class GrantedLease {
       (mustRunAlone(group, position) ? ',"alone":true' : '') +
       (position.letter ? ',"replayed":true' : '');
     const terms = `"lease_ms":${group.leaseMs}${marks}`;
-    return `"lease":${this.#number},${receipt(position)},"failures":${position.failures},${terms},"messages":[${list}]`;
+    // Joining makes one flat string. A template would keep dozens of pieces alive until the answer is sent.
+    return [
+      `"lease":${this.#number}`,
+      receipt(position),
+      `"failures":${position.failures}`,
+      terms,
+      `"messages":[${list}]`,
+    ].join();
   }
 
-  /** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
   giveBack(): Step<StreamRequest>[] {
-    const receipt = this.#receiptAt(this.#position);
-    return [{ head: { kind: 'ack', group: this.#group.id, receipt, keepsPlace: this.#isShared }, messages: [] }];
+    return giveBackOf(this.#position);
   }
 
   /** The write that ends the lease without moving the position, and sends the stream to the back of the queue. */

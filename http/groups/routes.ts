@@ -8,7 +8,8 @@ import type { Edge } from '../edge.ts';
 import { postClaim } from './claimRoute.ts';
 import { listLetters, postLetters } from './letterRoutes.ts';
 import { getGroup, listGroups } from './listing.ts';
-import { deleteGroup, postControl, postReceipt, putGroup } from './writes.ts';
+import { postReceipt } from './receiptRoutes.ts';
+import { deleteGroup, postControl, putGroup } from './writes.ts';
 
 type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
 

@@ -47,14 +47,19 @@ export function appendsOf(list: readonly string[], { otherOperations = 0 } = {})
   );
 }
 
+function hasOnly(members: ReadonlyMap<string, string>, names: readonly string[]): boolean {
+  for (const name of members.keys()) if (!names.includes(name)) return false;
+  return true;
+}
+
 /** Returns the append, or what is wrong with it. */
 function appendIn(element: string): Step<AppendRequest> | string {
   const members = membersOf(element);
-  if (!members || [...members.keys()].some((name) => !fields.includes(name)))
+  if (!members || !hasOnly(members, fields))
     return `it must be an object with no other fields than ${fields.join(', ')}`;
   const name = parsed(members.get('stream'));
   const text = parsed(members.get('expected'));
-  const keep = parsed(members.get('keep') ?? 'false');
+  const keep = members.has('keep') ? parsed(members.get('keep')) : false;
   if (typeof name !== 'string') return '"stream" must be the name of a stream';
   const error = nameError(name);
   if (error) return error;
@@ -62,7 +67,7 @@ function appendIn(element: string): Step<AppendRequest> | string {
     text === undefined ? null : text === '-1' ? noMessage : typeof text === 'string' ? parseOffset(text) : undefined;
   if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
-  const ttlSeconds = parsed(members.get('ttl_seconds') ?? 'null');
+  const ttlSeconds = parsed(members.get('ttl_seconds')) ?? null;
   if (!isTtl(ttlSeconds)) return ttlRule;
   const timers = members.has('timers') ? timersIn(members.get('timers') as string) : noTimers;
   if (typeof timers === 'string') return timers;

@@ -41,16 +41,24 @@ export function membersOf(json: string): ReadonlyMap<string, string> | undefined
   return members.size * 2 === parts.length ? members : undefined;
 }
 
+const quote = 0x22;
+const comma = 0x2c;
+const colon = 0x3a;
+const openBracket = 0x5b;
+const closeBracket = 0x5d;
+const openBrace = 0x7b;
+const closeBrace = 0x7d;
+
 /** Splits an array or object at its own commas and colons. */
 function partsOf(json: string): string[] {
   const parts: string[] = [];
   let begin = 1;
   for (let at = 1, depth = 0; at < json.length - 1; at++) {
-    const character = json[at];
-    if (character === '"') at = endOfString(json, at);
-    else if (character === '[' || character === '{') depth++;
-    else if (character === ']' || character === '}') depth--;
-    else if (depth === 0 && (character === ',' || character === ':')) {
+    const code = json.charCodeAt(at);
+    if (code === quote) at = endOfString(json, at);
+    else if (code === openBracket || code === openBrace) depth++;
+    else if (code === closeBracket || code === closeBrace) depth--;
+    else if (depth === 0 && (code === comma || code === colon)) {
       parts.push(json.slice(begin, at).trim());
       begin = at + 1;
     }

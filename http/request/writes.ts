@@ -38,6 +38,7 @@ export function writeHeadOf(
   node: NodeFacade,
   req: IncomingMessage,
   { parameters = ['timeout'], timeouts = streamTimeouts, isKeyed = false }: WriteRules,
+  partsHaveKeys = false,
 ): WriteHead | HttpError {
   const busy = node.writeRefusal();
   if (busy) return refusalOf(busy);
@@ -49,7 +50,7 @@ export function writeHeadOf(
   if (lamportTime instanceof HttpError) return lamportTime;
   const key = isKeyed ? keyOf(req) : undefined;
   if (key instanceof HttpError) return key;
-  const keySince = isKeyed ? keySinceOf(req, key) : undefined;
+  const keySince = isKeyed ? keySinceOf(req, partsHaveKeys || key !== undefined) : undefined;
   if (keySince instanceof HttpError) return keySince;
   return { query, timeoutMs, lamportTime, key, keySince };
 }
@@ -60,7 +61,7 @@ export async function callOf(
   ctx: Exchange,
   rules: WriteRules = {},
 ): Promise<Call | undefined> {
-  const head = writeHeadOf(node, ctx.req, rules);
+  const head = writeHeadOf(node, ctx.req, rules, ctx.parts !== undefined);
   if (head instanceof HttpError) return void refuse(ctx, head);
   const { query, timeoutMs, lamportTime, key, keySince } = head;
   const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
@@ -80,10 +81,10 @@ function keyOf(req: IncomingMessage): string | undefined | HttpError {
   return isTwice ? new HttpError('HEADER_INVALID', 'Idempotency-Key was sent twice') : checkKey(header);
 }
 
-function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamport | undefined | HttpError {
+function keySinceOf({ headers }: IncomingMessage, hasKey: boolean): Lamport | undefined | HttpError {
   const text = headers['key-since'];
   if (text === undefined) return undefined;
-  if (key === undefined) return new HttpError('HEADER_INVALID', 'Key-Since requires an Idempotency-Key');
+  if (!hasKey) return new HttpError('HEADER_INVALID', 'Key-Since requires an Idempotency-Key');
   const value = typeof text === 'string' ? parseInteger(text) : undefined;
   return (
     value ?? new HttpError('HEADER_INVALID', 'Key-Since must be an integer: the Lamport-Time of an earlier response')

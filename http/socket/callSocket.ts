@@ -24,7 +24,7 @@ import { answerRecord, badFrame, type CallRecord, maxFrameBytes, recordsIn, sepa
 import { type AnswerSink, SocketAnswer } from './socketAnswer.ts';
 
 /** Runs a call. Never rejects. */
-export type ServeCall = (req: IncomingMessage, res: LiveAnswer, body: Buffer) => Promise<void>;
+export type ServeCall = (req: IncomingMessage, res: LiveAnswer, call: CallRecord) => Promise<void>;
 interface Needs {
   readonly limits: HttpLimits;
   readonly turns: Turns;
@@ -39,6 +39,8 @@ function isRead({ method, path }: CallRecord): boolean {
   const query = parseQuery(path);
   return query instanceof HttpError || query.get('live') !== 'long-poll';
 }
+/** Each part of a joint write counts as a call. */
+const weightOf = ({ parts }: CallRecord): number => parts?.length ?? 1;
 const recheckMs = 4;
 
 export class CallSocket implements AnswerSink {
@@ -53,6 +55,7 @@ export class CallSocket implements AnswerSink {
   #waiting = new Map<number, CallRecord>();
   readonly #running = new SortedNumberMap<{ readonly req: ClientRequest; readonly res: SocketAnswer }>();
   #reads = 0;
+  #weight = 0;
   #records: string[] = [];
   #answers: SocketAnswer[] = [];
   #isEnding = false;
@@ -118,7 +121,7 @@ export class CallSocket implements AnswerSink {
     const { limits, admission } = this.#edge;
     for (const call of this.#waiting.values()) {
       const isFull = this.#webSocket.bufferedAmount > limits.maxSocketUnsentBytes;
-      if (isFull || (isRead(call) && this.#reads >= maxRunningReads) || !admission.enter()) break;
+      if (isFull || (isRead(call) && this.#reads >= maxRunningReads) || !admission.enter(weightOf(call))) break;
       this.#waiting.delete(call.id);
       this.#start(call);
     }
@@ -131,7 +134,7 @@ export class CallSocket implements AnswerSink {
   };
 
   #start(call: CallRecord): void {
-    const { id, method, path, headers, body } = call;
+    const { id, method, path, headers } = call;
     const { socket, headers: opened } = this.#handshake;
     const req = new ClientRequest(socket);
     req.method = method;
@@ -140,17 +143,21 @@ export class CallSocket implements AnswerSink {
     req.complete = true;
     const res = new SocketAnswer(id, this);
     const reads = Number(isRead(call));
-    const isOneTooMany = this.#running.size >= this.#edge.limits.maxSocketCalls;
+    const weight = weightOf(call);
+    const { maxSocketCalls } = this.#edge.limits;
+    const isOneTooMany = this.#weight >= maxSocketCalls;
+    this.#weight += weight;
     this.#reads += reads;
     this.#running.set(id, { req, res });
     const finished = (): void => {
+      this.#weight -= weight;
       this.#reads -= reads;
       this.#running.delete(id);
-      this.#edge.admission.leave();
+      this.#edge.admission.leave(weight);
       if (this.#isEnding) this.#sendSoon();
     };
-    if (!isOneTooMany) return void this.#serve(req, res, body).then(finished);
-    const refusal = new HttpError('OVERLOADED', `a socket has at most ${this.#running.size - 1} calls in flight`);
+    if (!isOneTooMany) return void this.#serve(req, res, call).then(finished);
+    const refusal = new HttpError('OVERLOADED', `a socket has at most ${maxSocketCalls} calls in flight`);
     res.writeHead(refusal.status, []).end(refusal.toJson(true));
     finished();
   }

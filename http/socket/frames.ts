@@ -2,9 +2,12 @@
  * The frames of `/v1/socket` (docs/socket.md). Pure.
  *
  * A frame holds one or more records, separated by U+001E, which cannot occur in JSON. A record is a head in JSON, a line feed, and a
- * body. Bodies are not parsed here, so they reach their route as the client wrote them.
+ * body. Bodies are not parsed here, so they reach their route as the client wrote them. The head of a joint write has `keys`,
+ * and its body has one line for each.
  */
+
 import { HttpError } from '../answer/errors.ts';
+import type { RawPart } from '../answer/exchange.ts';
 import { nameIn } from '../request/query.ts';
 
 export interface CallRecord {
@@ -13,6 +16,7 @@ export interface CallRecord {
   readonly path: string;
   readonly headers: Record<string, string>;
   readonly body: Buffer;
+  readonly parts?: readonly RawPart[];
 }
 export interface CancelRecord {
   readonly cancel: number;
@@ -20,6 +24,9 @@ export interface CancelRecord {
 
 /** Larger calls belong on HTTP, where they hold up no others, and where the token is checked before the body is read. */
 export const maxFrameBytes = 128 * 1024;
+
+/** Each step of a joint write blocks the event loop for all its parts. */
+export const maxParts = 256;
 
 export const separator = '\x1e';
 const [separatorByte, lineFeed] = [0x1e, 0x0a];
@@ -49,7 +56,7 @@ export const badFrame = (why: string): HttpError =>
 function recordIn(bytes: Buffer): CallRecord | CancelRecord | string {
   const found = bytes.indexOf(lineFeed);
   const headEnd = found < 0 ? bytes.length : found;
-  const { id, method, path, headers = {}, cancel, ...others } = objectIn(bytes.toString('utf8', 0, headEnd));
+  const { id, method, path, headers = {}, keys, cancel, ...others } = objectIn(bytes.toString('utf8', 0, headEnd));
   for (const name in others) return `has the unknown field ${nameIn(name)}`;
   if (isId(cancel) && id === undefined) return { cancel };
   if (!isId(id) || typeof method !== 'string' || typeof path !== 'string' || cancel !== undefined)
@@ -63,7 +70,29 @@ function recordIn(bytes: Buffer): CallRecord | CancelRecord | string {
       return `has the header ${nameIn(name)}; only these are accepted, once and as strings: ${headerNames.join(', ')}`;
     lowered[known] = value;
   }
-  return { id, method, path, headers: lowered, body: bytes.subarray(headEnd + 1) };
+  const body = bytes.subarray(headEnd + 1);
+  if (keys === undefined) return { id, method, path, headers: lowered, body };
+  if ('idempotency-key' in lowered) return 'has both "keys" and an Idempotency-Key';
+  const parts = partsIn(keys, body);
+  return typeof parts === 'string' ? parts : { id, method, path, headers: lowered, body, parts };
+}
+
+function partsIn(keys: unknown, body: Buffer): RawPart[] | string {
+  const isList = Array.isArray(keys) && keys.length > 0 && keys.length <= maxParts;
+  if (!isList || !keys.every((key) => typeof key === 'string'))
+    return `must have 1 to ${maxParts} strings as its "keys"`;
+  const parts: RawPart[] = [];
+  let at = 0;
+  for (const key of keys) {
+    if (at >= body.length) break;
+    const found = body.indexOf(lineFeed, at);
+    const end = found < 0 ? body.length : found;
+    parts.push({ key, body: body.subarray(at, end) });
+    at = end + 1;
+  }
+  return parts.length === keys.length && at >= body.length
+    ? parts
+    : 'must have one line in its body for each of its "keys"';
 }
 
 const isId = (value: unknown): value is number => Number.isSafeInteger(value);

@@ -16,6 +16,7 @@ import { named, streamRoute } from '../streams/routes.ts';
 import { postAppend } from '../streams/transactions.ts';
 import { deleteStream } from '../streams/writes.ts';
 import { CallSocket, type ServeCall } from './callSocket.ts';
+import { maxParts } from './frames.ts';
 
 /** Resolves when the socket has closed. The handshake needs no token, because each call carries its own. */
 export async function openSocket(edge: Edge, ctx: Context, serve: ServeCall): Promise<void> {
@@ -64,9 +65,15 @@ const handlers: readonly (readonly [method: string, pattern: string, handle: Han
   ]),
 ];
 
+/** The routes whose calls can have several parts. */
+const jointRoutes = /^\/v1\/(?:append|groups\/:name\/(?:ack|fail|renew))$/;
+
 const routes = handlers.map(([method, pattern, handler]) => {
   const optionErrorOf = optionCheck(method, pattern);
+  const takesParts = jointRoutes.test(pattern);
   const handle: Handler = (edge, ctx, path) => {
+    if (takesParts) ctx.res.setHeader('Max-Parts', String(maxParts));
+    else if (ctx.parts) return refuse(ctx, invalid('only an append, ack, fail or renew can have "keys"'));
     const error = optionErrorOf(ctx.req);
     return error ? refuse(ctx, error) : handler(edge, ctx, path);
   };

@@ -9,6 +9,7 @@ const sentHeaders: ReadonlyMap<string, string> = new Map(
     'Lamport-Time',
     'Log-Format',
     'Log-Id',
+    'Max-Parts',
     'Stream-Id',
     'Stream-Next-Offset',
     'Stream-Up-To-Date',

@@ -1,5 +1,11 @@
 /** Sends a write to streams or groups to the leader. */
-import { isError } from '../../actors/facade.ts';
+import {
+  type Appended,
+  isError,
+  type NodeFacade,
+  type RequestError,
+  type StreamWriteOptions,
+} from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
@@ -25,22 +31,33 @@ export interface Result {
   readonly token: Lamport;
 }
 
+/** Returns undefined at once if the cluster is known to have streams. Otherwise it finds out, and resolves to an error if not. */
+export function formatError(node: NodeFacade, { timeoutMs }: WriteOptions): Promise<HttpError | undefined> | undefined {
+  const now = node.streams.view();
+  if (now.kind === 'view' && now.format >= formatOfStreams) return undefined;
+  return viewAt(node, { timeoutMs }).then((view) => (view instanceof HttpError ? view : undefined));
+}
+
+export function resultOf(outcome: Appended | RequestError, { lamportTime }: WriteOptions): Result | HttpError {
+  if (isError(outcome)) return refusalOf(outcome);
+  const { steps, firstLamport: at } = outcome;
+  // A refusal takes one Lamport time, whatever was asked, and a claim takes one for each lease.
+  const count = steps?.reduce((sum, { messages }) => sum + 1 + messages.length, 0) ?? outcome.count;
+  return { head: steps?.[0]?.head, steps, at, token: nextToken(lamportTime, at + count - 1) };
+}
+
 /** Resolves to an error if the write fails without a logged result. */
 export async function write(
   { node, turns }: WriteNeeds,
   steps: readonly Step<StreamRequest>[],
-  options: WriteOptions,
+  options: WriteOptions & Pick<StreamWriteOptions, 'until'>,
 ): Promise<Result | HttpError> {
-  const now = node.streams.view();
-  const view =
-    now.kind === 'view' && now.format >= formatOfStreams ? now : await viewAt(node, { timeoutMs: options.timeoutMs });
-  if (view instanceof HttpError) return view;
+  const checking = formatError(node, options);
+  const error = checking && (await checking);
+  if (error) return error;
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
-  if (isError(outcome)) return refusalOf(outcome);
-  const head = outcome.steps?.[0]?.head;
-  const last = outcome.firstLamport + (head?.kind === 'refused' ? 0 : outcome.count - 1);
-  return { head, steps: outcome.steps, at: outcome.firstLamport, token: nextToken(options.lamportTime, last) };
+  return resultOf(outcome, options);
 }
 
 /** If the write fails without a logged result, this answers the client and resolves to undefined. */

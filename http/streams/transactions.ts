@@ -1,31 +1,36 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
+import type { StreamsView } from '../../actors/facade.ts';
 import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
-import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { type Appends, appendsIn } from '../request/appends.ts';
 import { offsetText } from '../request/offsets.ts';
 import { callOf } from '../request/writes.ts';
 import { type FailureReason, failureOf } from './answers.ts';
-import { type Result, submit, type WriteNeeds } from './calls.ts';
+import type { Result, WriteNeeds } from './calls.ts';
 import { tableAfter } from './conditions.ts';
+import { answerParts, type Each, mapParts, partsIn, writeParts } from './parts.ts';
+
+type Table = StreamsView['table'] | undefined;
 
 export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
-  const steps = appendsIn(call.body);
-  if (steps instanceof HttpError) return refuse(ctx, steps);
-  const denial = denialToAppend(edge, ctx, steps);
-  if (denial) return refuse(ctx, denial);
-  const result = await submit(edge, ctx, steps, call);
-  if (!result) return;
-  const { head } = result;
-  if (head?.kind === 'refused') return refuse(ctx, failureOf(head.reason as FailureReason, head.name, head.stream));
-  sendJson(ctx, 200, await outcomeOf(edge, steps, result));
+  const parts = partsIn(edge, ctx, call, (body, key) => {
+    const steps = appendsIn(body);
+    return steps instanceof HttpError ? steps : (denialToAppend(edge, ctx, steps) ?? { steps, key });
+  });
+  const written = mapParts(await writeParts(edge, ctx, parts, call), (result, i) => {
+    const { head } = result;
+    if (head?.kind === 'refused') return failureOf(head.reason as FailureReason, head.name, head.stream);
+    return { appends: (parts[i] as { readonly steps: Appends }).steps, result };
+  });
+  answerParts(ctx, await outcomesOf(edge, written), ctx.parts !== undefined || call.key !== undefined);
 }
 
 export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
+  if (!access.isNeeded) return undefined;
   return steps.map(({ head }) => access.refusalOf(req, [`write=${head.name}`])).find((refusal) => refusal);
 }
 
@@ -37,11 +42,8 @@ const maxWarned = 100_000;
  * The streams for which `keep` had no effect, because they already existed without it.
  * That happens only before log format 6, which has no way to change a stream's settings.
  */
-async function notKept({ node, log }: WriteNeeds, steps: Appends, result: Result): Promise<string[] | undefined> {
-  const view = node.streams.view();
-  if (view.kind === 'view' && view.format >= formatOfTimers) return undefined;
-  const asked = steps.filter(({ head }) => head.ifMissing?.keep);
-  const table = asked.length > 0 ? await tableAfter(node, result) : undefined;
+function notKept({ node, log }: WriteNeeds, appends: Appends, table: Table): string[] | undefined {
+  const asked = appends.filter(({ head }) => head.ifMissing?.keep);
   const rows = asked.flatMap(({ head }) => table?.named(head.name) ?? []).filter(({ settings }) => !settings.keep);
   for (const { id } of rows) {
     const warned = warnedBy.get(node) ?? new Set();
@@ -55,17 +57,40 @@ async function notKept({ node, log }: WriteNeeds, steps: Appends, result: Result
   return rows.length > 0 ? rows.map(({ name }) => name) : undefined;
 }
 
-/** The answer to a write whose last steps are these appends. `others` counts the operations before them. */
-export async function outcomeOf(edge: WriteNeeds, appends: Appends, result: Result, others = 0): Promise<object> {
-  const needsTable = !result.steps && appends.some(({ messages }) => messages.length === 0);
-  const table = needsTable ? await tableAfter(edge.node, result) : undefined;
+/** A part that has been written. Its last steps are these appends. */
+export interface Written {
+  readonly appends: Appends;
+  readonly result: Result;
+}
+
+/** The answers to the parts, as JSON. `others` counts the operations before the appends of each. */
+export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>, others = 0): Promise<Each<string>> {
+  const view = edge.node.streams.view();
+  const mayIgnoreKeep = view.kind !== 'view' || view.format < formatOfTimers;
+  let table: Table;
+  for (const part of parts) {
+    if (part instanceof HttpError) continue;
+    const { appends, result } = part;
+    const needsTail = !result.steps && appends.some(({ messages }) => messages.length === 0);
+    const needsSettings = mayIgnoreKeep && appends.some(({ head }) => head.ifMissing?.keep);
+    if (needsTail || needsSettings) table = await tableAfter(edge.node, result);
+  }
+  return mapParts(parts, (part) => {
+    const offsets = offsetsOf(part, others, table);
+    const unkept = mayIgnoreKeep ? notKept(edge, part.appends, table) : undefined;
+    return unkept
+      ? JSON.stringify({ offsets, not_kept: unkept })
+      : `{"offsets":[${offsets.map((offset) => `"${offset}"`)}]}`;
+  });
+}
+
+function offsetsOf({ appends, result }: Written, others: number, table: Table): string[] {
   let end = result.at + others - 1;
-  const offsets = appends.map(({ head: { name }, messages }, i) => {
+  return appends.map(({ head: { name }, messages }, i) => {
     end += 1 + messages.length;
     if (messages.length > 0) return offsetText(end);
     // An append that only changes timers leaves the tail. If a repeat finds that it has moved since, it gets its own place in the log.
     const logged = result.steps?.[others + i]?.head;
     return offsetText(Math.min(end, logged?.kind === 'append' ? logged.previous : (table?.named(name)?.tail ?? end)));
   });
-  return { offsets, not_kept: await notKept(edge, appends, result) };
 }

@@ -160,6 +160,7 @@ const draws: Draws = {
       few,
     ),
   }),
+  withdraw: record({ n: whole }),
   forwardNo: record({ ns: fc.array(whole, few), certain: bool, reason: fc.constantFrom(...refusals) }).map((no) =>
     no.reason === 'overloaded' && !no.certain ? { ...no, certain: true, reason: 'keysFull' as const } : no,
   ),

@@ -330,7 +330,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     readTail: (fields, tail) => {
       // Copy field by field. This runs for every batch, and an object rest pattern would cost more than all of the decoding.
       const { epoch, previous, commit, readRound, quiet, begins, crc } = fields as typeof fields & { crc?: number };
-      const batch = fields.batch && decodeBatch(tail);
+      const batch = fields.batch && decodeBatch(tail, true, true);
       if (batch === 'malformed' || crc !== (batch?.crc ?? 0) || (!batch && tail.length > 0)) return 'malformed';
       const whole = { epoch, previous, commit, readRound, quiet, batch };
       return begins ? { ...whole, begins } : whole;
@@ -468,6 +468,13 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       for (const { id, address } of f.voters) out.u16(id).text(address);
     },
     read: (from) => ({ revision: from.integer(), voters: readList(from, 2 * maxVoters, () => readPlace(from)) }),
+  },
+  withdraw: {
+    code: 28,
+    write: (out, f) => {
+      out.varint(f.n);
+    },
+    read: (from) => ({ n: from.varint() }),
   },
   // Codes from 40 up are for monitoring and play no part in replication.
   watch: {

@@ -243,7 +243,7 @@ export interface ForwardOk {
   readonly kind: 'forwardOk';
   readonly results: readonly ForwardResult[];
 }
-export const refusals = ['notLeader', 'overloaded', 'keyReused', 'keyExpired', 'diskFull'] as const;
+export const refusals = ['notLeader', 'overloaded', 'keyReused', 'keyExpired', 'diskFull', 'withdrawn'] as const;
 /** `keysFull` is always certain. The first release does not know this reason and reads it as 'overloaded'. */
 export type Refusal = (typeof refusals)[number] | 'keysFull';
 export interface ForwardNo {
@@ -252,6 +252,11 @@ export interface ForwardNo {
   /** True if the writes were never added to the in-memory log or sent in an APPEND. */
   readonly certain: boolean;
   readonly reason: Refusal;
+}
+/** Takes back the waiting claim that was forwarded as `n`. If the leader still holds it, it refuses it. Used from log format 7 on. */
+export interface Withdraw {
+  readonly kind: 'withdraw';
+  readonly n: number;
 }
 export interface Handover {
   readonly kind: 'handover';
@@ -363,6 +368,7 @@ export type Frame =
   | Forward
   | ForwardOk
   | ForwardNo
+  | Withdraw
   | Handover
   | ReadIndex
   | ReadIndexOk

@@ -11,7 +11,8 @@
 
 import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
 import type { NodeId } from '../epoch.ts';
-import { requestCodec } from '../streams/requests.ts';
+import { requestCodec, type StreamRequest } from '../streams/requests.ts';
+import type { Step } from '../streams/steps.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 
 export const maxMessagesInWrite = 10_000;
@@ -96,16 +97,11 @@ export function readWrite(reader: ByteReader): Write {
   const count = readCount(reader, run);
   const contents: Buffer[] = [];
   for (let i = 0; i < count && reader.ok; i++) contents.push(reader.bytes());
-  return {
-    tag,
-    stream,
-    seen,
-    physicalSeconds,
-    contents,
-    ...(key && { key }),
-    ...(run && { run }),
-    ...(producer && { producer }),
-  };
+  const write: { -readonly [Field in keyof Write]: Write[Field] } = { tag, stream, seen, physicalSeconds, contents };
+  if (key) write.key = key;
+  if (run) write.run = run;
+  if (producer) write.producer = producer;
+  return write;
 }
 
 function readCount(reader: ByteReader, run: KeyRun | undefined): number {
@@ -151,12 +147,19 @@ export function checkWrite(bytes: Buffer): EncodedWrite | 'malformed' {
   const { tag, count, keyAt, run } = skimWrite(reader);
   if (!reader.done) return 'malformed';
   if ((bytes[0] as number) & hasStream) {
-    const { stream, contents, key } = readWrite(new ByteReader(bytes));
-    const isValid = (): boolean => !run && requestCodec.decode(contents) !== 'malformed';
-    if (stream === streamsMark) return isValid() ? { bytes, tag, count, key, isStreams: true } : 'malformed';
+    const write = readWrite(new ByteReader(bytes));
+    if (write.stream === streamsMark) return run ? 'malformed' : streamWriteOf(write, bytes);
   }
   if (run) return { bytes, tag, count, run };
   return keyAt === 0 ? { bytes, tag, count } : { bytes, tag, count, key: readKey(new ByteReader(bytes, keyAt)) };
+}
+
+/** Decodes the requests of a write to named streams. `bytes` is the encoding of the whole write. */
+export function streamWriteOf(write: Write, bytes: Buffer): EncodedWrite | 'malformed' {
+  const { tag, key, contents } = write;
+  const requests = requestCodec.decode(contents);
+  if (requests === 'malformed') return requests;
+  return { bytes, tag, count: contents.length, key, isStreams: true, decoded: { write, requests } };
 }
 
 const readKey = (reader: ByteReader): WriteKey => ({
@@ -173,6 +176,8 @@ export interface EncodedWrite {
   readonly run?: KeyRun | undefined;
   /** The contents are requests to named streams, which the leader must decide. */
   readonly isStreams?: true;
+  /** Such a write is decoded once, when it enters the node. */
+  readonly decoded?: { readonly write: Write; readonly requests: readonly Step<StreamRequest>[] };
 }
 
 /** Expands a run into the single-message writes that it stands for. */

@@ -3,9 +3,11 @@
  * each lease again at full length (R58). A back-off ends at its stored time, but never lasts longer than its length under one leader,
  * whose clock may be far behind that of the previous one (R72).
  */
+
 import { Heap } from '../heap.ts';
+import type { StreamId } from '../streams/rows.ts';
 import { backoffMsOf } from './leases.ts';
-import type { GroupSettings, Position } from './rows.ts';
+import type { GroupId, GroupSettings, Position } from './rows.ts';
 import type { GroupTable } from './table.ts';
 
 /** How long a postponed stream rests, so that the group's other streams get their turns. */
@@ -14,14 +16,13 @@ const postponeMs = 5000;
 interface Deadline extends Pick<Position, 'group' | 'stream'> {
   readonly at: number;
 }
-const keyOf = ({ group, stream }: Pick<Position, 'group' | 'stream'>): string => `${group} ${stream}`;
 
 export class Deadlines {
   readonly #wallNow: () => number;
-  readonly #current = new Map<string, Deadline>();
+  readonly #current = new Map<GroupId, Map<StreamId, Deadline>>();
   readonly #heap = new Heap<Deadline>(
     (a, b) => a.at < b.at,
-    (deadline) => this.#current.get(keyOf(deadline)) === deadline,
+    (deadline) => this.#current.get(deadline.group)?.get(deadline.stream) === deadline,
   );
 
   constructor(wallNow: () => number) {
@@ -35,10 +36,16 @@ export class Deadlines {
   /** Call this for every `position` operation. */
   replace(settings: GroupSettings, position: Position, now: number): void {
     const { group, stream, lease, isBackingOff } = position;
-    if (!lease && !isBackingOff) return void this.#current.delete(keyOf(position));
+    if (!lease && !isBackingOff) return this.#forget(position);
     const deadline = { group, stream, at: now + (lease ? settings.leaseMs : this.#restMsOf(settings, position)) };
-    this.#current.set(keyOf(position), deadline);
+    this.#current.set(group, (this.#current.get(group) ?? new Map()).set(stream, deadline));
     this.#heap.add(deadline);
+  }
+
+  #forget({ group, stream }: Pick<Position, 'group' | 'stream'>): void {
+    const deadlines = this.#current.get(group);
+    deadlines?.delete(stream);
+    if (deadlines?.size === 0) this.#current.delete(group);
   }
 
   #restMsOf(settings: GroupSettings, { isBackingOff, backoff, failures }: Position): number {
@@ -55,7 +62,7 @@ export class Deadlines {
     const due: Position[] = [];
     while (this.nextAt <= now && due.length < max) {
       const deadline = this.#heap.takeFirst() as Deadline;
-      this.#current.delete(keyOf(deadline));
+      this.#forget(deadline);
       const position = groups.get(deadline.group)?.held.get(deadline.stream); // Either may have been deleted.
       if (position) due.push(position);
     }

@@ -30,6 +30,8 @@ export interface StreamNow {
 }
 
 const maxLeaseBytes = 1024 * 1024;
+/** A claim gets no more leases than probably fit into this size, but at least one. */
+export const claimBytes = 1024 * 1024;
 /** An estimate of what a message takes besides its value, on the disk and in an answer. */
 const overheadBytes = 160;
 

@@ -71,7 +71,7 @@ export function settle(table: StreamTable, group: Group, request: ReceiptRequest
         return namesMessage
           ? 'receiptInvalid'
           : placed({ ...position, lease: null, place: position.place || lease.number });
-      if (!letter || !namesMessage) return placed({ ...(letter ? position : movedTo(position, receipt)), ...noLease });
+      if (!letter || !namesMessage) return placed(released(letter ? position : movedTo(position, receipt)));
       return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };
     case 'fail': {
       if (!namesMessage && request.isPermanent && lease.size > 1) return 'receiptInvalid';
@@ -102,7 +102,9 @@ const follows = (first: Point, second: Point): boolean =>
   second.count >= first.count && second.offset - first.offset >= second.count - first.count;
 
 const movedTo = (position: Position, { offset, count }: Point): Position =>
-  count === position.count ? position : { ...position, offset, count, ...noFailures };
+  count === position.count ? position : Object.assign({ ...position }, noFailures, { offset, count });
+/** Every job passes here and through `movedTo`. An object with a second spread would take many times as long to build. */
+const released = (position: Position): Position => Object.assign({ ...position }, noLease);
 
 // -------------------------------------------------------------------------------------------------------- failures
 

@@ -17,6 +17,7 @@ import type { HeadCodecs } from '../streams/steps.ts';
 import {
   type GroupId,
   type GroupSettings,
+  groupLimits,
   type Point,
   type Receipt,
   readPoint,
@@ -41,6 +42,10 @@ export interface ClaimRequest {
   readonly max: number;
   /** The worker may hold the lease beside others, or may not begin it at once (R70). */
   readonly isShared?: boolean;
+  /** The most leases to grant, each on a stream of its own. Default: 1. */
+  readonly leases?: number;
+  /** While no stream is ready, the leader holds the claim instead of refusing it (R80). */
+  readonly waits?: boolean;
 }
 
 export interface Failure {
@@ -94,7 +99,7 @@ export function formatForGroup(request: GroupRequest): number {
 
 function needsFormat7(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return request.settings.tries === 1;
-  if (request.kind === 'claim') return request.isShared === true;
+  if (request.kind === 'claim') return claimTermsOf(request) > 0;
   if (request.kind === 'ack') return request.keepsPlace === true;
   return request.kind === 'renew' && request.isAlone === true;
 }
@@ -110,6 +115,22 @@ function writeLastFlag(out: ByteWriter, isSet: boolean | undefined): void {
   if (isSet) out.bool(true);
 }
 const readLastFlag = (from: ByteReader): boolean => from.left > 0 && given(from, from.bool());
+
+/** The terms that came with log format 7 share one number. It is 0, and is left out, for a claim that any leader can decode. */
+const claimTerms = { isShared: 1, waits: 2, furtherLease: 4 };
+const claimTermsOf = ({ isShared, waits, leases = 1 }: ClaimRequest): number =>
+  (isShared ? claimTerms.isShared : 0) + (waits ? claimTerms.waits : 0) + (leases - 1) * claimTerms.furtherLease;
+
+function readClaim(from: ByteReader): ClaimRequest {
+  const group = from.varint();
+  const worker = readText(from);
+  const max = from.varint();
+  const terms = from.left > 0 ? given(from, from.varint()) : 0;
+  const leases = 1 + Math.floor(terms / claimTerms.furtherLease);
+  if (leases > groupLimits.claimLeases) from.fail();
+  const isShared = (terms & claimTerms.isShared) > 0;
+  return { kind: 'claim', group, worker, max, isShared, leases, waits: (terms & claimTerms.waits) > 0 };
+}
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   putGroup: {
@@ -139,15 +160,12 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   },
   claim: {
     code: 107,
-    write: (out, { group, worker, max, isShared }) =>
-      writeLastFlag(out.varint(group).text(worker).varint(max), isShared),
-    read: (from) => ({
-      kind: 'claim',
-      group: from.varint(),
-      worker: readText(from),
-      max: from.varint(),
-      isShared: readLastFlag(from),
-    }),
+    write: (out, request) => {
+      const terms = claimTermsOf(request);
+      out.varint(request.group).text(request.worker).varint(request.max);
+      if (terms > 0) out.varint(terms);
+    },
+    read: readClaim,
   },
   ack: {
     code: 108,

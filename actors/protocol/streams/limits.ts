@@ -6,6 +6,8 @@ export const formatOfStreams = 5;
 export const formatOfTimers = 6;
 /** The first log format that can hold shared leases, a stream's place in the ready queue, and groups with a single try. */
 export const formatOfSharedLeases = 7;
+/** The first log format whose leaders know claims for several leases, and claims that wait (R80). */
+export const formatOfHeldClaims = 7;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

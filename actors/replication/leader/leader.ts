@@ -14,7 +14,7 @@
  */
 
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../protocol/formats/batch.ts';
 import {
   type ForwardedWrite,
   type ForwardResult,
@@ -29,6 +29,7 @@ import { Wake } from '../../runtime/wake.ts';
 import type { Core } from '../core.ts';
 import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
+import { Claims } from './claims.ts';
 import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
 import { DuplicateLookup } from './duplicateLookup.ts';
 import { Followers } from './followers.ts';
@@ -48,6 +49,19 @@ interface Forming {
   readonly count: number;
   /** Set for an internal entry, which has no client writes. */
   readonly entry: 'barrier' | InternalEntry | null;
+  /** Whether the claims that are due are decided at its end. */
+  readonly decidesClaims: boolean;
+}
+
+/** The entry for claims that are due while no other stream write is. */
+const onlyClaims: InternalEntry = { type: 'streams', count: 1, writes: () => [] };
+
+/** What the leading role has found out about the followers. */
+export interface FollowerHealth {
+  /** Those that are caught up. */
+  readonly near: ReadonlySet<NodeId>;
+  /** Those of them that have been heard from lately. */
+  readonly responsive: ReadonlySet<NodeId>;
 }
 
 /** An alarm for a later time is set in steps, because the wall clock may drift meanwhile. */
@@ -63,6 +77,7 @@ export class Leader {
   readonly followers: Followers;
   readonly #submissions = new WriteQueues();
   readonly streams: StreamWriter;
+  readonly #claims: Claims;
   readonly #answers: Answers;
   /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
@@ -89,7 +104,7 @@ export class Leader {
   /** When replication last made progress. Used to detect a stuck leader (R23). */
   movedAt: number;
 
-  constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>, near: ReadonlySet<NodeId>) {
+  constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>, { near, responsive }: FollowerHealth) {
     this.#core = core;
     this.epoch = epoch;
     this.#answers = new Answers(core);
@@ -106,11 +121,12 @@ export class Leader {
       this.#answers.repeated(submission, earlier),
     );
     this.streams = new StreamWriter(core);
+    this.#claims = new Claims(this.streams, this.#answers, (node) => node === core.self || responsive.has(node));
     this.changes = new Changes(core, epoch, this.streams, {
       connected: () => core.candidates(this.followers.progress.keys(), near),
       confirm: () => this.#awaitRound(core.self, adminNonce, 0),
     });
-    this.#form({ writes: [], count: 1, entry: 'barrier' });
+    this.#form({ writes: [], count: 1, entry: 'barrier', decidesClaims: false });
   }
 
   get uncommitted(): boolean {
@@ -123,13 +139,19 @@ export class Leader {
     if (epoch !== this.epoch) return this.#answers.refuse(origin, writes, 'notLeader');
     if (this.#core.diskFull) return this.#answers.refuse(origin, writes, 'diskFull');
     if (this.#submissions.bytes > maxWaitingBytes) return this.#answers.refuse(origin, writes, 'overloaded');
-    for (const { write, firstTry } of writes) this.#submissions.add({ origin, write, firstTry });
+    for (const { write, firstTry } of writes) {
+      const submission = { origin, write, firstTry };
+      if (!this.#claims.hold(submission)) this.#submissions.add(submission);
+    }
     this.flush();
+  }
+  withdrawn(origin: NodeId, n: number): void {
+    this.#claims.withdraw(origin, n);
   }
 
   /** Refuses all queued writes because too few voters have disk space. They are in no log and never will be. */
   refuseWaiting(): void {
-    this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
+    this.#answers.refuseAll([...this.#submissions.takeAll(), ...this.#claims.takeAll()], 'diskFull');
   }
 
   /** Starts the next batch from the queued writes, unless something blocks it. */
@@ -138,8 +160,16 @@ export class Leader {
     const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
     const hasTable = core.configuration.tableFrom > 0;
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
-    const entry = this.established && !isHeld() ? (this.changes.next() ?? this.#ownWrites(hasTable)) : null;
-    if (entry) return this.#form({ writes: [], count: entry.type === 'streams' ? entry.count : 1, entry });
+    const mayForm = this.established && !isHeld();
+    const change = mayForm ? this.changes.next() : null;
+    const entry = change ?? (mayForm ? this.#ownWrites(hasTable) : null);
+    if (entry)
+      return this.#form({
+        writes: [],
+        count: entry.type === 'streams' ? entry.count : 1,
+        entry,
+        decidesClaims: !change,
+      });
     if (this.changes.isBeginning) return;
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
     while (this.#submissions.hasWrites(decidesStreams)) {
@@ -147,19 +177,25 @@ export class Leader {
       if (this.#hasUncommittedCheckpoint && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommitted.isFull) return;
       const writes = this.#newOf(this.#submissions.take(batchLimits, decidesStreams));
-      if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
+      const decidesClaims = writes[0]?.write.isStreams === true;
+      if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null, decidesClaims });
     }
   }
 
   #ownWrites(hasTable: boolean): InternalEntry | null {
     const isClientsTurn = this.#wasOwnTurn && this.#submissions.hasWrites(hasTable);
-    const entry = isClientsTurn || this.#uncommitted.isFull ? null : this.streams.next();
+    const entry = isClientsTurn || this.#uncommitted.isFull ? null : (this.streams.next() ?? this.#dueClaims(hasTable));
     this.#wasOwnTurn = entry !== null;
     // Heartbeats look too, and so notice when the wall clock has jumped.
     const { idleMs } = this.streams;
     if (idleMs > 0 && Number.isFinite(idleMs))
       this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(idleMs), maxAlarmMs));
     return entry;
+  }
+
+  /** While stream writes are queued, the claims are decided with those. */
+  #dueClaims(hasTable: boolean): InternalEntry | null {
+    return hasTable && !this.#submissions.hasStreamWrites && this.#claims.isDue ? onlyClaims : null;
   }
 
   /** Returns the writes that should be appended, stopping at the first run that must be split. */
@@ -216,41 +252,43 @@ export class Leader {
     const own = entry === 'barrier' ? null : entry;
     const content = own && own.type !== 'streams' ? own.content(baseIndex) : null;
     const isStreams = forming.writes[0]?.write.isStreams === true;
-    const submitted = isStreams
-      ? this.#decided(forming.writes, firstLamport)
-      : forming.writes.map(({ write }) => write);
-    const writes = own?.type === 'streams' ? own.writes(firstLamport) : submitted;
-    const header = {
-      epoch: this.epoch,
-      type:
-        entry === null
-          ? isStreams
-            ? ('streams' as const)
-            : ('data' as const)
-          : entry === 'barrier'
-            ? entry
-            : entry.type,
-      baseIndex,
-      baseLamport: firstLamport,
-      firstId: content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId,
-      count: isStreams ? writes.reduce((sum, { count }) => sum + count, 0) : forming.count,
-    };
+    const type: BatchType = own?.type ?? (entry === 'barrier' ? entry : isStreams ? 'streams' : 'data');
+    const { submissions, writes } = this.#writesOf(forming, firstLamport);
+    const count = type === 'streams' ? writes.reduce((sum, write) => sum + write.count, 0) : forming.count;
+    if (count === 0) return this.flush();
+    if (count > forming.count)
+      tell(core.scope, 'clock', { type: 'batch.extended', lastLamport: firstLamport + count - 1 });
+    const firstId = content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId;
+    const header = { epoch: this.epoch, type, baseIndex, baseLamport: firstLamport, firstId, count };
     const batch = encodeBatch(header, writes, content, this.streams.version);
     core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
     core.append(previous, batch);
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
-    const origins = originsOf(forming.writes);
-    this.#note(batch, forming, origins);
+    const origins = originsOf(submissions);
+    this.#note(batch, submissions, origins);
     // Send to the followers first, because the path to their disks is longer than the path to ours.
     this.followers.feedAll(batch, origins);
     core.persist(this.epoch, previous, batch);
     core.failpoints.reach('batch.sent');
   }
 
+  /** Returns the writes to log, and the submissions that they stand for. */
+  #writesOf(
+    { writes: submissions, entry, decidesClaims }: Forming,
+    firstLamport: Lamport,
+  ): { readonly submissions: readonly Submission[]; readonly writes: readonly EncodedWrite[] } {
+    const isOwn = entry !== 'barrier' && entry?.type === 'streams';
+    const writes = isOwn ? entry.writes(firstLamport) : this.#decided(submissions, firstLamport);
+    if (!decidesClaims) return { submissions, writes };
+    const claims = this.#claims.decide(writes.reduce((at, { count }) => at + count, firstLamport));
+    return { submissions: submissions.concat(claims.submissions), writes: writes.concat(claims.logged) };
+  }
+
   /** A refusal takes fewer Lamport times than were stamped for its write. The rest are skipped. */
   #decided(submissions: readonly Submission[], firstLamport: Lamport): readonly EncodedWrite[] {
     let at = firstLamport;
     return submissions.map((submission) => {
+      if (!submission.write.isStreams) return submission.write;
       const logged = this.streams.decide(submission.write, at);
       at += logged.count;
       if (submission.write.key && !logged.key) this.#submissions.putBack(this.#keys.free(submission));
@@ -258,10 +296,10 @@ export class Leader {
     });
   }
 
-  #note(batch: Batch, { writes }: Forming, origins: readonly NodeId[]): void {
+  #note(batch: Batch, writes: readonly Submission[], origins: readonly NodeId[]): void {
     for (const { origin, write } of writes) {
       const { boot, n } = write.tag;
-      // A duplicate that took its original's place can be appended after a newer write from the same origin.
+      // A claim that has waited, or a duplicate that took its original's place, can be appended after a newer write from the same origin.
       this.#appended.set(origin, { boot, n: Math.max(n, this.appendedFrom(origin, boot)) });
     }
     this.#keys.appended(batch);
@@ -284,13 +322,14 @@ export class Leader {
     this.followers.disconnected(peer);
     this.reads.disconnected(peer);
     this.#submissions.dropFrom(peer);
+    this.#claims.dropFrom(peer);
     this.#keys.dropFrom(peer);
     if (!this.#forming || this.#forming.entry !== null) return;
     // A duplicate of a dropped write takes that write's place, so it stays ahead of later writes from its own client.
     const writes = this.#forming.writes.flatMap((one) =>
       one.origin === peer ? this.#newOf(this.#keys.free(one)) : one,
     );
-    this.#forming = { entry: null, writes, count: countOf(writes) };
+    this.#forming = { ...this.#forming, writes, count: countOf(writes) };
   }
   appendedFrom(origin: NodeId, boot: number): number {
     const appended = this.#appended.get(origin);
@@ -456,8 +495,8 @@ export class Leader {
     this.#nextDue.cancel();
     const forming = this.#forming?.writes ?? [];
     this.#forming = null;
-    const waiting = [...this.#submissions.takeAll(), ...this.#keys.waiting, ...this.#recall.waiting];
-    this.#answers.refuseAll([...forming, ...waiting], 'notLeader');
+    const queued = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
+    this.#answers.refuseAll([...forming, ...queued, ...this.#keys.waiting, ...this.#recall.waiting], 'notLeader');
     for (const { peer, nonce } of this.reads.abandon()) if (nonce !== adminNonce) this.#noRead(peer, nonce);
   }
 }

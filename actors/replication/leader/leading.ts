@@ -21,10 +21,12 @@ export class Leading extends Role {
   /** The last index at recent heartbeats. It shows which followers are caught up ("near") and could take over (R17). */
   readonly #ends: { readonly at: number; readonly last: number }[] = [];
   readonly #near = new Set<NodeId>();
+  readonly #responsive = new Set<NodeId>();
+  readonly #pingedAt = new Map<NodeId, number>();
 
   constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>) {
     super(core);
-    this.leader = new Leader(core, epoch, connected, this.#near);
+    this.leader = new Leader(core, epoch, connected, { near: this.#near, responsive: this.#responsive });
   }
 
   override receive(event: PipelineEvent): void {
@@ -34,6 +36,10 @@ export class Leading extends Role {
         return leader.forwarded(core.self, event.epoch, event.writes);
       case 'forward.received':
         return leader.forwarded(event.peer, event.frame.epoch, event.frame.writes);
+      case 'claim.withdrawn':
+        return leader.withdrawn(core.self, event.n);
+      case 'withdraw.received':
+        return leader.withdrawn(event.peer, event.frame.n);
       case 'batch.stamped':
         if (event.epoch === leader.epoch) leader.stamped(event.firstLamport);
         return;
@@ -66,6 +72,7 @@ export class Leading extends Role {
         );
         return this.#watch(event.timing, event.quorumConnected);
       case 'ping.noted':
+        this.#pingedAt.set(event.peer, core.clock.now());
         if (event.rttMs >= 0) leader.followers.progress.get(event.peer)?.noteRoundTrip(event.rttMs);
         if (event.ping.receiving) leader.receiving(event.peer);
         if (event.ping.confirmEpoch === leader.epoch) leader.confirmed(event.peer, event.ping.confirmRound);
@@ -115,10 +122,13 @@ export class Leading extends Role {
       .sort((a, b) => b - a);
     const since = now - 2 * timing.heartbeatMs;
     while (ends.length > 1 && (ends[1]?.at ?? now) <= since - longest) ends.shift();
+    this.#responsive.clear();
     for (const [peer, progress] of leader.followers.progress) {
       const mark = ends.findLast(({ at }) => at <= since - progress.quickestMs) ?? ends[0];
       const isNear = !progress.probing && progress.match >= (mark?.last ?? 0);
       this.#setNear(peer, leader.established && isNear);
+      const silentMs = now - (this.#pingedAt.get(peer) ?? Number.NEGATIVE_INFINITY);
+      if (isNear && silentMs < timing.suspectMs) this.#responsive.add(peer);
     }
     if (leader.uncommitted && quorumConnected && now - leader.movedAt > 4 * timing.suspectMs)
       this.#stuck('nothing was acknowledged although a majority answers pings');

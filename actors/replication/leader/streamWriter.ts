@@ -6,12 +6,21 @@
  * That table is a draft of the committed one, to which every write is applied as it is appended. The draft is made after the
  * barrier is committed, when the two are equal. A leader never truncates its own log, so nothing has to be undone.
  */
+
 import type { Index, Lamport } from '../../protocol/epoch.ts';
-import { ByteReader } from '../../protocol/formats/bytes.ts';
-import { type EncodedWrite, encodeWrite, readWrite, streamsMark, type Write } from '../../protocol/formats/write.ts';
+import {
+  type EncodedWrite,
+  encodeWrite,
+  streamsMark,
+  type Write,
+  type WriteKey,
+} from '../../protocol/formats/write.ts';
 import { Deadlines } from '../../protocol/groups/deadlines.ts';
+import { decideForGroup } from '../../protocol/groups/decide.ts';
+import { claimBytes, expectedBytesOf } from '../../protocol/groups/delivery.ts';
 import type { Group } from '../../protocol/groups/group.ts';
 import { afterDeadline } from '../../protocol/groups/leases.ts';
+import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { Position } from '../../protocol/groups/rows.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import { decide, firingOf } from '../../protocol/streams/decide.ts';
@@ -19,8 +28,7 @@ import { deletionOf, type StreamMoment } from '../../protocol/streams/lifetime.t
 import { formatOfStreams, formatOfTimers, limitsIn } from '../../protocol/streams/limits.ts';
 import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
 import { producersToForget } from '../../protocol/streams/producers.ts';
-import { requestCodec } from '../../protocol/streams/requests.ts';
-import type { StreamId } from '../../protocol/streams/rows.ts';
+import type { StreamId, StreamRow } from '../../protocol/streams/rows.ts';
 import type { Step } from '../../protocol/streams/steps.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
 import type { Core } from '../core.ts';
@@ -86,20 +94,44 @@ export class StreamWriter {
   }
 
   /** Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). */
-  decide(submitted: EncodedWrite, at: Lamport): EncodedWrite {
-    const write = readWrite(new ByteReader(submitted.bytes));
-    const requests = requestCodec.decode(write.contents);
-    invariant(requests !== 'malformed', 'R43', 'a malformed request was accepted');
+  decide({ decoded }: EncodedWrite, at: Lamport): EncodedWrite {
+    invariant(decoded !== undefined, 'R43', 'a write to streams was accepted without its requests');
+    const { write, requests } = decoded;
     const moment = this.#momentAt(at);
     const steps = decide(this.table, requests, moment, limitsIn(this.version, this.#core.streamLimits));
-    return this.#log(steps[0]?.head.kind === 'refused' ? { ...write, key: undefined } : write, steps, moment);
+    this.#apply(steps, at);
+    const request = requests[0]?.head;
+    if (request?.kind === 'claim') this.#grantMore(request, steps, moment);
+    return encodedWriteOf(write, steps[0]?.head.kind === 'refused' ? undefined : write.key, steps, moment);
+  }
+
+  /** Adds further leases to the first step of a claim. Each is applied at once, so that the next one goes to another stream. */
+  #grantMore(claim: ClaimRequest, steps: Step<Operation>[], moment: StreamMoment): void {
+    const { table } = this;
+    const first = steps[0]?.head;
+    if (first?.kind !== 'position') return;
+    const bytesOf = ({ stream, lease }: Position): number =>
+      expectedBytesOf(table.get(stream) as StreamRow, lease?.size ?? 0);
+    let bytes = bytesOf(first.position);
+    while (steps.length < (claim.leases ?? 1)) {
+      const at = moment.at + steps.length;
+      const head = decideForGroup(table, claim, { at, now: moment.now, format: moment.format });
+      if (typeof head === 'string' || head.kind !== 'position') return;
+      bytes += bytesOf(head.position);
+      if (bytes > claimBytes) return;
+      const step = { head, messages: [] };
+      this.#apply([step], at);
+      steps.push(step);
+    }
   }
 
   entryOf(own: readonly OwnWrite[]): InternalEntry {
     const writes = (first: Lamport): EncodedWrite[] => {
       let moment = this.#momentAt(first);
       return own.map(({ head, messages = [] }) => {
-        const write = this.#log(ownWrite, [{ head: head(moment), messages }], moment);
+        const steps = [{ head: head(moment), messages }];
+        this.#apply(steps, moment.at);
+        const write = encodedWriteOf(ownWrite, undefined, steps, moment);
         moment = { ...moment, at: moment.at + write.count };
         return write;
       });
@@ -170,11 +202,7 @@ export class StreamWriter {
     return own;
   }
 
-  #log(
-    write: Omit<Write, 'stream' | 'contents'>,
-    steps: readonly Step<Operation>[],
-    { at, now }: StreamMoment,
-  ): EncodedWrite {
+  #apply(steps: readonly Step<Operation>[], at: Lamport): void {
     const { clock } = this.#core;
     this.table.apply(steps, at);
     for (const { head } of steps) {
@@ -183,10 +211,18 @@ export class StreamWriter {
       this.#expiry.logged(head);
       if (head.kind === 'append' && head.producer) this.#produced.add(head.id);
     }
-    const { tag, key, seen } = write;
-    const physicalSeconds = now > 0 ? now / 1000 : write.physicalSeconds; // A search by time compares these (R75).
-    const contents = operationCodec.encode(steps);
-    const bytes = encodeWrite({ tag, stream: streamsMark, seen, physicalSeconds, contents, key, run: undefined });
-    return { bytes, tag, count: contents.length, key };
   }
+}
+
+function encodedWriteOf(
+  submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
+  key: WriteKey | undefined,
+  steps: readonly Step<Operation>[],
+  { now }: StreamMoment,
+): EncodedWrite {
+  const { tag, seen } = submitted;
+  const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
+  const contents = operationCodec.encode(steps);
+  const bytes = encodeWrite({ tag, stream: streamsMark, seen, physicalSeconds, contents, key, run: undefined });
+  return { bytes, tag, count: contents.length, key };
 }

@@ -200,4 +200,16 @@ Resolving('after the log is replaced, keyed writes are resent, and stay unknown 
   assert.is(late.outcome, 'NO_LEADER unknown');
 });
 
+Resolving('withdraws a waiting claim when its time is up, and then never resends it (R80)', () => {
+  const world = anIngressWorld();
+  const claim = world.ask({ waits: true });
+  assert.is(world.ingress.waiting, 0);
+  world.advance(1000);
+  assert.equal(world.ear.framesOf('withdraw'), [{ kind: 'withdraw', n: 1 }]);
+  assert.is(claim.outcome, 'waits', 'the leader may have granted it');
+  world.no(1, true);
+  world.advance(100);
+  assert.equal([claim.outcome, world.sends], ['LEADER_UNREACHABLE not_done', [1]]);
+});
+
 Resolving.run();

@@ -47,6 +47,19 @@ const call = (id: number, method: string, path: string, body = '', headers = {})
   `${JSON.stringify({ id, method, path, headers })}\n${body}`;
 const append = (id: number, stream: string, headers = {}, value = '1'): string =>
   call(id, 'POST', '/v1/append', `{"appends":[{"stream":"${stream}","values":[${value}]}]}`, headers);
+const joint = (
+  id: number,
+  path: string,
+  parts: readonly (readonly [key: string, body: object])[],
+  headers = {},
+): string => {
+  const head = JSON.stringify({ id, method: 'POST', path, headers, keys: parts.map(([key]) => key) });
+  return [head, ...parts.map(([, body]) => JSON.stringify(body))].join('\n');
+};
+const to = (stream: string, more = {}) => ({ appends: [{ stream, values: [1], ...more }] });
+/** The status of each part, with its error's code. */
+const outcomesIn = ({ body }: Answer): string[] =>
+  body.split('\n').map((line) => `${line.slice(0, 3)} ${JSON.parse(line.slice(4)).code ?? 'done'}`);
 const poll = (id: number, stream: string, headers = {}): string =>
   call(id, 'GET', `/v1/stream/${stream}?envelope=true&offset=now&live=long-poll`, '', headers);
 
@@ -89,6 +102,73 @@ test('gives each call of a frame its own key and outcome, and keeps values as th
   send(call(1_000, 'GET', '/v1/stream/a?envelope=true'));
   const { headers, body } = await answer(1_000);
   assert.equal([JSON.parse(body).length, body.includes(value), headers['stream-up-to-date']], [1, true, 'true']);
+});
+
+test('decides the parts of a joint write in order, each by itself', async ([one]) => {
+  const { send, answer, outcome } = await open(one);
+  send(
+    joint(1, '/v1/append', [
+      ['first', to('joint', { expected: '-1' })],
+      ['second', to('joint', { expected: '-1' })],
+      ['third', to('bad*name')],
+      ['', to('joint')],
+      ['first', to('joint', { expected: '-1' })],
+      ['first', to('other')],
+      ['last', to('joint')],
+    ]),
+    joint(2, '/v1/groups/g/claim', [['key', {}]]),
+    joint(3, '/v1/append?timeout=0', [['key', to('joint')]]),
+  );
+  const first = await answer(1);
+  assert.equal([first.status, first.headers['max-parts']], [207, '256']);
+  assert.equal(outcomesIn(first), [
+    '200 done',
+    '409 OFFSET_CONFLICT',
+    '400 PARAMETER_INVALID',
+    '400 HEADER_INVALID',
+    '200 done',
+    '422 KEY_REUSED',
+    '200 done',
+  ]);
+  const lines = first.body.split('\n');
+  assert.is(lines[4], lines[0]);
+  assert.ok(lines[6]?.includes(`${first.headers['lamport-time']}_`));
+  assert.equal(await Promise.all([2, 3].map(outcome)), Array(2).fill('400 PARAMETER_INVALID'));
+
+  // A refusal frees only its own key, and a part can be repeated alone.
+  send(append(4, 'joint', { 'Idempotency-Key': 'second' }), append(5, 'joint', { 'Idempotency-Key': 'last' }));
+  assert.equal([await outcome(4), `200 ${(await answer(5)).body.trim()}`], ['200', lines[6]]);
+});
+
+const [withRights, writer] = tokensFor(['write:open/'], ['key:reserved/']);
+test(
+  'checks the rights of each part, for its streams and for its key',
+  async ([one]) => {
+    const { send, answer, outcome } = await open(one);
+    const parts = [
+      ['a', to('open/1')],
+      ['b', to('closed/1')],
+      ['reserved/c', to('open/1')],
+    ] as const;
+    send(joint(1, '/v1/append', parts, bearer(writer)), joint(2, '/v1/append', parts));
+    assert.equal(outcomesIn(await answer(1)), ['200 done', '403 RIGHT_MISSING', '403 RIGHT_MISSING']);
+    assert.is(await outcome(2), '401 TOKEN_REQUIRED');
+  },
+  withRights,
+);
+
+test('makes no part of a joint write whose keys and lines do not match', async ([one]) => {
+  const whole = joint(1, '/v1/append', [
+    ['x', to('unmade')],
+    ['y', to('unmade')],
+  ]);
+  const keyed = joint(1, '/v1/append', [['x', to('unmade')]], { 'Idempotency-Key': 'x' });
+  for (const record of [`${whole}\n{}`, whole.replace('"y"', '"y","z"'), whole.replace('"y"', '7'), keyed]) {
+    const { send, outcome } = await open(one);
+    send(record);
+    assert.is(await outcome(null), '400 MALFORMED_REQUEST');
+  }
+  assert.is((await callAt(one, '/v1/stream/unmade')).status, 404);
 });
 
 test('grants many leases in one claim, each on another stream, and answers their acknowledgements together', async ([

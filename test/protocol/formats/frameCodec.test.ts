@@ -112,6 +112,7 @@ const makers: Makers = {
     const reason = d.pick([...refusals, 'keysFull' as const]);
     return { ns: list(d, 4, () => whole(d)), certain: certain || /overloaded|keysFull/.test(reason), reason };
   },
+  withdraw: (d) => ({ n: whole(d) }),
   handover: (d) => ({ epoch: whole(d) }),
   readIndex: (d) => ({ nonce: whole(d), epoch: d.next() < 0.5 ? null : whole(d) }),
   readIndexOk: (d) => ({ nonce: whole(d), epoch: whole(d), index: whole(d) }),

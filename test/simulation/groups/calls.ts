@@ -1,25 +1,29 @@
 /** Makes and records calls to consumer groups. Claims run the code of the HTTP route, on the clock of their node. */
+
 import { Tasks } from '../../../actors/archive/tasks.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import type { Node } from '../../../actors/node.ts';
+import { streamRequestOf } from '../../../actors/nodeFacade.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow } from '../../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import { formatFor, requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
+import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { wait } from '../../../actors/protocol/task.ts';
 import { beginsInArchive } from '../../../http/answer/archiveWait.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
-import { Claim, type ClaimAnswer, type ClaimOptions, type ClaimPorts } from '../../../http/groups/claim.ts';
+import { Claim, type ClaimAnswer } from '../../../http/groups/claim.ts';
+import type { ClaimOptions, ClaimPorts } from '../../../http/groups/claimPorts.ts';
 import { ClaimQueue } from '../../../http/groups/claimQueue.ts';
 import type { KeyedCall } from '../../history/groupCheckers.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 
 export type Steps = readonly Step<StreamRequest>[];
 
-/** Makes one attempt to send a write. `then` receives what was logged for its first step, or undefined without such an answer. */
-export type Send = (node: NodeId, then: (head: Operation | undefined) => void) => void;
+/** Makes one attempt to send a write. `then` receives what was logged for its first step, and for all of them. */
+export type Send = (node: NodeId, then: (head: Operation | undefined, heads?: readonly Operation[]) => void) => void;
+type Waiting = Parameters<ClaimPorts['write']>[1];
 
 /** The body of the response to a claim, and the group that it came from. */
 export interface Claimed {
@@ -66,7 +70,7 @@ export class GroupCalls {
   }
 
   /** Returns the function that sends this write. */
-  write(steps: Steps, hasKey = false): Send {
+  write(steps: Steps, hasKey = false, waiting?: Waiting): Send {
     const { cluster, requests, note } = this.#surroundings;
     const { head: first } = steps[0] as Step<StreamRequest>;
     const lease = 'receipt' in first ? first.receipt.lease : undefined;
@@ -80,8 +84,17 @@ export class GroupCalls {
       ...(this.#saysSince && { keySince: this.#heard }),
     };
     return (node, then) => {
-      const request = { contents, timeoutMs, isStreams: true as const, format: formatFor(steps), ...options };
+      const request = {
+        ...streamRequestOf({ steps }, { timeoutMs: waiting?.timeoutMs ?? timeoutMs }),
+        ...options,
+      };
+      const life = cluster.node(node);
+      const withdraw = (): void => {
+        if (cluster.serves(node) && cluster.node(node) === life)
+          cluster.ask(node, 'ingress', { type: 'claim.withdraw', request });
+      };
       const answered = (answer: Appended | RequestError | null): void => {
+        waiting?.until.removeEventListener('abort', withdraw);
         if (answer?.kind !== 'done') {
           note(node, `${what}: ${answer?.code ?? 'no answer'}`);
           return then(undefined);
@@ -91,15 +104,21 @@ export class GroupCalls {
         note(node, `${what}: ${head?.kind === 'refused' ? head.reason : 'done'} ${at}`);
         this.#heard = Math.max(this.#heard, at);
         answers.push({ at, isRefused: head?.kind === 'refused' });
-        if (head?.kind === 'position' && first.kind !== 'control')
-          this.#streams.ledger.committed.groups.checkAnswer(lease ?? at, at);
-        cluster.clock.setTimeout(() => then(head), 0); // A node's callbacks must not call into it.
+        const heads = answer.steps?.map((step) => step.head) ?? [];
+        for (const [i, { kind }] of heads.entries())
+          if (kind === 'position' && first.kind !== 'control')
+            this.#streams.ledger.committed.groups.checkAnswer(lease ?? at + i, at + i);
+        cluster.clock.setTimeout(() => then(head, heads), 0); // A node's callbacks must not call into it.
       };
       requests.ask<Appended | RequestError>(
         node,
         what,
-        timeoutMs,
-        (settle) => cluster.ask(node, 'ingress', { type: 'write.requested', request, settle }),
+        waiting ? claimPatienceMs + waiting.timeoutMs : timeoutMs,
+        (settle) => {
+          cluster.ask(node, 'ingress', { type: 'write.requested', request, settle });
+          if (waiting?.until.aborted) withdraw();
+          waiting?.until.addEventListener('abort', withdraw);
+        },
         answered,
       );
     };
@@ -129,7 +148,8 @@ export class GroupCalls {
               done(found ?? failed);
             }),
           ),
-        write: (steps) => wait((done) => this.write(steps)(node, (head) => done(head ?? failed))),
+        write: (steps, waiting) =>
+          wait((done) => this.write(steps, false, waiting)(node, (_, heads) => done(heads ?? failed))),
         read: (range, waitMs) =>
           wait((done) => {
             let isOpen = true;

@@ -1,0 +1,97 @@
+/**
+ * The claims that the leader holds: those for several leases, and those that wait for a message (R80).
+ *
+ * They are decided at the end of a batch of stream writes, in the order of their arrival. So a waiting claim gets its leases in the
+ * batch that makes their streams ready, and its worker needs one commit instead of two.
+ *
+ * - Like any write that is not appended yet, a held claim is in no log, and is dropped with its connection (R24).
+ * - A claim that waits costs no log entry until it is granted.
+ * - A lease that its node never delivers would block its stream until it runs out. So a claim that has waited is granted only if its
+ *   node is responsive. Otherwise it is refused, and its node can claim again once it sees a ready stream.
+ */
+import type { Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import type { ClaimRequest } from '../../protocol/groups/requests.ts';
+import type { Answers } from './answers.ts';
+import type { StreamWriter } from './streamWriter.ts';
+import type { Submission } from './submissions.ts';
+
+/** Once a batch has this many leases, the other claims are left for the next one. */
+const maxLeasesInBatch = 1_000;
+
+interface HeldClaim extends Submission {
+  readonly request: ClaimRequest;
+}
+
+export interface DecidedClaims {
+  readonly submissions: readonly Submission[];
+  readonly logged: readonly EncodedWrite[];
+}
+
+export class Claims {
+  readonly #streams: StreamWriter;
+  readonly #answers: Answers;
+  readonly #isResponsive: (node: NodeId) => boolean;
+  #held: HeldClaim[] = [];
+
+  constructor(streams: StreamWriter, answers: Answers, isResponsive: (node: NodeId) => boolean) {
+    this.#streams = streams;
+    this.#answers = answers;
+    this.#isResponsive = isResponsive;
+  }
+
+  /** Returns false if the write is not such a claim, and belongs in the ordinary queue. */
+  hold(submission: Submission): boolean {
+    const request = submission.write.decoded?.requests[0]?.head;
+    if (request?.kind !== 'claim' || !(request.waits || (request.leases ?? 1) > 1)) return false;
+    this.#held.push({ ...submission, request });
+    return true;
+  }
+
+  /** Whether any claim can be decided now. Do not ask before the barrier is committed. */
+  get isDue(): boolean {
+    return this.#held.some((claim) => this.#isDue(claim));
+  }
+  #isDue({ request }: HeldClaim): boolean {
+    const group = request.waits ? this.#streams.table.groups.get(request.group) : undefined;
+    return !group || group.ready.size > 0;
+  }
+
+  /** Decides the claims that are due. The first of their writes gets the Lamport time `firstAt`. */
+  decide(firstAt: Lamport): DecidedClaims {
+    const submissions: Submission[] = [];
+    const logged: EncodedWrite[] = [];
+    const left: HeldClaim[] = [];
+    let count = 0;
+    for (const claim of this.#held) {
+      if (count >= maxLeasesInBatch || !this.#isDue(claim)) left.push(claim);
+      else if (claim.request.waits && !this.#isResponsive(claim.origin)) this.#answers.refuseAll([claim], 'withdrawn');
+      else {
+        const write = this.#streams.decide(claim.write, firstAt + count);
+        count += write.count;
+        submissions.push(claim);
+        logged.push(write);
+      }
+    }
+    this.#held = left;
+    return { submissions, logged };
+  }
+
+  /** If the claim is no longer held, its node learns the outcome from the log. */
+  withdraw(origin: NodeId, n: number): void {
+    const claims = this.#take((claim) => claim.origin === origin && claim.write.tag.n === n);
+    this.#answers.refuseAll(claims, 'withdrawn');
+  }
+  dropFrom(origin: NodeId): void {
+    this.#take((claim) => claim.origin === origin);
+  }
+  takeAll(): readonly Submission[] {
+    return this.#take(() => true);
+  }
+
+  #take(isTaken: (claim: HeldClaim) => boolean): readonly Submission[] {
+    const taken = this.#held.filter(isTaken);
+    this.#held = this.#held.filter((claim) => !isTaken(claim));
+    return taken;
+  }
+}

@@ -1,0 +1,39 @@
+/** A claim reaches the node and time only through these ports, so the HTTP route (claimRoute.ts) and the simulator run the same code. */
+import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import type { Clock } from '../../actors/ports.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
+import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
+import type { Operation } from '../../actors/protocol/streams/operations.ts';
+import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
+import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import type { Step } from '../../actors/protocol/streams/steps.ts';
+import type { Task } from '../../actors/protocol/task.ts';
+import type { HttpError } from '../answer/errors.ts';
+import type { ClaimQueue } from './claimQueue.ts';
+
+export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
+  readonly clock: Clock;
+  /** All claims at a node share it. */
+  readonly queue: ClaimQueue;
+  /** Finds the claim's group, if the worker may use it. */
+  findGroup(linearizable: boolean): Task<Group | HttpError>;
+  /** Returns what was logged. A claim that waits at the leader says for how long, and is withdrawn when `until` aborts. */
+  write(
+    steps: readonly Step<StreamRequest>[],
+    waiting?: { readonly timeoutMs: number; readonly until: AbortSignal },
+  ): Task<readonly Operation[] | HttpError>;
+  /** A read from the archive fails after `archiveWaitMs`. */
+  read(range: StreamRange, archiveWaitMs: number): Task<readonly StreamChunk[] | RequestError>;
+  /** Runs a task beside the current one. */
+  spawn(task: Task<unknown>): void;
+  /** Whether the worker has disconnected. */
+  isWorkerGone(): boolean;
+}
+
+export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isShared'> {
+  /** How long to wait for a message. Each read and write on the claim's way has its own timeout on top of that. */
+  readonly timeoutMs: number;
+  /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
+  readonly leases?: number | undefined;
+}

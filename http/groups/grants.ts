@@ -1,0 +1,101 @@
+/** The first half of a claim: it waits for its turn, and asks the leader for leases (R52, R80). */
+import { claimBytes, expectedBytesOf } from '../../actors/protocol/groups/delivery.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
+import type { Position } from '../../actors/protocol/groups/rows.ts';
+import { formatOfHeldClaims } from '../../actors/protocol/streams/limits.ts';
+import type { Operation } from '../../actors/protocol/streams/operations.ts';
+import { all, type Task, wait } from '../../actors/protocol/task.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
+import { giveBackOf } from './leases.ts';
+
+/** How long a claim waits to hear whether it was granted before the leader got its withdrawal. */
+const withdrawalMs = 1000;
+
+const leasesIn = (logged: readonly Operation[] | HttpError): Position[] =>
+  logged instanceof HttpError ? [] : logged.flatMap((head) => (head.kind === 'position' ? head.position : []));
+
+export class Grants {
+  readonly #ports: ClaimPorts;
+  readonly #options: ClaimOptions;
+  readonly #until: AbortSignal;
+  /** Once the leader has turned the claim away, it waits at this node. */
+  #isTurnedAway = false;
+
+  /** The claim stops waiting when `until` aborts. */
+  constructor(ports: ClaimPorts, options: ClaimOptions, until: AbortSignal) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#until = until;
+  }
+
+  /** Returns the positions with the committed leases. There may be none, and the claim can then ask again. */
+  *next(group: Group): Task<Position[] | HttpError> {
+    const { queue, view } = this.#ports;
+    const { worker, max, leases = 1, isShared = false, timeoutMs } = this.#options;
+    const now = view();
+    const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
+    const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
+    const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
+    const granted = yield* queue.inTurn(group.row.id, { leases, mayWaitAtLeader }, this.#until, (turn) => {
+      if (turn === 'atLeader') return this.#waitAtLeader({ ...request, isShared, leases, waits: true });
+      if (knowsTerms) return this.#ask([{ ...request, isShared, leases: turn }]);
+      // In an older log format, each lease is a write of its own, and none can be stored as shared.
+      return this.#ask(Array(this.#fitting(group, turn)).fill(request));
+    });
+    return granted ?? [];
+  }
+
+  /** It is an error only if no lease was granted. */
+  *#ask(requests: readonly ClaimRequest[]): Task<Position[] | HttpError> {
+    const ports = this.#ports;
+    const writes = requests.map((head) => ports.write([{ head, messages: [] }]));
+    const logged = yield* all(writes, ports.spawn);
+    const granted = logged.flatMap(leasesIn);
+    return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
+  }
+
+  /** If the leader cannot be reached, the claim ends without the outcome. Leases that turn up later are given back. */
+  *#waitAtLeader(head: ClaimRequest): Task<Position[]> {
+    const ports = this.#ports;
+    const until = this.#until;
+    const waiting = { until, timeoutMs: this.#options.timeoutMs };
+    if (until.aborted) return [];
+    const logged = yield* wait<readonly Operation[] | HttpError>((resume) => {
+      let isAbandoned = false;
+      let timer: unknown;
+      const abandon = (): void => {
+        isAbandoned = true;
+        resume([]);
+      };
+      const abandonSoon = (): void => {
+        timer = ports.clock.setTimeout(abandon, withdrawalMs);
+      };
+      function* claim(): Task {
+        const outcome = yield* ports.write([{ head, messages: [] }], waiting);
+        until.removeEventListener('abort', abandonSoon);
+        if (timer !== undefined) ports.clock.clearTimeout(timer);
+        if (!isAbandoned) return resume(outcome);
+        for (const position of leasesIn(outcome)) ports.spawn(ports.write(giveBackOf(position)));
+      }
+      until.addEventListener('abort', abandonSoon);
+      ports.spawn(claim());
+    });
+    this.#isTurnedAway = logged instanceof HttpError;
+    return leasesIn(logged);
+  }
+
+  /** How many of the next `count` ready streams fit into an answer, and at least one. Those that this node does not track may fit. */
+  #fitting({ ready, lags }: Group, count: number): number {
+    const view = this.#ports.view();
+    let fitting = 0;
+    let bytes = 0;
+    for (const id of ready) {
+      const row = view.kind === 'view' ? view.table.get(id) : undefined;
+      bytes += row ? expectedBytesOf(row, Math.min(this.#options.max, lags.get(id) ?? 1)) : 0;
+      if (bytes > claimBytes || ++fitting === count) return Math.max(1, fitting);
+    }
+    return count;
+  }
+}

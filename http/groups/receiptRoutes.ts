@@ -1,0 +1,73 @@
+/** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
+
+import type { Part } from '../../actors/facade.ts';
+import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import { type Call, callOf } from '../request/writes.ts';
+import type { Result, WriteNeeds } from '../streams/calls.ts';
+import { answerParts, type Each, mapParts, partsIn, writeParts } from '../streams/parts.ts';
+import { denialToAppend, outcomesOf } from '../streams/transactions.ts';
+import { type ReceiptCall, type ReceiptKind, receiptCallIn } from './bodies.ts';
+import { errorFor, groupFor } from './calls.ts';
+
+interface ReceiptPart {
+  readonly kind: ReceiptKind;
+  readonly wanted: ReceiptCall;
+  readonly key: string | undefined;
+}
+
+export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string, kind: ReceiptKind): Promise<void> {
+  const call = await callOf(edge, ctx, { isKeyed: true });
+  if (!call) return;
+  const parts = partsIn(edge, ctx, call, (body, key) => {
+    const wanted = receiptCallIn(kind, body);
+    return wanted instanceof HttpError ? wanted : (denialToAppend(edge, ctx, wanted.appends) ?? { kind, wanted, key });
+  });
+  const before = leaseMsOf(edge, name);
+  const written = mapParts(await writeToGroup(edge, ctx, name, parts, call), (result, i) => {
+    if (result.head?.kind === 'refused') return errorFor(result.head, name);
+    return { appends: (parts[i] as ReceiptPart).wanted.appends, result };
+  });
+  if (kind !== 'renew') return answerParts(ctx, await outcomesOf(edge, written, 1), true);
+  // The setting may change before or after a renewal, so the caller takes the shorter time.
+  const renewed = JSON.stringify({ offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });
+  answerParts(
+    ctx,
+    mapParts(written, () => renewed),
+    true,
+  );
+}
+
+function leaseMsOf({ node }: WriteNeeds, name: string): number {
+  const view = node.streams.view();
+  return (view.kind === 'view' && view.table.groups.named(name)?.row.leaseMs) || groupLimits.minLeaseMs;
+}
+
+const missesGroup = (result: Result | HttpError | undefined): boolean =>
+  !(result instanceof HttpError) && result?.head?.kind === 'refused' && result.head.reason === 'groupNotFound';
+
+async function writeToGroup(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  name: string,
+  parts: Each<ReceiptPart>,
+  call: Call,
+): Promise<Each<Result>> {
+  if (parts.every((part) => part instanceof HttpError)) return parts;
+  const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs });
+  if (group instanceof HttpError) return mapParts(parts, () => group);
+  const requests = mapParts(parts, (part) => requestOf(group.row.id, part));
+  const results = await writeParts(edge, ctx, requests, call);
+  if (!results.some(missesGroup)) return results;
+  // This node may have been behind, and a newer group may have the name by now.
+  const missing = parts.filter((_, i) => missesGroup(results[i]));
+  const repeated = [...(await writeToGroup(edge, ctx, name, missing, call))];
+  return results.map((result) => (missesGroup(result) ? (repeated.shift() as Result | HttpError) : result));
+}
+
+function requestOf(group: GroupId, { kind, wanted, key }: ReceiptPart): Part {
+  const { receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, appends } = wanted;
+  const head = { kind, group, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace };
+  return { steps: [{ head, messages: [] }, ...appends], key };
+}

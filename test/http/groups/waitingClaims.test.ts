@@ -1,0 +1,85 @@
+/** Claims that wait at the leader, and claims for several leases (R80). */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { StreamsView } from '../../../actors/facade.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import type { TestCluster, TestNode } from '../../../testing/cluster.ts';
+import { clusterTests } from '../../support/nodeCalls.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { append, post, put } from '../jobCalls.ts';
+
+const Waiting = suite('waiting claims');
+const test = clusterTests(Waiting);
+
+const viewOf = (node: TestNode): StreamsView => node.parts.facade.streams.view() as StreamsView;
+
+/** The kinds of the operations in each write of each batch after this index. */
+async function batchesAfter(node: TestNode, index: number): Promise<string[][]> {
+  const batches = (await node.parts.facade.streams.scan(index, 1e6)) as readonly Batch[];
+  const kindsIn = (batch: Batch) => streamWritesOf(batch).map(({ steps }) => steps.map(({ head }) => head.kind).join());
+  return batches.map(kindsIn).filter((writes) => writes.length > 0);
+}
+
+/** Creates a group for `NAME/*`, and starts a claim. Resolves once that has had the time to reach the leader. */
+async function waitingClaim(cluster: TestCluster, node: TestNode, name: string, query = '') {
+  await put(node, `groups/${name}`, { streams: `${name}/*` });
+  const { streams } = node.parts.facade;
+  const { write } = streams;
+  let isSent = false;
+  streams.write = (steps, options) => {
+    isSent = true;
+    return write(steps, options);
+  };
+  const answer = post(node, `groups/${name}/claim?${query}`);
+  await untilTrue('the claim to be sent', () => isSent);
+  streams.write = write;
+  await cluster.advance(100);
+  return { answer, index: viewOf(node).commitIndex };
+}
+
+test('get their leases in the batch of the messages, at the leader and at a follower', async (nodes, cluster) => {
+  const [one, two, three] = nodes;
+  for (const node of [three, one]) {
+    const name = `at${node.id}`;
+    const { answer, index } = await waitingClaim(cluster, node, name, 'leases=2');
+    await append(two, ...['a', 'b', 'c'].map((stream) => ({ stream: `${name}/${stream}`, values: [1] })));
+    const first = (await answer).json as { messages: [{ stream: string }]; more: [typeof first] };
+    assert.equal(
+      [first, ...first.more].map(({ messages }) => messages[0].stream),
+      [`${name}/a`, `${name}/b`],
+    );
+    assert.equal(await batchesAfter(node, index), [['append,append,append', 'position,position']]);
+  }
+});
+
+test('cost no entry while they wait, and get no lease once they have ended', async ([one, , three], cluster) => {
+  const { answer, index } = await waitingClaim(cluster, one, 'idle', 'timeout=200');
+  assert.is((await answer).status, 204);
+  await append(three, { stream: 'idle/a', values: [1] });
+  assert.equal(await batchesAfter(three, index), [['append']]);
+});
+
+test('are not granted to a node that has gone silent', async ([one, , three], cluster) => {
+  const { answer, index } = await waitingClaim(cluster, one, 'silent');
+  cluster.cut(1);
+  await cluster.advance(400);
+  await append(three, { stream: 'silent/a', values: [1] });
+  assert.equal(await batchesAfter(three, index), [['append']]);
+  cluster.heal();
+  await cluster.settle();
+  assert.is((await answer).status, 200);
+});
+
+test('move on to the next leader', async ([one, two, three], cluster) => {
+  const { answer, index } = await waitingClaim(cluster, one, 'moved');
+  await three.kill();
+  await cluster.settle();
+  await append(two, { stream: 'moved/a', values: [1] });
+  assert.is((await answer).status, 200);
+  assert.equal(await batchesAfter(one, index), [['append', 'position']]);
+  await three.start();
+  await cluster.settle();
+});
+
+Waiting.run();
