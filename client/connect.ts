@@ -1,8 +1,11 @@
 /** Builds a client from the caller's options. */
+
 import { plainText } from './codec.ts';
 import { Nodes } from './connection/nodes.ts';
 import { Sockets } from './connection/sockets.ts';
+import type { Busy } from './messages/writer.ts';
 import { isWorker } from './runtime/cloudflare.ts';
+import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { Client, type Platform } from './session.ts';
 import type { Codec, Log, Options } from './types.ts';
 
@@ -38,7 +41,7 @@ export const connectBy =
       timeoutMs,
       bufferLength: bufferBytes,
       held: { length: 0 },
-      busy: new Set<never>(),
+      busy: new TurnoverSet<Busy>(),
       closing: new AbortController(),
     };
     return new Client<T>(shared, bookmark);

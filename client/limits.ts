@@ -84,6 +84,7 @@ export const formatOfSharedLeases = 7;
 
 /** A node takes frames of 128 KiB, and a UTF-16 unit has at most three bytes. Larger calls go over HTTP. */
 export const frameLength = 43_000;
+export const maxRecordLength = frameLength - 100;
 /** Calls wait this long for a socket to open, and then go over HTTP. */
 export const handshakeWaitMs = 1_500;
 /** If HTTP works and a socket does not, the next one is tried after this long. It doubles with each failure in a row. */

@@ -10,6 +10,7 @@ import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import { type Runtime, runtimeKey } from './runtime/runtime.ts';
+import type { TurnoverSet } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
 import { appendAll, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
@@ -62,7 +63,7 @@ export interface Shared<T> extends Platform {
   readonly timeoutMs: number;
   readonly bufferLength: number;
   readonly held: { length: number };
-  readonly busy: Set<Busy>;
+  readonly busy: TurnoverSet<Busy>;
   readonly closing: AbortController;
 }
 

@@ -1,16 +1,13 @@
 /**
  * One WebSocket to one node, which carries the calls to streams and groups (docs/socket.md). It opens with the first call, and
- * closes when it has been idle for a while. The calls of one tick share a frame.
+ * closes when it has been idle for a while. The calls of one tick share a frame, and its writes are joined (socketRecord.ts).
  */
 
 import { InvalidAnswer } from '../errors.ts';
 import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Socket } from '../runtime/webSocket.ts';
-import type { Reply } from './request.ts';
-
-/** Gets the answer, an error if the call may have been made, or undefined if it was not sent and should go over HTTP. */
-export type Settle = (outcome: Reply | Error | undefined) => void;
+import { type Settle, SocketRecord, type SocketRequest } from './socketRecord.ts';
 
 const separator = '\x1e';
 /** On Node, this waits until all promises of the tick have run. */
@@ -27,9 +24,10 @@ export class CallSocket {
   readonly #madeAt: number;
   readonly #socket: Socket | undefined;
   /** A long-lived Map with this turnover would keep finished calls alive through garbage collections, so it is often replaced. */
-  #calls = new Map<number, Settle>();
-  /** The records that have not been sent yet, by the id of their call. */
-  #unsent = new Map<number, string>();
+  #calls = new Map<number, SocketRecord>();
+  #unsent: SocketRecord[] = [];
+  /** How many writes may share a record. Nodes up to 0.9.0 do not say, and take no joint writes. */
+  #maxParts = 1;
   #cancels: string[] = [];
   #lastId = 0;
   #isDue = false;
@@ -61,19 +59,27 @@ export class CallSocket {
     return this.#runtime.monotonicNow() - this.#madeAt;
   }
 
-  /** `head` has the members of the record's head as JSON. Returns the function that cancels the call without settling it. */
-  call(head: string, body: string, settle: Settle): () => void {
-    const id = ++this.#lastId;
-    if (id % 1024 === 0) this.#calls = new Map(this.#calls);
-    this.#calls.set(id, settle);
-    this.#unsent.set(id, `{"id":${id},${head}}\n${body}`);
-    this.#flushSoon();
+  /** Returns the function that cancels the call without settling it. */
+  call(request: SocketRequest, settle: Settle): () => void {
+    const newest = this.#unsent.at(-1);
+    const record = newest?.hasRoomFor(request, this.#maxParts) ? newest : this.#newRecord(request);
+    const cancel = record.add(request, settle);
     return () => {
-      if (!this.#calls.delete(id)) return;
-      if (!this.#unsent.delete(id)) this.#cancels.push(`{"cancel":${id}}`);
+      cancel();
+      if (!record.isCancelled || !this.#calls.delete(record.id)) return;
+      if (record.isSent) this.#cancels.push(`{"cancel":${record.id}}`);
+      else this.#unsent = this.#unsent.filter((other) => other !== record);
       this.#flushSoon();
       this.#closeIfDrained();
     };
+  }
+  #newRecord(first: SocketRequest): SocketRecord {
+    const record = new SocketRecord(++this.#lastId, first);
+    if (record.id % 1024 === 0) this.#calls = new Map(this.#calls);
+    this.#calls.set(record.id, record);
+    this.#unsent.push(record);
+    this.#flushSoon();
+    return record;
   }
 
   /** Takes no more calls, and closes when those in flight have ended. */
@@ -92,9 +98,9 @@ export class CallSocket {
     onClose?.();
     this.#cancelTimer();
     this.#socket?.close();
-    for (const [id, settle] of this.#calls) {
+    for (const [id, record] of this.#calls) {
       this.#calls.delete(id);
-      settle(this.#unsent.delete(id) ? undefined : error);
+      record.settle(record.isSent ? error : undefined);
     }
   }
 
@@ -116,7 +122,7 @@ export class CallSocket {
     const socket = this.#socket;
     if (socket?.readyState !== 1) return;
     let frame = '';
-    for (const record of [...this.#cancels, ...this.#unsent.values()]) {
+    for (const record of [...this.#cancels, ...this.#unsent.map((unsent) => unsent.send())]) {
       if (frame.length + record.length < frameLength) frame += frame ? separator + record : record;
       else {
         socket.send(frame);
@@ -125,7 +131,7 @@ export class CallSocket {
     }
     if (frame) socket.send(frame);
     this.#cancels = [];
-    this.#unsent = new Map();
+    this.#unsent = [];
   };
 
   #take(frame: string): void {
@@ -137,10 +143,9 @@ export class CallSocket {
         const body = record.slice(headEnd + 1);
         // The node's last record says that it has made none of the calls that it has not answered.
         if (id === null) return this.#refuseAll(status, body);
-        const settle = this.#calls.get(id);
-        const reply = new SocketReply(status, headers, body);
+        this.#calls.get(id)?.answer(status, headers, body);
         this.#calls.delete(id);
-        settle?.(reply);
+        this.#maxParts = Number(headers['max-parts']) || this.#maxParts;
       }
       this.#closeIfDrained();
     } catch {
@@ -153,39 +158,8 @@ export class CallSocket {
     this.#calls.clear();
     this.close();
     // Only a 5xx is about the node. If it could not read our frames, HTTP may still work.
-    for (const settle of calls) settle(status >= 500 ? new SocketReply(status, {}, body) : undefined);
-  }
-}
-
-/** A `Response` would cost more than all the rest of a call. */
-class SocketReply implements Reply {
-  readonly status: number;
-  readonly statusText = '';
-  readonly redirected = false;
-  readonly headers = this;
-  readonly #fields: Readonly<Record<string, string>>;
-  readonly #body: string;
-
-  constructor(status: number, fields: Readonly<Record<string, string>>, body: string) {
-    if (!Number.isInteger(status) || !fields) throw new InvalidAnswer('from the API');
-    this.status = status;
-    this.#fields = fields;
-    this.#body = body;
-  }
-
-  get ok(): boolean {
-    return this.status < 300;
-  }
-  get(name: string): string | null {
-    return this.#fields[name] ?? null;
-  }
-  has(name: string): boolean {
-    return name in this.#fields;
-  }
-  async text(): Promise<string> {
-    return this.#body;
-  }
-  async json(): Promise<unknown> {
-    return JSON.parse(this.#body);
+    for (const record of calls)
+      if (status >= 500) record.answer(status, {}, body);
+      else record.settle(undefined);
   }
 }

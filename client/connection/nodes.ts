@@ -31,6 +31,8 @@ export interface Call {
   readonly method?: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array<ArrayBuffer>;
+  /** On a socket, it may become a part of a joint write. */
+  readonly canJoin?: boolean;
 }
 
 export interface RetriedCall<R, Res = Response> {
@@ -285,13 +287,13 @@ export class Nodes {
         stop.signal.throwIfAborted();
       }
       const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
-      const { path, body, method = body === undefined ? 'GET' : 'POST' } = call;
+      const { path, body, canJoin, method = body === undefined ? 'GET' : 'POST' } = call;
       let coming: Promise<Reply>;
       if (maySocket && this.#sockets) {
         const headers = this.#headersWith(memory, call.headers);
         [coming, cancel] = this.#sockets.send(
           url,
-          { method, path, headers, body: `${body ?? ''}`, tryMs, isClaim },
+          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim },
           overHttp,
         );
       } else coming = overHttp();

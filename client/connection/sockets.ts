@@ -9,16 +9,13 @@
  */
 
 import { LogError } from '../errors.ts';
-import { firstReadTryMs, frameLength, newSocketMs, noSocketMsMax, noSocketMsMin } from '../limits.ts';
+import { firstReadTryMs, maxRecordLength, newSocketMs, noSocketMsMax, noSocketMsMin } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { CallSocket } from './callSocket.ts';
 import type { Reply } from './request.ts';
+import { lengthOf, type SocketRequest } from './socketRecord.ts';
 
-export interface SocketCall {
-  readonly method: string;
-  readonly path: string;
-  readonly headers: Readonly<Record<string, string | undefined>>;
-  readonly body: string;
+export interface SocketCall extends SocketRequest {
   /** How long the attempt may take. */
   readonly tryMs: number;
   readonly isClaim: boolean;
@@ -55,9 +52,7 @@ export class Sockets {
 
   /** Tries the socket, and otherwise `overHttp`. Returns the answer, and the function that makes it reject. */
   send(url: string, call: SocketCall, overHttp: () => Promise<Reply>): [Promise<Reply>, Cancel] {
-    const { method, path, headers, body } = call;
-    const head = JSON.stringify({ method, path, headers }).slice(1, -1);
-    const socket = head.length + body.length < frameLength - 100 ? this.#socketTo(url, call.tryMs) : undefined;
+    const socket = lengthOf(call) < maxRecordLength ? this.#socketTo(url, call.tryMs) : undefined;
     let isCancelled = false;
     let cancelOnSocket: Cancel | undefined;
     // If HTTP fails too, the node is down and its socket is not to blame.
@@ -69,7 +64,7 @@ export class Sockets {
     const overSocket = (socket: CallSocket): Promise<Reply> =>
       new Promise((resolve, reject) => {
         const framesBefore = socket.frames;
-        const withdraw = socket.call(head, body, (outcome) => {
+        const withdraw = socket.call(call, (outcome) => {
           if (!outcome || (outcome instanceof Error && (call.isClaim || socket.ageMs < newSocketMs)))
             this.#fallBack(url);
           if (outcome instanceof Error) reject(new SocketBroken(outcome));

@@ -14,6 +14,7 @@ import { LogError } from '../errors.ts';
 import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
+import type { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { AppendOptions, Position } from '../types.ts';
 import { type Batch, byteLength, refusalOf, write } from './write.ts';
@@ -44,7 +45,7 @@ export interface WriterLimits {
   readonly bufferLength: number;
   /** The total length buffered by all writers of the client. */
   readonly held: { length: number };
-  readonly busy: Set<Busy>;
+  readonly busy: TurnoverSet<Busy>;
 }
 
 export class Writer implements Busy {

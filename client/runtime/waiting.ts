@@ -1,11 +1,13 @@
 /** Waiting for time to pass or for a signal to abort. */
+
 import type { Runtime } from './runtime.ts';
+import { TurnoverSet } from './turnoverSet.ts';
 
 /** An `AbortController` and its signal in one. Making a real signal takes longer than all the rest of a call on a socket. */
 export class Stop {
   aborted = false;
   reason: unknown;
-  readonly callbacks = new Set<() => void>();
+  readonly callbacks = new TurnoverSet<() => void>();
 
   abort(reason?: unknown): void {
     if (this.aborted) return;
@@ -47,11 +49,11 @@ export const sleep = (runtime: Runtime, ms: number, signal?: Signal): Promise<vo
 export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, signal?: Signal): Promise<R | undefined> {
   return new Promise((resolve, reject) => {
     const end = (): void => {
-      cancelTimer();
+      cancelTimer?.();
       unsubscribe();
       resolve(undefined); // This has no effect if the promise has settled first.
     };
-    const cancelTimer = runtime.setTimer(Math.min(Math.max(ms, 0), 2 ** 31 - 1), end);
+    const cancelTimer = ms === Infinity ? undefined : runtime.setTimer(Math.min(Math.max(ms, 0), 2 ** 31 - 1), end);
     const unsubscribe = onAbort(signal, end);
     if (signal?.aborted) end();
     promise.then(resolve, reject).finally(end);

@@ -1,4 +1,5 @@
 /** The requests of named streams, and the writes: appending, truncating and deleting. Reading is in reader.ts. */
+
 import { json } from '../codec.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { RetriedCall } from '../connection/nodes.ts';
@@ -7,11 +8,12 @@ import { InvalidAnswer, LogError, type Outcome } from '../errors.ts';
 import type { Source } from '../messages/reader.ts';
 import { keyHeaders } from '../messages/write.ts';
 import type { Busy } from '../messages/writer.ts';
+import type { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { onAbort, Stop } from '../runtime/waiting.ts';
 import type { Append, AppendOptions, CallOptions, TruncateOptions } from '../types.ts';
 
 export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
-  readonly busy: Set<Busy>;
+  readonly busy: TurnoverSet<Busy>;
 }
 
 /** Offsets have a fixed width, so they compare as text. */
@@ -93,7 +95,7 @@ export function appendAll(source: StreamSource, appends: readonly Append[], opti
   const body = `{${appendsJson(appends.map(encodeAppend))}}`;
   const headers = jsonHeaders(source, options.key);
   return write(source, options, {
-    call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body }),
+    call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body, canJoin: true }),
     read: async ({ response }) => {
       const { offsets, not_kept: notKept } = Object(await response.json());
       noticeNotKept(source, notKept);

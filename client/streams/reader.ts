@@ -135,9 +135,13 @@ async function pageIn<V>(response: Reply, name: string, after?: string, before?:
 }
 
 /** Outside JSON streams, nodes send `base64` instead of `value`. */
-export const envelopeOf = <V>({ stream, offset, time, value, base64 }: ReturnType<typeof JSON.parse>): Envelope<V> => ({
+export function envelopeOf<V>({
   stream,
   offset,
-  ...(time && { time: new Date(time) }),
-  value: base64 ? Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)) : value,
-});
+  time,
+  value: json,
+  base64,
+}: ReturnType<typeof JSON.parse>): Envelope<V> {
+  const value = base64 ? Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)) : json;
+  return time ? { stream, offset, time: new Date(time), value } : { stream, offset, value };
+}

@@ -8,9 +8,11 @@
  *
  * lookAhead.ts decides how much to claim, suspects.ts when a job must run alone, and yielding.ts when the event loop gets its turn.
  */
+
 import { Attempts } from '../connection/attempts.ts';
 import type { LogError } from '../errors.ts';
 import type { Busy } from '../messages/writer.ts';
+import { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { onAbort, repeat, Stop, sleep } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
@@ -63,11 +65,11 @@ class Worker implements Busy, Neighbour {
   #asked = 0;
 
   /** All jobs whose lease has not been settled. */
-  readonly #held = new Set<Job>();
+  readonly #held = new TurnoverSet<Job>();
   /** Those of them that wait for a slot. A suspect is not among them. */
-  readonly #waiting = new Set<Job>();
-  /** Those of them that take up a slot. */
-  readonly #running = new Map<Job, { readonly beganAt: number; readonly handling: Promise<void> }>();
+  readonly #waiting = new TurnoverSet<Job>();
+  /** The runs of those that take up a slot. */
+  readonly #running = new TurnoverSet<{ readonly beganAt: number; readonly handling: Promise<void> }>();
   /** A suspect first waits until the other leases are settled. `interruptAt` is set when the client closes. */
   #suspect: { readonly job: Job; isWaiting: boolean; interruptAt: number } | undefined;
   #endRest: (() => void) | undefined;
@@ -126,7 +128,7 @@ class Worker implements Busy, Neighbour {
   }
 
   runs(): ReturnType<Neighbour['runs']> {
-    return this.#running.values();
+    return this.#running;
   }
   wake(): void {
     this.#endRest?.();
@@ -262,13 +264,14 @@ class Worker implements Busy, Neighbour {
     const beganAt = runtime.monotonicNow();
     const handling = job.run();
     this.#waiting.delete(job);
-    this.#running.set(job, { beganAt, handling });
+    const run = { beganAt, handling };
+    this.#running.add(run);
     await handling;
     const settling = this.#settle(job);
     // The next handler may read what this one has written.
     if (this.#options.max === 1 || job.results.hasConditions) await settling;
     this.#lookAhead.noteJob(runtime.monotonicNow() - beganAt, job.results.messages);
-    this.#running.delete(job);
+    this.#running.delete(run);
     this.#advanceSoon();
     await settling;
   }

@@ -3,7 +3,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
-import { firstTryMs, formatOfSharedLeases } from '../limits.ts';
+import { firstTryMs, formatOfSharedLeases, readerCheckMs } from '../limits.ts';
 import { type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import {
   appendsJson,
@@ -181,20 +181,24 @@ export class GroupCalls {
     const watchdog = new Watchdog(source.nodes);
     const tries = new Attempts('write');
     let activeAt = 0;
+    let isShortTry = false;
     const answer = ask(source, {
       until: this.#waits || action === '/renew' ? Infinity : runtime.now() + source.timeoutMs,
       signal: cancel,
       tries,
       firstTryMs: options.firstTryMs,
       isClaim,
-      watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
+      // A short attempt ends before the watchdog could tell anything.
+      watch: (url, ready) => isShortTry || watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = runtime.now();
+        isShortTry = tryMs <= readerCheckMs;
         return {
           path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
           method: action ? 'POST' : 'PUT',
           headers,
           body,
+          canJoin: isSettling,
         };
       },
       read: async ({ response }) => {

@@ -217,15 +217,19 @@ export class Job {
   }
 }
 
+const jobKey = Symbol();
+/** All deliveries share this getter. V8 would keep a getter of their own, and with it the whole job, until a full collection. */
+const signalProperty = {
+  enumerable: true,
+  configurable: true,
+  get(this: { readonly [jobKey]: Job }): AbortSignal {
+    return this[jobKey].signal;
+  },
+};
+
 function deliveryOf(message: Lease['messages'][number], job: Job): Delivery<never> {
   const { lease, failures, replayed = false } = job.lease;
-  return {
-    ...envelopeOf<never>(message),
-    lease,
-    failures,
-    replayed,
-    get signal() {
-      return job.signal;
-    },
-  };
+  const delivery = Object.assign(envelopeOf<never>(message), { lease, failures, replayed });
+  Object.defineProperty(delivery, jobKey, { value: job });
+  return Object.defineProperty(delivery, 'signal', signalProperty) as Delivery<never>;
 }

@@ -1,4 +1,5 @@
-/** The client at real nodes of earlier releases. */
+/** The client at real nodes of earlier releases, and an earlier client at today's nodes. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import * as assert from 'uvu/assert';
 import { connect, PermanentFailure } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
+import { libraryOf } from '../support/releases.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
 import { account, ones } from './state/replicas.ts';
@@ -104,6 +106,51 @@ Releases('says that a node of release 0.8.0 lacks the newer calls, and still use
       await log.close();
     }
   }),
+);
+
+/** Places 300 orders side by side, a tenth of them in conflict, and has a worker that was idle bill them. */
+async function placeAndBill(log: ReturnType<typeof connect>): Promise<void> {
+  const ids = Array.from({ length: 300 }, (_, id) => id);
+  const place = (id: number) => log.stream(`orders/${id}`).append([id], { expected: '-1' });
+  try {
+    log.consume<number>('billing', { streams: 'orders/*', concurrency: 8 }, ({ value }) => [
+      { stream: 'invoices', values: [value] },
+    ]);
+    await Promise.all(ids.filter((id) => id % 10 === 0).map(place));
+    const outcomes = await Promise.allSettled(ids.map(place));
+    assert.equal(
+      outcomes.map((outcome) => outcome.status === 'rejected' && outcome.reason.code),
+      ids.map((id) => id % 10 === 0 && 'OFFSET_CONFLICT'),
+    );
+    await until('all orders to be billed', async () => (await log.listGroups())[0]?.lag === 0 || undefined);
+    const invoices = (await all(log.stream<number>('invoices').read())).map(({ value }) => value);
+    assert.equal(
+      invoices.sort((a, b) => a - b),
+      ids,
+    );
+  } finally {
+    await log.close();
+  }
+}
+
+Releases('places and bills orders on the socket of a 0.9.0 node, which takes no joint writes', () =>
+  withRunningCluster({ nodes: 1, release: '0.9.0' }, async (cluster) => {
+    const requests: string[] = [];
+    // A client that is given a `fetch` uses no socket, so the global one is watched instead.
+    const { fetch } = globalThis;
+    globalThis.fetch = (url, init) => {
+      if (init?.body) requests.push(String(url));
+      return fetch(url, init);
+    };
+    await placeAndBill(connect(urlOf(cluster.node(1)))).finally(() => Object.assign(globalThis, { fetch }));
+    assert.equal(requests, []);
+  }),
+);
+
+Releases("the library of 0.9.0 places and bills orders at today's node", () =>
+  withRunningCluster({ nodes: 1 }, async (cluster) =>
+    placeAndBill((await libraryOf('0.9.0')).connect(urlOf(cluster.node(1)))),
+  ),
 );
 
 Releases.run();

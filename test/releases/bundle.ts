@@ -1,4 +1,4 @@
-/** Bundles the node of a built checkout into one file that plain Node runs, including the licences of its dependencies. */
+/** Bundles the node and the library of a built checkout, each into one file. The node's includes its dependencies and their licences. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
@@ -68,4 +68,21 @@ export async function bundleNode(checkout: string, folder: string): Promise<stri
   const file = join(folder, `${version}.mjs`);
   writeFileSync(file, `${outputFiles[0]?.text}/*\n${owned}*/\n`);
   return file;
+}
+
+/** Writes library-VERSION.mjs into this folder and returns its path. It exports the client and the workflows, and imports its packages. */
+export async function bundleLibrary(checkout: string, folder: string): Promise<string> {
+  const outfile = join(folder, `library-${manifestOf(checkout).version}.mjs`);
+  const contents = "export * from './node.js'; export * from './xstate.js';";
+  await build({
+    stdin: { contents, resolveDir: join(checkout, 'dist', 'client') },
+    bundle: true,
+    minify: true,
+    keepNames: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    outfile,
+  });
+  return outfile;
 }

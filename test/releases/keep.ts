@@ -1,5 +1,6 @@
 /**
  * `npm run keep -- REF` bundles a release's node for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
+ * Its library goes into `library-VERSION.mjs`.
  *
  * REF is a tag, branch or commit of this repository. It is installed from its lock file and built in a temporary folder.
  */
@@ -8,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundleNode } from './bundle.ts';
+import { bundleLibrary, bundleNode } from './bundle.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -20,14 +21,17 @@ function run(cwd: string, command: string, ...args: readonly string[]): void {
 
 async function main([ref, ...more]: readonly string[]): Promise<number> {
   if (ref === undefined || ref.startsWith('-') || more.length > 0) {
-    process.stderr.write('npm run keep -- REF: keeps the node of that tag or commit in test/releases, for the tests\n');
+    process.stderr.write(
+      'npm run keep -- REF: keeps the node and the library of that tag or commit in test/releases, for the tests\n',
+    );
     return 2;
   }
   const checkout = mkdtempSync(join(tmpdir(), 'distributed-log-'));
   try {
     run(root, 'git', 'worktree', 'add', '--quiet', '--detach', checkout, ref);
     run(checkout, process.execPath, 'scripts/bootstrap.mjs', 'build');
-    process.stdout.write(`${relative(process.cwd(), await bundleNode(checkout, join(root, 'test', 'releases')))}\n`);
+    for (const bundle of [bundleNode, bundleLibrary])
+      process.stdout.write(`${relative(process.cwd(), await bundle(checkout, join(root, 'test', 'releases')))}\n`);
     return 0;
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : error}\n`);

@@ -1,13 +1,13 @@
 /** Locates the node script of the current build, or of an earlier release that `npm run keep` saved in test/releases/. */
 import { readdirSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const folder = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
 const built = (path: string): string => fileURLToPath(new URL(`../../scripts/${path}`, import.meta.url));
 
 /** The versions of the kept releases, oldest first. */
 export const keptReleases: readonly string[] = readdirSync(folder)
-  .filter((name) => name.endsWith('.mjs'))
+  .filter((name) => /^[\d.]+mjs$/.test(name))
   .map((name) => name.slice(0, -'.mjs'.length))
   .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 
@@ -19,3 +19,7 @@ export function nodeScript(release?: string): string {
   if (release === undefined) return built('serve.js');
   return release === unbundled ? built('node/main.js') : `${folder}${release}.mjs`;
 }
+
+/** The library of a kept release, from 0.9.0 on. */
+export const libraryOf = (release: string): Promise<typeof import('../../client/node.ts')> =>
+  import(pathToFileURL(`${folder}library-${release}.mjs`).href);

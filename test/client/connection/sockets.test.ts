@@ -38,6 +38,30 @@ test('one socket carries the appends, reads and follows of all sessions, and a l
   assert.equal([sockets.length, paths], [1, ['/v1/append']]);
 });
 
+test('the appends of one tick are one joint write, and each ends by itself', async ({ log, cluster, values }) => {
+  const stream = log.stream('joined');
+  await stream.append([0]);
+  const sizes: number[] = [];
+  for (const { streams } of cluster.nodes.map(({ parts }) => parts.facade)) {
+    const { writeJointly } = streams;
+    streams.writeJointly = (parts, options) => {
+      sizes.push(parts.length);
+      return writeJointly(parts, options);
+    };
+  }
+  const stop = new AbortController();
+  const calls = [
+    stream.append([1], { signal: stop.signal }),
+    stream.append([2]),
+    stream.append([3], { expected: '-1' }),
+    stream.append([4]),
+  ];
+  stop.abort();
+  const outcomes = await Promise.all(calls.map((call) => call.then(() => 'done').catch(({ code }) => code)));
+  assert.equal(outcomes, ['ABORTED', 'done', 'OFFSET_CONFLICT', 'done']);
+  assert.equal([sizes, await values('joined')], [[3], [0, 2, 4]]);
+});
+
 test('calls go over HTTP behind a proxy that passes no WebSocket, without a notice', ({ cluster }) =>
   withProxy(
     cluster.node(1).url,

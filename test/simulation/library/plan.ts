@@ -44,6 +44,7 @@ export interface Plan {
   readonly arrivals: readonly Arrival[];
   readonly hasReplicas: boolean;
   readonly hasWorkflows: boolean;
+  readonly hasJointWrites: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
 }
@@ -69,5 +70,6 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasReplicas: random.chance(0.3),
     hasWorkflows: random.chance(0.3),
     peerLatencyMs: random.pick([0.25, 2, 15]),
+    hasJointWrites: random.chance(0.4),
   };
 }

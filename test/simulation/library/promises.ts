@@ -18,6 +18,7 @@ export const promises = {
   L12: 'replicas agree, and each accepted event is in their stream once',
   L13: 'a workflow takes each step once, and ends as its events say',
   L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
+  L15: 'each part of a joint write ends as it would have alone, and is in the log at most once, where its answer says',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -33,6 +34,7 @@ export const noCounts = {
   leases: 0,
   leasesRunOut: 0,
   calls: 0,
+  jointParts: 0,
   replicaEvents: 0,
   workflows: 0,
   closes: 0,

@@ -18,6 +18,7 @@ import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
 import { JobChecks } from './jobChecks.ts';
 import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
+import { JointWrites } from './jointWrites.ts';
 import { type AppProcess, Machine, recoveryMs } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { Operator } from './operator.ts';
@@ -74,6 +75,7 @@ class Run implements Application, Target {
   readonly #options: LibraryOptions;
   readonly #root: SeededRandom;
   readonly #checks: JobChecks;
+  readonly #jointWrites: JointWrites;
   /** Starts nodes and injects faults. */
   readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
@@ -105,6 +107,7 @@ class Run implements Application, Target {
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
     this.workflows = new Workflows(this.journal);
+    this.#jointWrites = new JointWrites(this.journal);
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
 
@@ -147,6 +150,7 @@ class Run implements Application, Target {
     const { plan, jobs, journal } = this;
     await observer.host.sleep(startMs);
     await observer.log.appendAll([catalogue]);
+    if (plan.hasJointWrites) await this.#jointWrites.prepare(observer);
     const operator = new Operator(observer, jobs, journal);
     jobs.began = (run) => {
       operator.check(run);
@@ -167,6 +171,7 @@ class Run implements Application, Target {
         ...plan.arrivals.map((arrival) => jobs.produce(process, arrival, goesOn)),
         plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
         plan.hasReplicas && this.replicas.use(process, goesOn),
+        plan.hasJointWrites && this.#jointWrites.produce(process, goesOn),
       ]);
       isProducing = false;
     });
@@ -242,6 +247,7 @@ class Run implements Application, Target {
       operator,
     );
     this.#checks.checkOrder(operator);
+    if (this.plan.hasJointWrites) await this.#jointWrites.check(observer);
     if (this.plan.hasReplicas) await this.replicas.check(observer);
     if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
   }

@@ -33,7 +33,7 @@ export class LibraryTotals {
         `${n('deadLetters')} dead letters (${n('unluckyJobs')} healthy jobs that a fault hit in a run of their own)`,
       `leases       ${n('leases')}, of which ${n('leasesRunOut')} ran out`,
       `operator     ${n('withdrawals')} pauses, truncations and deletions, ${n('lettersReplayed')} letters replayed`,
-      `calls        ${n('calls')} with a deadline, ${n('closes')} clients closed`,
+      `calls        ${n('calls')} with a deadline, ${n('jointParts')} of them made side by side, ${n('closes')} clients closed`,
       `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

@@ -95,9 +95,27 @@ export const libraryBugs: readonly LibraryBug[] = [
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
     settings: { leaseMs: 3000 },
   },
+  {
+    name: "the parts of a joint write get each other's answers",
+    file: 'partsMixedUp',
+    replaces: 'http/streams/parts',
+    breaks: 'L15',
+    measured: 1,
+    plan: { faults: [], arrivals: [], hasJointWrites: true },
+    settings: {},
+  },
+  {
+    name: 'a repeated part is joined under a new key',
+    file: 'jointKeys',
+    replaces: 'client/connection/socketRecord',
+    breaks: 'L15',
+    measured: 1,
+    plan: { faults: ['nodeKill'], arrivals: [], hasJointWrites: true, faultyMs: 3000 },
+    settings: {},
+  },
 ];
 
-const small = { workers: 1, faultyMs: 8000, hasReplicas: false, hasWorkflows: false };
+const small = { workers: 1, faultyMs: 8000, hasReplicas: false, hasWorkflows: false, hasJointWrites: false };
 
 export const optionsFor = ({ plan, settings }: LibraryBug, seed: number): LibraryOptions => ({
   seed,

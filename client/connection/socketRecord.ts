@@ -1,0 +1,135 @@
+/**
+ * One record on a socket (docs/socket.md): a single call, or several writes that differ only in their key and body. Those travel as
+ * one joint write, and are answered together.
+ *
+ * Joining changes no key, and lasts for one attempt. So a write that is repeated may travel with any others, or alone.
+ */
+import { InvalidAnswer } from '../errors.ts';
+import { maxRecordLength } from '../limits.ts';
+import type { Reply } from './request.ts';
+
+export interface SocketRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** Whether it can be a part of a joint write. It must then have a key, and its body must be one line. */
+  readonly canJoin: boolean | undefined;
+}
+
+/** Gets the answer, an error if the call may have been made, or undefined if it was not sent and should go over HTTP. */
+export type Settle = (outcome: Reply | Error | undefined) => void;
+
+interface Part {
+  readonly request: SocketRequest;
+  /** It is undefined once the call has been cancelled. */
+  settle: Settle | undefined;
+}
+
+const keyHeader = 'Idempotency-Key';
+/** This is more than the names and the punctuation in a head take. */
+const headLength = 250;
+
+/** The length of a record that holds only this request, or slightly more. */
+export function lengthOf({ path, headers, body }: SocketRequest): number {
+  let length = headLength + path.length + body.length;
+  for (const name in headers) length += (headers[name] as string).length;
+  return length;
+}
+
+function hasHeadersOf({ headers }: SocketRequest, other: SocketRequest): boolean {
+  for (const name in other.headers) if (name !== keyHeader && headers[name] !== other.headers[name]) return false;
+  return true;
+}
+
+export class SocketRecord {
+  readonly id: number;
+  isSent = false;
+  readonly #first: SocketRequest;
+  #parts: Part[] = [];
+  #length: number;
+
+  constructor(id: number, first: SocketRequest) {
+    this.id = id;
+    this.#first = first;
+    this.#length = lengthOf(first) - first.body.length;
+  }
+
+  /** Whether no call waits for its answer any more. */
+  get isCancelled(): boolean {
+    return this.#parts.every(({ settle }) => !settle);
+  }
+
+  hasRoomFor(request: SocketRequest, maxParts: number): boolean {
+    const first = this.#first;
+    if (!first.canJoin || request.path !== first.path || this.#parts.length >= maxParts) return false;
+    const fits = this.#length + lengthOf(request) < maxRecordLength;
+    return fits && hasHeadersOf(request, first) && hasHeadersOf(first, request);
+  }
+
+  /** Returns the function that cancels the call without settling it. */
+  add(request: SocketRequest, settle: Settle): () => void {
+    const part: Part = { request, settle };
+    this.#parts.push(part);
+    this.#length += request.body.length + `,"${request.headers[keyHeader]}"\n`.length;
+    return () => {
+      part.settle = undefined;
+    };
+  }
+
+  /** Returns the text to send. The calls that have been cancelled by now are left out, and at least one must remain. */
+  send(): string {
+    this.isSent = true;
+    this.#parts = this.#parts.filter(({ settle }) => settle);
+    const requests = this.#parts.map(({ request }) => request);
+    const { method, path, headers } = requests[0] as SocketRequest;
+    const keys = requests.length > 1 ? requests.map((request) => request.headers[keyHeader]) : undefined;
+    const head = { id: this.id, method, path, headers: keys ? { ...headers, [keyHeader]: undefined } : headers, keys };
+    return `${JSON.stringify(head)}\n${requests.map(({ body }) => body).join('\n')}`;
+  }
+
+  /** Any status but 207 is the answer to the whole record. With 207, each line has the status and the body for one part. */
+  answer(status: number, headers: Readonly<Record<string, string>>, body: string): void {
+    if (status !== 207) return this.settle(new SocketReply(status, headers, body));
+    const replies = body.split('\n').map((line) => new SocketReply(Number(line.slice(0, 3)), headers, line.slice(4)));
+    if (replies.length !== this.#parts.length) throw new InvalidAnswer('from the API');
+    this.#parts.forEach(({ settle }, i) => void settle?.(replies[i]));
+  }
+
+  settle(outcome: Reply | Error | undefined): void {
+    for (const { settle } of this.#parts) settle?.(outcome);
+  }
+}
+
+/** A `Response` would cost more than all the rest of a call. */
+class SocketReply implements Reply {
+  readonly status: number;
+  readonly statusText = '';
+  readonly redirected = false;
+  readonly headers = this;
+  readonly #fields: Readonly<Record<string, string>>;
+  readonly #body: string;
+
+  constructor(status: number, fields: Readonly<Record<string, string>>, body: string) {
+    if (!Number.isInteger(status) || !fields) throw new InvalidAnswer('from the API');
+    this.status = status;
+    this.#fields = fields;
+    this.#body = body;
+  }
+
+  get ok(): boolean {
+    return this.status < 300;
+  }
+  get(name: string): string | null {
+    return this.#fields[name] ?? null;
+  }
+  has(name: string): boolean {
+    return name in this.#fields;
+  }
+  async text(): Promise<string> {
+    return this.#body;
+  }
+  async json(): Promise<unknown> {
+    return JSON.parse(this.#body);
+  }
+}
