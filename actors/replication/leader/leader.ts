@@ -179,6 +179,8 @@ export class Leader {
       const writes = this.#newOf(this.#submissions.take(batchLimits, decidesStreams));
       const decidesClaims = writes[0]?.write.isStreams === true;
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null, decidesClaims });
+      // The claims were to share a batch with these writes, which have all turned out to be duplicates or been refused.
+      else if (this.#dueClaims(decidesStreams)) return this.flush();
     }
   }
 

@@ -1,4 +1,5 @@
 /** Claims that wait at the leader, and claims for several leases (R80). */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsView } from '../../../actors/facade.ts';
@@ -6,6 +7,7 @@ import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { TestCluster, TestNode } from '../../../testing/cluster.ts';
 import { clusterTests } from '../../support/nodeCalls.ts';
+import { append as appendStep } from '../../support/streamWorld.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { append, post, put } from '../jobCalls.ts';
 
@@ -69,6 +71,22 @@ test('are not granted to a node that has gone silent', async ([one, , three], cl
   cluster.heal();
   await cluster.settle();
   assert.is((await answer).status, 200);
+});
+
+test('are decided even if the writes that they came with form no batch', async ([, , leader]) => {
+  await put(leader, 'groups/late', { streams: 'late/*' });
+  const { streams } = leader.parts.facade;
+  const options = { timeoutMs: 2000 };
+  const write = () =>
+    streams.write([appendStep('late/a', { ifMissing: { keep: false } }, '1')], { ...options, key: 'late' });
+  await write();
+  const group = viewOf(leader).table.groups.named('late')?.row.id ?? 0;
+  const claim = { head: { kind: 'claim', group, worker: '', max: 1, leases: 2 }, messages: [] } as const;
+  const outcomes = await Promise.all([write(), streams.write([claim], options)]);
+  assert.equal(
+    outcomes.map(({ kind }) => kind),
+    ['done', 'done'],
+  );
 });
 
 test('move on to the next leader', async ([one, two, three], cluster) => {
