@@ -45,7 +45,8 @@ export const socketOperation: Operation = {
   description:
     'A WebSocket that carries appends, reads and deletions of streams, and the calls to a group. A frame holds records, separated ' +
     'by U+001E. Each is a line such as `{"id":1,"method":"POST","path":"/v1/append","headers":{}}` and a body, and is answered ' +
-    'by a line such as `{"id":1,"status":200,"headers":{}}` and a body. Each call carries its own token. See docs/socket.md.',
+    'by a line such as `{"id":1,"status":200,"headers":{}}` and a body. Each call carries its own token. With `keys`, one call ' +
+    'carries several independent appends or acknowledgements. See docs/socket.md.',
   answers: [opened],
   errors: ['UPGRADE_REQUIRED', 'FOREIGN_ORIGIN'],
   examples: [{ path: '/v1/socket', status: 426, code: 'UPGRADE_REQUIRED' }],
