@@ -5,7 +5,6 @@ import { Nodes } from './connection/nodes.ts';
 import { Sockets } from './connection/sockets.ts';
 import type { Busy } from './messages/writer.ts';
 import { isWorker } from './runtime/cloudflare.ts';
-import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { Client, type Platform } from './session.ts';
 import type { Codec, Log, Options } from './types.ts';
 
@@ -41,7 +40,7 @@ export const connectBy =
       timeoutMs,
       bufferLength: bufferBytes,
       held: { length: 0 },
-      busy: new TurnoverSet<Busy>(),
+      busy: new (platform.Set ?? Set<Busy>)(),
       closing: new AbortController(),
     };
     return new Client<T>(shared, bookmark);

@@ -4,7 +4,6 @@ import { Nodes } from './connection/nodes.ts';
 import { serverTransport, type Transport } from './connection/request.ts';
 import { SessionPosition } from './connection/sessionPosition.ts';
 import { standardRuntime as runtime } from './runtime/runtime.ts';
-import { TurnoverSet } from './runtime/turnoverSet.ts';
 import type { StreamSource } from './streams/calls.ts';
 import type { Options } from './types.ts';
 
@@ -49,5 +48,5 @@ export const rawSource = (urls: readonly string[], options: RawOptions): StreamS
   memory: new SessionPosition(options.bookmark),
   timeoutMs: options.timeoutMs,
   closing: new AbortController().signal,
-  busy: new TurnoverSet(),
+  busy: new Set(),
 });

@@ -10,7 +10,7 @@ import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import { type Runtime, runtimeKey } from './runtime/runtime.ts';
-import type { TurnoverSet } from './runtime/turnoverSet.ts';
+import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
 import { appendAll, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
@@ -45,15 +45,22 @@ import type {
   Tally,
   WorkerOptions,
 } from './types.ts';
-import type { Consume } from './workers/consumer.ts';
+import type { Consume, drainWorkers } from './workers/consumer.ts';
 import type { groupOf } from './workers/group.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
 export interface Platform {
   readonly runtime: Runtime;
   readonly transport: Transport;
+  /** The kind of set for a client's calls in flight. A plain one is enough for the few calls of a page. */
+  readonly Set?: new () => SetLike<Busy>;
   /** The calls that the entry point for browsers leaves out. */
-  readonly full?: typeof listings & typeof lifetime & { readonly consume: Consume; readonly group: typeof groupOf };
+  readonly full?: typeof listings &
+    typeof lifetime & {
+      readonly consume: Consume;
+      readonly drain: typeof drainWorkers;
+      readonly group: typeof groupOf;
+    };
 }
 
 /** What all sessions of a client have in common. */
@@ -63,7 +70,7 @@ export interface Shared<T> extends Platform {
   readonly timeoutMs: number;
   readonly bufferLength: number;
   readonly held: { length: number };
-  readonly busy: TurnoverSet<Busy>;
+  readonly busy: SetLike<Busy>;
   readonly closing: AbortController;
 }
 
@@ -237,13 +244,14 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
   }
 
   async close({ signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<void> {
-    const { runtime, busy, closing } = this.#shared;
+    const { runtime, busy, closing, full, nodes } = this.#shared;
     const until = runtime.now() + timeoutMs;
-    const handlers = [...busy].flatMap((each) => each.drain?.(timeoutMs) ?? []);
-    if (handlers.length > 0) await within(runtime, timeoutMs, Promise.allSettled(handlers), signal);
+    // Without workers, the reads end before this call returns.
+    const draining = full?.drain(this.#shared, timeoutMs, signal);
+    if (draining) await draining;
     closing.abort();
     await within(runtime, until - runtime.now(), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
     for (const each of busy) each.abandon(new Error('the client was closed'));
-    this.#shared.nodes.close();
+    nodes.close();
   }
 }

@@ -62,7 +62,7 @@ export class CallSocket {
   /** Returns the function that cancels the call without settling it. */
   call(request: SocketRequest, settle: Settle): () => void {
     const newest = this.#unsent.at(-1);
-    const record = newest?.hasRoomFor(request, this.#maxParts) ? newest : this.#newRecord(request);
+    const record = newest?.hasRoomFor(request, this.#maxParts) ? newest : this.#newRecord();
     const cancel = record.add(request, settle);
     return () => {
       cancel();
@@ -73,8 +73,8 @@ export class CallSocket {
       this.#closeIfDrained();
     };
   }
-  #newRecord(first: SocketRequest): SocketRecord {
-    const record = new SocketRecord(++this.#lastId, first);
+  #newRecord(): SocketRecord {
+    const record = new SocketRecord(++this.#lastId);
     if (record.id % 1024 === 0) this.#calls = new Map(this.#calls);
     this.#calls.set(record.id, record);
     this.#unsent.push(record);
@@ -98,10 +98,12 @@ export class CallSocket {
     onClose?.();
     this.#cancelTimer();
     this.#socket?.close();
-    for (const [id, record] of this.#calls) {
-      this.#calls.delete(id);
-      record.settle(record.isSent ? error : undefined);
-    }
+    for (const record of this.#takeCalls()) record.settle(record.isSent ? error : undefined);
+  }
+  #takeCalls(): SocketRecord[] {
+    const calls = [...this.#calls.values()];
+    this.#calls.clear();
+    return calls;
   }
 
   #closeWhenIdle(): void {
@@ -154,8 +156,7 @@ export class CallSocket {
   }
 
   #refuseAll(status: number, body: string): void {
-    const calls = [...this.#calls.values()];
-    this.#calls.clear();
+    const calls = this.#takeCalls();
     this.close();
     // Only a 5xx is about the node. If it could not read our frames, HTTP may still work.
     for (const record of calls)

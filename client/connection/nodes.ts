@@ -18,7 +18,7 @@ import {
   shortestTryMs,
 } from '../limits.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
-import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
+import { onAbort, type Signal, Stop, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
@@ -145,7 +145,7 @@ export class Nodes {
       if (signal?.aborted) throw tries.aborted(signal.reason);
       if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
         isTokenNew = true;
-        this.forgetToken();
+        this.#token = undefined; // So the `auth` function is called again.
         continue;
       }
       if (error instanceof SocketBroken) {
@@ -170,18 +170,15 @@ export class Nodes {
     await this.#untilMet(maxWaitMs, signal);
     return this.#best(tried).url;
   }
-  async headersFor(memory: SessionPosition): Promise<Record<string, string>> {
-    await this.#tokenNow();
-    return this.#headersWith(memory);
+  async headersFor(memory: SessionPosition, more?: Call['headers']): Promise<Record<string, string>> {
+    const { auth } = this.#options;
+    this.#token ??= typeof auth === 'function' ? await auth() : auth;
+    return this.#headersWith(memory, more);
   }
   #headersWith(memory: SessionPosition, more?: Call['headers']): Record<string, string> {
     const headers = Object.assign(memory.headers, more);
     if (this.#token !== undefined) headers.Authorization = `Bearer ${this.#token}`;
     return headers;
-  }
-  /** Drops a rejected token, so that an `auth` function is called again. */
-  forgetToken(): void {
-    this.#token = undefined;
   }
 
   /** Never rejects. */
@@ -191,8 +188,7 @@ export class Nodes {
     const stop = new AbortController();
     const abort = (): void => stop.abort();
     const cancelTimer = this.runtime.setTimer(firstTryMs, abort, true);
-    const unsubscribe = onAbort(this.#closed, abort);
-    if (this.#closed.aborted) abort();
+    const unsubscribe = whenAborted(this.#closed, abort);
     const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
         await response.text(); // Reading the body keeps the connection for the next request.
@@ -283,7 +279,7 @@ export class Nodes {
     let isAccepted = false;
     try {
       if (this.#token === undefined && this.#options.auth !== undefined) {
-        await within(this.runtime, Infinity, this.#tokenNow(), stop.signal);
+        await within(this.runtime, Infinity, this.headersFor(memory), stop.signal);
         stop.signal.throwIfAborted();
       }
       const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
@@ -300,7 +296,7 @@ export class Nodes {
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
-      if (!response.ok) return await failureOfAnswer(response, this.runtime.now());
+      if (response.status >= 300) return await failureOfAnswer(response, this.runtime.now());
       if (!(isClaim && response.status === 204) && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
@@ -315,14 +311,8 @@ export class Nodes {
     }
   }
 
-  async #tokenNow(): Promise<string | undefined> {
-    const { auth } = this.#options;
-    this.#token ??= typeof auth === 'function' ? await auth() : auth;
-    return this.#token;
-  }
-
   async #fetch(url: string, call: Call, memory: SessionPosition, signal: AbortSignal): Promise<Response> {
-    const headers = { ...(await this.headersFor(memory)), ...call.headers };
+    const headers = await this.headersFor(memory, call.headers);
     return this.#transport.request(this.#options.fetch ?? this.runtime.fetch, url + call.path, {
       ...call,
       headers,

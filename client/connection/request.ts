@@ -19,7 +19,8 @@ export interface Outgoing {
 }
 
 /** What the answers over HTTP and over a socket have in common. */
-export interface Reply extends Pick<Response, 'ok' | 'status' | 'statusText' | 'redirected' | 'text' | 'json'> {
+export interface Reply extends Pick<Response, 'status' | 'statusText' | 'text' | 'json'> {
+  readonly redirected?: boolean;
   readonly headers: ReplyHeaders;
 }
 export type ReplyHeaders = Pick<Headers, 'get' | 'has'>;

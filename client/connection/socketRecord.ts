@@ -37,22 +37,15 @@ export function lengthOf({ path, headers, body }: SocketRequest): number {
   return length;
 }
 
-function hasHeadersOf({ headers }: SocketRequest, other: SocketRequest): boolean {
-  for (const name in other.headers) if (name !== keyHeader && headers[name] !== other.headers[name]) return false;
-  return true;
-}
-
 export class SocketRecord {
   readonly id: number;
   isSent = false;
-  readonly #first: SocketRequest;
   #parts: Part[] = [];
-  #length: number;
+  /** This counts a head for each part, so it is more than enough. */
+  #length = 0;
 
-  constructor(id: number, first: SocketRequest) {
+  constructor(id: number) {
     this.id = id;
-    this.#first = first;
-    this.#length = lengthOf(first) - first.body.length;
   }
 
   /** Whether no call waits for its answer any more. */
@@ -61,17 +54,18 @@ export class SocketRecord {
   }
 
   hasRoomFor(request: SocketRequest, maxParts: number): boolean {
-    const first = this.#first;
-    if (!first.canJoin || request.path !== first.path || this.#parts.length >= maxParts) return false;
-    const fits = this.#length + lengthOf(request) < maxRecordLength;
-    return fits && hasHeadersOf(request, first) && hasHeadersOf(first, request);
+    const { canJoin, path, headers } = (this.#parts[0] as Part).request;
+    if (!canJoin || request.path !== path || this.#parts.length >= maxParts) return false;
+    for (const name in { ...headers, ...request.headers })
+      if (name !== keyHeader && headers[name] !== request.headers[name]) return false;
+    return this.#length + lengthOf(request) < maxRecordLength;
   }
 
   /** Returns the function that cancels the call without settling it. */
   add(request: SocketRequest, settle: Settle): () => void {
     const part: Part = { request, settle };
     this.#parts.push(part);
-    this.#length += request.body.length + `,"${request.headers[keyHeader]}"\n`.length;
+    this.#length += lengthOf(request);
     return () => {
       part.settle = undefined;
     };
@@ -83,9 +77,12 @@ export class SocketRecord {
     this.#parts = this.#parts.filter(({ settle }) => settle);
     const requests = this.#parts.map(({ request }) => request);
     const { method, path, headers } = requests[0] as SocketRequest;
-    const keys = requests.length > 1 ? requests.map((request) => request.headers[keyHeader]) : undefined;
-    const head = { id: this.id, method, path, headers: keys ? { ...headers, [keyHeader]: undefined } : headers, keys };
-    return `${JSON.stringify(head)}\n${requests.map(({ body }) => body).join('\n')}`;
+    const joint = requests.length > 1 && {
+      headers: { ...headers, [keyHeader]: undefined },
+      keys: requests.map(({ headers }) => headers[keyHeader]),
+    };
+    const head = { id: this.id, method, path, headers, ...joint };
+    return [JSON.stringify(head), ...requests.map(({ body }) => body)].join('\n');
   }
 
   /** Any status but 207 is the answer to the whole record. With 207, each line has the status and the body for one part. */
@@ -105,7 +102,6 @@ export class SocketRecord {
 class SocketReply implements Reply {
   readonly status: number;
   readonly statusText = '';
-  readonly redirected = false;
   readonly headers = this;
   readonly #fields: Readonly<Record<string, string>>;
   readonly #body: string;
@@ -117,9 +113,6 @@ class SocketReply implements Reply {
     this.#body = body;
   }
 
-  get ok(): boolean {
-    return this.status < 300;
-  }
   get(name: string): string | null {
     return this.#fields[name] ?? null;
   }

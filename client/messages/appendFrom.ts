@@ -12,7 +12,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { maxBuffered, maxFrames, maxFramesLength, postForMs, silentMs, socketCheckMs } from '../limits.ts';
-import { onAbort, repeat } from '../runtime/waiting.ts';
+import { repeat, whenAborted } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Codec, Position, StreamOptions, Tally } from '../types.ts';
 import { type Answer, AppendSocket, type End } from './appendSocket.ts';
@@ -76,8 +76,7 @@ export class Stream<T> implements Busy {
     const { nodes } = this.#parts;
     const { signal } = this.#options;
     const stopChecking = repeat(this.#parts.runtime, socketCheckMs, this.#changed);
-    const unsubscribe = onAbort(signal, () => this.abandon(signal?.reason));
-    if (signal?.aborted) this.abandon(signal.reason);
+    const unsubscribe = whenAborted(signal, () => this.abandon(signal?.reason));
     const tried = new Set<string>();
     try {
       // A caller who gives `from` says that the values from there on are not in the log.
@@ -218,7 +217,7 @@ export class Stream<T> implements Busy {
           await Promise.race([this.#take(), this.#change]);
         else await this.#change;
         const isSilent = this.#frames.length > 0 && runtime.now() - Math.max(beganAt, this.#answeredAt) > silentMs;
-        if (isSilent) socket.close(new LogError('TIMEOUT', `no answer within ${silentMs / 1000} s`));
+        if (isSilent) socket.close(new LogError('TIMEOUT', `no answer within ${silentMs} ms`));
       }
       return socket.end;
     } finally {

@@ -2,7 +2,7 @@
 
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
-import { onAbort } from '../runtime/waiting.ts';
+import { whenAborted } from '../runtime/waiting.ts';
 import { FlattenedIterator } from './flattenedIterator.ts';
 
 interface Reading<Piece, Item> {
@@ -25,8 +25,7 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
   let buffered = 0;
   async function* pieces(): AsyncGenerator<readonly Piece[]> {
     const end = (): void => ended.abort();
-    const subscriptions = [onAbort(signal, end), onAbort(closing, end)];
-    if (signal?.aborted || closing.aborted) end();
+    const subscriptions = [whenAborted(signal, end), whenAborted(closing, end)];
     try {
       for (let some = await next(); some !== undefined; some = await next()) {
         buffered += some.length;

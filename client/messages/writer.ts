@@ -14,7 +14,7 @@ import { LogError } from '../errors.ts';
 import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
-import type { TurnoverSet } from '../runtime/turnoverSet.ts';
+import type { SetLike } from '../runtime/turnoverSet.ts';
 import { onAbort } from '../runtime/waiting.ts';
 import type { AppendOptions, Position } from '../types.ts';
 import { type Batch, byteLength, refusalOf, write } from './write.ts';
@@ -36,8 +36,6 @@ export interface Busy {
   readonly idle: Promise<unknown>;
   /** Rejects all pending work now. */
   abandon(reason: unknown): void;
-  /** Stops taking new work. Returns the work that still needs an open client, which will wait for `timeoutMs`. */
-  drain?(timeoutMs: number): readonly Promise<unknown>[];
 }
 
 export interface WriterLimits {
@@ -45,7 +43,7 @@ export interface WriterLimits {
   readonly bufferLength: number;
   /** The total length buffered by all writers of the client. */
   readonly held: { length: number };
-  readonly busy: TurnoverSet<Busy>;
+  readonly busy: SetLike<Busy>;
 }
 
 export class Writer implements Busy {

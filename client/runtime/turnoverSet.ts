@@ -1,5 +1,12 @@
 const minAdditions = 128;
 
+/** What a `Set` and a `TurnoverSet` have in common. */
+export interface SetLike<T> extends Iterable<T> {
+  has(thing: T): boolean;
+  add(thing: T): unknown;
+  delete(thing: T): boolean;
+}
+
 /**
  * A set through which many short-lived things pass, such as the calls in flight.
  *
@@ -8,7 +15,7 @@ const minAdditions = 128;
  *
  * Things may be deleted while it is being iterated, but not added.
  */
-export class TurnoverSet<T> {
+export class TurnoverSet<T> implements SetLike<T> {
   #things = new Set<T>();
   #additions = 0;
 

@@ -1,13 +1,18 @@
 /** Waiting for time to pass or for a signal to abort. */
 
 import type { Runtime } from './runtime.ts';
-import { TurnoverSet } from './turnoverSet.ts';
+import type { SetLike } from './turnoverSet.ts';
 
 /** An `AbortController` and its signal in one. Making a real signal takes longer than all the rest of a call on a socket. */
 export class Stop {
   aborted = false;
   reason: unknown;
-  readonly callbacks = new TurnoverSet<() => void>();
+  readonly callbacks: SetLike<() => void>;
+
+  /** A stop that outlives very many calls should get a `TurnoverSet`. */
+  constructor(callbacks: SetLike<() => void> = new Set()) {
+    this.callbacks = callbacks;
+  }
 
   abort(reason?: unknown): void {
     if (this.aborted) return;
@@ -39,6 +44,12 @@ export function onAbort(signal: Signal | undefined, callback: () => void): () =>
   return () => {
     if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', runCallbacks);
   };
+}
+
+/** Like `onAbort`, but calls back at once if the signal has aborted already. */
+export function whenAborted(signal: Signal | undefined, callback: () => void): () => void {
+  if (signal?.aborted) callback();
+  return onAbort(signal, callback);
 }
 
 /** Resolves early, and does not reject, when the signal aborts. */

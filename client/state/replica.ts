@@ -19,7 +19,7 @@ import {
   modificationChecks,
   repeatWindow,
 } from '../limits.ts';
-import { onAbort, sleep, within } from '../runtime/waiting.ts';
+import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource } from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
@@ -95,9 +95,8 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const later = (call: () => void): void => queueMicrotask(() => this.#subscribers.has(subscriber) && call());
     const subscriber = (state: S): void => later(() => changed(state));
     const onEnd = (): void => later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason));
-    const unsubscribe = onAbort(signal, onEnd);
+    const unsubscribe = whenAborted(signal, onEnd);
     this.#subscribers.add(subscriber);
-    if (signal.aborted) onEnd();
     return () => {
       this.#subscribers.delete(subscriber);
       unsubscribe();

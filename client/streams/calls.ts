@@ -8,12 +8,12 @@ import { InvalidAnswer, LogError, type Outcome } from '../errors.ts';
 import type { Source } from '../messages/reader.ts';
 import { keyHeaders } from '../messages/write.ts';
 import type { Busy } from '../messages/writer.ts';
-import type { TurnoverSet } from '../runtime/turnoverSet.ts';
-import { onAbort, Stop } from '../runtime/waiting.ts';
+import type { SetLike } from '../runtime/turnoverSet.ts';
+import { Stop, whenAborted } from '../runtime/waiting.ts';
 import type { Append, AppendOptions, CallOptions, TruncateOptions } from '../types.ts';
 
 export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
-  readonly busy: TurnoverSet<Busy>;
+  readonly busy: SetLike<Busy>;
 }
 
 /** Offsets have a fixed width, so they compare as text. */
@@ -35,8 +35,8 @@ export function pathOf(name: string): string {
   return `/v1/stream/${encodeURIComponent(name).replaceAll('%2F', '/')}`;
 }
 
-/** How nodes of 0.8.0 refuse the fields that came later. */
-const newFieldRefusal = /base64, expected, keep$|"(?:retry_after_ms|permanent|max_backoff_ms)" is not a field/;
+/** How nodes of 0.8.0 refuse the fields of an append that came later. */
+const newFieldRefusal = /base64, expected, keep$/;
 
 export const tooOld = (outcome?: Outcome): LogError =>
   new LogError('FORMAT_TOO_OLD', 'the node is too old: it has no streams, or lacks this feature', {
@@ -66,8 +66,7 @@ export function tracked<R>(
 ): Promise<R> {
   const stop = new Stop();
   const abandon = (reason: unknown): void => stop.abort(reason);
-  const unsubscribe = onAbort(signal, () => abandon(signal?.reason));
-  if (signal?.aborted) abandon(signal.reason);
+  const unsubscribe = whenAborted(signal, () => abandon(signal?.reason));
   const idle = call({ until: source.runtime.now() + timeoutMs, signal: stop });
   const busy = { idle, abandon };
   source.busy.add(busy);

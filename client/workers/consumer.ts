@@ -13,7 +13,7 @@ import { Attempts } from '../connection/attempts.ts';
 import type { LogError } from '../errors.ts';
 import type { Busy } from '../messages/writer.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
-import { onAbort, repeat, Stop, sleep } from '../runtime/waiting.ts';
+import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
@@ -48,6 +48,16 @@ export const consumeAs =
     };
   };
 
+/** Stops a client's workers. If handlers are running, it returns a promise that resolves when they have ended or the time is up. */
+export function drainWorkers(
+  { runtime, busy }: Pick<StreamSource, 'runtime' | 'busy'>,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<unknown> | undefined {
+  const handlers = [...busy].flatMap((each) => (each instanceof Worker ? each.drain(timeoutMs) : []));
+  return handlers.length > 0 ? within(runtime, timeoutMs, Promise.allSettled(handlers), signal) : undefined;
+}
+
 class Worker implements Busy, Neighbour {
   readonly idle: Promise<void>;
   readonly #options: WorkerOptions;
@@ -56,11 +66,11 @@ class Worker implements Busy, Neighbour {
   readonly #lookAhead: LookAhead;
   readonly #suspects: Suspects;
 
-  readonly #stopping = new Stop();
+  readonly #stopping = new Stop(new TurnoverSet());
   /** Aborts when `close()` has waited long enough. */
-  readonly #abandoned = new Stop();
+  readonly #abandoned = new Stop(new TurnoverSet());
   /** Ends the claims that are in flight. */
-  #claiming = new Stop();
+  #claiming = new Stop(new TurnoverSet());
   /** The number of leases that those ask for. */
   #asked = 0;
 
@@ -111,6 +121,7 @@ class Worker implements Busy, Neighbour {
     this.idle.catch(report); // This also keeps the rejection from being unhandled.
   }
 
+  /** Stops claiming. Returns the handlers that still need an open client, which will wait for `timeoutMs`. */
   drain(timeoutMs = Infinity): Promise<void>[] {
     // If a suspect's lease ran out, that would count as its crash. So `close()` gives it back in time.
     const giveBackMs = Math.min(timeoutMs / 4, giveBackMsMax);
@@ -234,7 +245,7 @@ class Worker implements Busy, Neighbour {
       this.#suspect = { job, isWaiting: true, interruptAt: Infinity };
       this.#suspects.take(this);
       this.#claiming.abort();
-      this.#claiming = new Stop();
+      this.#claiming = new Stop(new TurnoverSet());
     }
   }
 

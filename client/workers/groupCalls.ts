@@ -13,6 +13,7 @@ import {
   jsonType,
   noticeNotKept,
   type StreamSource,
+  tooOld,
 } from '../streams/calls.ts';
 import type { WorkerOptions } from '../types.ts';
 
@@ -65,6 +66,9 @@ interface CallOptions {
   readonly query?: string;
   readonly firstTryMs?: number;
 }
+
+/** How nodes of 0.8.0 refuse the fields of groups and failures that came later. */
+const newFieldRefusal = /"(?:retry_after_ms|permanent|max_backoff_ms)" is not a field/;
 
 export function groupPathOf(group: string): string {
   // Nodes check names, but they would never see these, which change the URL's path.
@@ -210,6 +214,8 @@ export class GroupCalls {
         noticeNotKept(source, json.not_kept);
         return json as R;
       },
+    }).catch((error) => {
+      throw newFieldRefusal.test(error.message) ? tooOld(error.outcome) : error;
     });
     let result = await within(runtime, Infinity, answer, leave);
     if (leave.aborted && !result) {
