@@ -1,10 +1,11 @@
 /** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
+
 import fc from 'fast-check';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
-import { crashError, sharings } from '../../actors/protocol/groups/rows.ts';
+import { crashError, groupLimits, sharings } from '../../actors/protocol/groups/rows.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
@@ -189,7 +190,15 @@ const requests: Draws<StreamRequest> = {
     }),
   }),
   deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
-  claim: record({ kind: kind('claim'), group: number, worker: text, max: number, isShared: flag }),
+  claim: record({
+    kind: kind('claim'),
+    group: number,
+    worker: text,
+    max: number,
+    isShared: flag,
+    leases: fc.integer({ min: 1, max: groupLimits.claimLeases }),
+    waits: flag,
+  }),
   ack: record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }),
   renew: record({ kind: kind('renew'), group: number, receipt, isAlone: flag }),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),

@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
@@ -20,6 +21,8 @@ import { anyBytes, damaged, holds, someDamages } from './property.ts';
 import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch } from './streamDraws.ts';
 
 const Streams = suite('fuzz: stream operations');
+
+const contradiction = /the same name$|a stream lost messages|beyond the tail|out of order$/;
 
 const writes = fc.oneof(
   operationSteps.map((steps) => operationCodec.encode(steps)),
@@ -130,23 +133,34 @@ Streams('a located write fails its checksum if it is damaged, and yields only wh
   ),
 );
 
-Streams('a damaged batch with a repaired checksum is malformed, or can be applied and indexed', () =>
-  holds(
-    fc.property(operationSteps, operationSteps, someDamages, (earlier, steps, damages) => {
-      const original = streamsBatch(steps, 7).bytes;
-      const bytes = Buffer.concat([original.subarray(0, 8), damaged(original.subarray(8), damages)]);
-      bytes.writeUInt32BE(bytes.length, 0);
-      assert.is(decodeBatch(bytes) !== 'malformed', bytes.equals(original));
-      bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
-      const batch = decodeBatch(bytes);
-      if (batch === 'malformed') return;
-      const streams = new CommittedStreams();
-      streams.commit(streamsBatch(earlier));
-      assert.is(streams.commit(batch).length, batch.type === 'streams' ? batch.writeCount : 0);
-      new SegmentIndex().add(batch, 0);
-    }),
-    3,
-  ),
+// Drawn operations can contradict each other, as no leader's do. The table then stops at one of its invariants.
+Streams(
+  'a damaged batch with a repaired checksum is malformed, or is indexed and applied up to a contradiction',
+  () => {
+    let applied = 0;
+    holds(
+      fc.property(operationSteps, operationSteps, someDamages, (earlier, steps, damages) => {
+        const original = streamsBatch(steps, 1000).bytes;
+        const bytes = Buffer.concat([original.subarray(0, 8), damaged(original.subarray(8), damages)]);
+        bytes.writeUInt32BE(bytes.length, 0);
+        assert.is(decodeBatch(bytes) !== 'malformed', bytes.equals(original));
+        bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
+        const batch = decodeBatch(bytes);
+        if (batch === 'malformed') return;
+        new SegmentIndex().add(batch, 0);
+        try {
+          const streams = new CommittedStreams();
+          streams.commit(streamsBatch(earlier));
+          assert.is(streams.commit(batch).length, batch.type === 'streams' ? batch.writeCount : 0);
+          applied++;
+        } catch (error) {
+          if (!(error instanceof InvariantViolation && contradiction.test(error.message))) throw error;
+        }
+      }),
+      3,
+    );
+    assert.ok(applied > 0);
+  },
 );
 
 Streams('a batch is malformed if a stream in its checkpoint is cut off', () =>
