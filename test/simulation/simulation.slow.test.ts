@@ -79,7 +79,7 @@ Simulation('uses consumer groups, with expired leases, dead letters and losses, 
 Simulation(
   'fires timers and replays dead letters across failovers and clock steps, and repeats such a run exactly',
   () => {
-    const options = { seed: 12, faults: ['stop', 'wall clock'], ...smallControlledRun } as const;
+    const options = { seed: 3, faults: ['stop', 'wall clock'], ...smallControlledRun } as const;
     assertRepeats(options, ['timersFired', 'timersCancelled', 'lettersReplayed', 'lettersDiscarded']);
   },
 );

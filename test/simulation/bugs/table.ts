@@ -134,11 +134,11 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['keysNotTold', 'R33', 'protocol/dedup/keyCheckpoint', 'keyOfGone', 1, /^R10a: "again" appears 2/]),
   // Named streams
   bug(['decidesOnCommitted', 'R43', 'replication/leader/streamWriter', ['slow disk'], 1, /^H22/], streams),
-  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 4, /^H22/], streams),
+  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 10, /^H22/], streams),
   bug(['conditionsBeforeKey', 'R45', 'replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
   bug(['clockCountedTwice', 'R47', 'replication/core', ['stop'], 12, /^I38:.*early/], streams),
-  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 4, /^I27/], streams),
-  bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 1, /^I26/], streams),
+  bug(['keptDuringTrim', 'R77', 'replication/leader/trimmer', ['trim'], 15, /^I27/], streams),
+  bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 4, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['imageUnconfirmed', 'R79', 'store/image/tableRecovery', ['trim', 'kill'], 5, /^I26/], streams),
   bug(['servesBeforeStart', 'R50', 'replication/core', 'copiesStreams', 1, /^I26/], streams),
@@ -168,7 +168,7 @@ export const seededBugs: readonly SeededBug[] = [
   // Timers and job control
   bug(['timerSurvivesFiring', 'R71', 'protocol/streams/decide', ['stop'], 2, /^I36:.*fired before/], controlled),
   bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 9, /^I26/], controlled),
-  bug(['lettersTakenTwice', 'R74', 'protocol/groups/decide', [], 1, /^I37:.*twice/], controlled),
+  bug(['lettersTakenTwice', 'R74', 'protocol/groups/decide', [], 2, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'archive/localLog', 'isolatedUploader', 1, /^I31/]),
   bug(['overwrites', 'R62', 'archive/uploader', 'carelessStore', 1, /^I31.*overwritten/]),

@@ -88,7 +88,7 @@ export class GroupCalls {
         ...streamRequestOf({ steps }, { timeoutMs: waiting?.timeoutMs ?? timeoutMs }),
         ...options,
       };
-      const life = cluster.node(node);
+      let life: ReturnType<typeof cluster.node> | undefined;
       const withdraw = (): void => {
         if (cluster.serves(node) && cluster.node(node) === life)
           cluster.ask(node, 'ingress', { type: 'claim.withdraw', request });
@@ -115,6 +115,7 @@ export class GroupCalls {
         what,
         waiting ? claimPatienceMs + waiting.timeoutMs : timeoutMs,
         (settle) => {
+          life = cluster.node(node);
           cluster.ask(node, 'ingress', { type: 'write.requested', request, settle });
           if (waiting?.until.aborted) withdraw();
           waiting?.until.addEventListener('abort', withdraw);
