@@ -35,13 +35,13 @@ export async function age({ host, port }: Endpoint, { wanted, say }: Bench): Pro
 
 /** This is more than a segment (32 MiB), and more than a node's caches of recent batches (32 MiB) and of segments (8 MiB) together. */
 const buryingMiB = 48;
-/** The nodes get this long to write the index of the segment that was closed. */
-const indexingMs = 500;
+/** After such a burst, each node writes the index of the closed segment and an image of its table. The nodes get this long for that. */
+const settlingMs = 5_000;
 
 /** Appends so much to a stream that all earlier messages lie in closed segments, and in none of the nodes' caches. */
 export async function bury(log: Log<unknown>, stream: string): Promise<void> {
   const mebibyte: readonly string[] = Array(256).fill('.'.repeat(4096));
   await inParallel(2, buryingMiB, () => log.stream(stream).append(mebibyte));
   settleDisk();
-  await pause(indexingMs);
+  await pause(settlingMs);
 }
