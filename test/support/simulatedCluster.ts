@@ -347,7 +347,12 @@ export class SimulatedCluster {
       segmentBytes: segmentBytes ?? 1024 * 1024,
       tailBytes: tailBytes ?? 256 * 1024,
       ...(keyMemory && { keyMemory }),
-      streamSizes: { ...realStreamSizes, recentBytes: 1024, ...streamSizes }, // Most reads of streams go to the disk.
+      streamSizes: {
+        ...realStreamSizes,
+        recentBytes: 1024, // Most reads of streams go to the disk.
+        keyEntryBytes: Math.min(realStreamSizes.keyEntryBytes, (segmentBytes ?? Infinity) / 2),
+        ...streamSizes,
+      },
       archiveSizes: { ...smallArchiveSizes, ...archive?.sizes },
       memory: memory ?? false,
       autoVote: this.#options.autoVote ?? false,

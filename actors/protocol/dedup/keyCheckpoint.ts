@@ -11,6 +11,7 @@
 
 import type { Index } from '../epoch.ts';
 import type { Batch } from '../formats/batch.ts';
+import { streamSizes } from '../streams/limits.ts';
 import {
   type CheckpointEntry,
   type CheckpointedBatch,
@@ -23,8 +24,6 @@ import {
 import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';
 
-/** The target size of one `keys` entry. A batch is never split across entries. */
-const entryBytes = 512 * 1024;
 /** The estimated size of a write, excluding its key and hash. */
 const writeBytes = 32;
 /** The estimated size of an entry without its writes. Each entry is a separate write to disk. */
@@ -72,9 +71,19 @@ export class KeyCheckpoint {
   #isFinished = false;
   #forgotten: LogPlace = nowhere;
   readonly #old: LogPlace;
+  readonly #entryBytes: number;
 
-  /** The keys of entries up to `old` may be forgotten. */
-  constructor(keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>, old: LogPlace = nowhere, isFull = false) {
+  /**
+   * @param old The keys of entries up to here may be forgotten.
+   * @param entryBytes The target size of one `keys` entry. A batch is never split across entries.
+   */
+  constructor(
+    keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>,
+    old: LogPlace = nowhere,
+    isFull = false,
+    entryBytes = streamSizes.keyEntryBytes,
+  ) {
+    this.#entryBytes = entryBytes;
     this.#keys = keys;
     this.#old = old;
     this.#isFull = isFull;
@@ -140,6 +149,6 @@ export class KeyCheckpoint {
     if (batch.baseIndex <= this.#old.index) return this.#forget(endOf(batch));
     draft.batches.push(batch);
     for (const [key, { bodyHash }] of batch.writes) draft.bytes += key.length + bodyHash.length + writeBytes;
-    if (draft.bytes >= entryBytes) this.#close(draft);
+    if (draft.bytes >= this.#entryBytes) this.#close(draft);
   }
 }

@@ -49,6 +49,8 @@ export const limitsIn = (format: number, limits: StreamLimits): StreamLimits =>
 export interface StreamSizes {
   /** The approximate size of one entry of a checkpoint (R49) or of a copy (R51), and of one block of an image (R79). */
   readonly partBytes: number;
+  /** The target size of one entry of a key checkpoint (R33). Like every entry, it must fit into a segment. */
+  readonly keyEntryBytes: number;
   /** The log grows by at least this much between two checkpoints, unless a trim needs one. */
   readonly checkpointGapBytes: number;
   /** A busy node applies at least this many bytes of stream writes between two images of its table (R79). */
@@ -64,6 +66,7 @@ export interface StreamSizes {
 }
 export const streamSizes: StreamSizes = {
   partBytes: 512 * 1024,
+  keyEntryBytes: 512 * 1024,
   checkpointGapBytes: 64 * 1024 * 1024,
   imageGapBytes: 32 * 1024 * 1024,
   recentBytes: 32 * 1024 * 1024,

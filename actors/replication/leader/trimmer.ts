@@ -92,10 +92,10 @@ export class Trimmer {
    * configuration must be committed.
    */
   next(target: TrimTarget, revision: (index: Index) => Index): TrimStep {
-    const { log, keys, keyAge, clock, diskFull } = this.#core;
+    const { log, keys, keyAge, clock, diskFull, streamSizes } = this.#core;
     if (this.#isReading) return null;
     if (!this.#progress || !isSameTarget(this.#progress.target, target)) {
-      const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), diskFull);
+      const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), diskFull, streamSizes.keyEntryBytes);
       this.#progress = {
         target,
         checkpoint,
