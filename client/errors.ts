@@ -23,7 +23,7 @@ export interface LogErrorDetails extends ErrorOptions {
 export class LogError extends Error {
   /**
    * An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED or STREAM_REPLACED. Replicas add
-   * EVENT_REFUSED and REDUCE_FAILED, and a workflow adds WORKFLOW_FAILED.
+   * EVENT_REFUSED and REDUCE_FAILED, and workflows add WORKFLOW_FAILED, WORKFLOW_CANCELLED and MACHINE_MISMATCH.
    */
   readonly code: string;
   /** For a write, whether it reached the log: `not_done`, `unknown` or `done`. */
@@ -96,3 +96,6 @@ export class PermanentFailure extends Error {
     Object.defineProperty(this, permanentMark, {});
   }
 }
+
+/** A workflow's worker throws this to make a failed instance a dead letter. It is not an error of the handler. */
+export class InstanceFailed extends PermanentFailure {}

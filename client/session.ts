@@ -9,7 +9,7 @@ import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
-import { type Runtime, runtimeKey } from './runtime/runtime.ts';
+import { type Runtime, sourceKey } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
@@ -87,8 +87,8 @@ class ClientSession<T> implements Session<T> {
     this.#parts = { ...shared, memory: this.#memory, closing: shared.closing.signal };
   }
 
-  get [runtimeKey](): Runtime {
-    return this.#shared.runtime;
+  get [sourceKey](): StreamSource {
+    return this.#parts;
   }
   get bookmark(): string {
     return this.#memory.bookmark;

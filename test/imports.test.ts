@@ -76,7 +76,7 @@ const rules: readonly Rule[] = [
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   { of: 'client/runtime/lendRequire.ts', may: ['node:module'] },
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
-  { of: 'client/workflows/', may: ['client/', 'xstate'] },
+  { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },

@@ -1,7 +1,7 @@
 /** Shows the errors of handlers. A worker catches them to retry the message, so without this a failed assertion would go unseen. */
 
 import { inspect } from 'node:util';
-import { isRetryLater } from '../client/errors.ts';
+import { InstanceFailed, isRetryLater } from '../client/errors.ts';
 import type { Handler } from '../client/types.ts';
 import { reasonOf } from '../client/workers/reasons.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';
@@ -54,7 +54,8 @@ export class HandlerErrors {
 
   add(entry: HandlerError): void {
     const { code } = Object(entry.error);
-    if (isRetryLater(entry.error) || (this.isClosing && code === 'CLOSED')) return;
+    if (isRetryLater(entry.error) || entry.error instanceof InstanceFailed || (this.isClosing && code === 'CLOSED'))
+      return;
     if (this.list.length < maxErrors) this.list.push(entry);
     if (this.#mode !== 'ignore') this.#printOnce(entry);
     if (this.#mode === 'reject') this.#unthrown ??= entry;

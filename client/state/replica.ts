@@ -20,7 +20,7 @@ import {
   repeatWindow,
 } from '../limits.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
-import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource } from '../streams/calls.ts';
+import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
 import { type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
 import { Snapshots } from './snapshots.ts';
@@ -28,9 +28,6 @@ import { differenceOf, frozen, modifies } from './states.ts';
 
 /** What a send appends, and the state that this leads to. */
 type Decision<S> = readonly [Append, S];
-
-/** No stream ends here, so an append that expects this offset only finds out whether its key has been used. */
-const unreachedOffset = '4000000000000000_0000000000000000';
 
 export class StreamReplica<S, E> implements Replica<S, E> {
   readonly #source: StreamSource;

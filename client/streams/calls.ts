@@ -22,6 +22,9 @@ export const isOffset = (text: unknown): text is string => /^\d{16}_\d{16}$/.tes
 /** The offset of a stream that has not been seen yet. It sorts before all others. */
 export const noOffset: string = '-1';
 
+/** No stream ends here, so an append that expects this offset only finds out whether its key has been used. */
+export const unreachedOffset = '4000000000000000_0000000000000000';
+
 /** Whether a conditional append failed because another append, or a deletion, came first. */
 export const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
 

@@ -7,6 +7,7 @@ import { type Signal, Stop } from '../runtime/waiting.ts';
 import { envelopeOf } from '../streams/reader.ts';
 import type { Delivery, Handler } from '../types.ts';
 import type { FailureFields, GroupCalls, Lease } from './groupCalls.ts';
+import { type Fallback, fallbackKey, jobKey } from './internals.ts';
 import { reasonOf } from './reasons.ts';
 import { type Refusal, refusalOf } from './refusals.ts';
 import { Results } from './results.ts';
@@ -30,13 +31,14 @@ export class Job {
   readonly lease: Lease;
   readonly receivedAt: number;
   /** The results of the messages that have succeeded. Those are the first of the lease. */
-  readonly results = new Results();
+  results = new Results();
   /** Whether its stream keeps its place in the queue if the job is given back. */
   keepsPlace = true;
   readonly #context: JobContext;
   /** The failure of the message after those that have succeeded. */
   #failure: FailureFields | undefined;
   #cause: unknown;
+  #fallback: Fallback | undefined;
   #sliceEndsAt: number;
   /** When the handler that is running times out. */
   #deadline = Infinity;
@@ -128,6 +130,7 @@ export class Job {
   #keep(returned: unknown): boolean {
     try {
       if (!Array.isArray(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
+      this.#fallback = Reflect.get(returned, fallbackKey);
       if (this.results.add(returned)) return true;
       if (!new Results().add(returned)) throw new Error('the results do not fit in one write');
     } catch (error) {
@@ -181,7 +184,7 @@ export class Job {
           } else if (refusal === 'noRoom' || refusal === 'other' || this.results.isEmpty) {
             await calls.settle(this.lease.receipt, []);
             throw error;
-          } else this.#dropRefused(refusal, error);
+          } else if (!this.#fallBack(error)) this.#dropRefused(refusal, error);
         }
       }
     } finally {
@@ -195,6 +198,14 @@ export class Job {
     const last = lease.messages[results.messages - (this.#failure ? 0 : 1)];
     if (!last) return calls.giveBack(lease, this.keepsPlace);
     return calls.settle(last.receipt, results.joined(), this.#failure);
+  }
+
+  #fallBack(error: LogError): boolean {
+    const fallback = this.#fallback;
+    if (!fallback) return false;
+    this.results = new Results();
+    this.#keep(fallback(error));
+    return true;
   }
 
   /**
@@ -217,7 +228,6 @@ export class Job {
   }
 }
 
-const jobKey = Symbol();
 /** All deliveries share this getter. V8 would keep a getter of their own, and with it the whole job, until a full collection. */
 const signalProperty = {
   enumerable: true,

@@ -1,37 +1,33 @@
 /** Refuses the parts of XState that a workflow cannot run durably. Pure. */
-import { type AnyActorLogic, type AnyStateMachine, type AnyStateNode, initialTransition, transition } from 'xstate';
+import { type AnyActorLogic, type AnyStateMachine, initialTransition, transition } from 'xstate';
+import { actionListsOf, invokedBy, isMachine, statesOf } from './sources.ts';
+import { restore, storeExactly } from './values.ts';
 
-const advice: Readonly<Record<string, string>> = {
-  'an inline action': 'give it a name in `setup({ actions })`',
-  spawn: 'use `invoke` with a promise actor',
-  sendTo: "call the other workflow's `send` from a named action",
-  emit: 'use a named action, or subscribe to the instance',
-  'an actor that is not a promise': 'use `fromPromise`, or start another workflow from a named action',
+const advice = {
+  spawn: 'use `spawnChild` or `invoke`',
+  emit: 'use an action, or subscribe to the instance',
+  onSnapshot: 'let the child use `sendParent`',
+  'an actor that is neither a promise nor a machine': 'use `fromPromise`, or a child machine',
   'an actor without an implementation': 'add it to `setup({ actors })`',
+  'an actor outside the instance': 'send to it from an action',
 };
-export const notDurable = (where: string, what: string): TypeError =>
+export const notDurable = (where: string, what: keyof typeof advice): TypeError =>
   new TypeError(`${where} uses ${what}, which a workflow cannot run durably; ${advice[what]}`);
-
-/** The built-in actions that are refused, with the names under which people know them. */
-export const refusedActions: Readonly<Record<string, string>> = {
-  'xstate.spawnChild': 'spawn',
-  'xstate.sendTo': 'sendTo',
-  'xstate.emit': 'emit',
-};
 
 const promises = new WeakSet<AnyActorLogic>();
 
 /** XState does not tell the kinds of actors apart. So we see whether this one, without being started, can resolve. */
-export function checkActor(where: string, logic: AnyActorLogic | undefined): void {
+export function checkActor(where: string, logic: AnyActorLogic | undefined, sendsSnapshots = false): void {
   if (!logic) throw notDurable(where, 'an actor without an implementation');
-  if (promises.has(logic)) return;
+  if (isMachine(logic) && sendsSnapshots) throw notDurable(where, 'onSnapshot');
+  if (isMachine(logic) || promises.has(logic)) return;
   try {
     const [resolved] = transition(logic, initialTransition(logic)[0], { type: 'xstate.promise.resolve' });
-    if (resolved.status === 'done' && !('root' in logic)) return void promises.add(logic);
+    if (resolved.status === 'done') return void promises.add(logic);
   } catch {
     // Other kinds may throw at such an event.
   }
-  throw notDurable(where, 'an actor that is not a promise');
+  throw notDurable(where, 'an actor that is neither a promise nor a machine');
 }
 
 /** The machine comes from the application's copy of XState. An old one does not report its delays and actors, which would never run. */
@@ -43,18 +39,40 @@ export function checkXState(machine: AnyStateMachine): void {
     );
 }
 
-/** `assign` and `enqueueActions` may hide more, which the fold refuses when it gets there. */
-export function checkDurable(machine: AnyStateMachine, node: AnyStateNode = machine.root): void {
-  const where = `the state ${node.id}`;
-  const { actions: namedActions, actors } = machine.implementations;
-  const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? []), node.initial];
-  for (const action of [...node.entry, ...node.exit, ...transitions.flatMap(({ actions }) => actions)]) {
-    const isInline = typeof action === 'function';
-    const { type } = Object(isInline ? action : namedActions[typeof action === 'string' ? action : action.type]);
-    const what = isInline && type === undefined ? 'an inline action' : refusedActions[type];
-    if (what) throw notDurable(where, what);
+/** `assign` and `enqueueActions` may hide more, which a step refuses when it gets there. */
+export function checkDurable(machine: AnyStateMachine, checked = new Set<AnyStateMachine>()): void {
+  if (checked.has(machine)) return;
+  checked.add(machine);
+  withOwnContext(machine);
+  const { actions, actors } = machine.implementations;
+  const logics: unknown[] = Object.values(actors);
+  for (const node of statesOf(machine.root)) {
+    const where = `the state ${node.id}`;
+    for (const action of actionListsOf(node).flatMap(([, list]) => list)) {
+      const resolved = typeof action === 'function' ? action : actions[Object(action).type ?? action];
+      if (Object(resolved).type === 'xstate.emit') throw notDurable(where, 'emit');
+    }
+    for (const [i, src] of invokedBy(node).entries()) {
+      const logic = typeof src === 'string' ? (actors[src] as AnyActorLogic | undefined) : src;
+      checkActor(where, logic, 'onSnapshot' in Object([node.config.invoke].flat()[i]));
+      logics.push(logic);
+    }
   }
-  for (const { src } of [node.config.invoke ?? []].flat())
-    checkActor(where, typeof src === 'string' ? (actors[src] as AnyActorLogic | undefined) : src);
-  for (const child of Object.values(node.states)) checkDurable(machine, child);
+  for (const logic of logics as AnyActorLogic[]) if (logic && isMachine(logic)) checkDurable(logic, checked);
+}
+
+const copies = new WeakMap<AnyStateMachine, AnyStateMachine>();
+
+/** Returns a machine that gives each instance its own copy of the initial context, because an `assign` might modify it. */
+export function withOwnContext(machine: AnyStateMachine): AnyStateMachine {
+  const { config, implementations } = machine;
+  if (typeof config.context !== 'object') return machine;
+  if (!copies.has(machine)) {
+    const stored = storeExactly(config.context);
+    copies.set(
+      machine,
+      Reflect.construct(machine.constructor, [{ ...config, context: () => restore(stored) }, implementations]),
+    );
+  }
+  return copies.get(machine) as AnyStateMachine;
 }

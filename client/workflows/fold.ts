@@ -1,139 +1,192 @@
 /**
- * The state of a workflow instance, as a fold of its events. Pure.
+ * What a message does to an instance. Pure.
  *
- * XState's `transition` returns actions without running them. Those that take time become *effects*: a timer, an invoked promise or a
- * named action. Each ends with an event that names it as its `cause`. XState would give a late event to whichever visit of a state is
- * current, so the fold passes one on only while its effect is still pending.
+ * XState would give a late outcome to whichever visit of a state is current. So one is passed on only while its effect is pending.
  */
+import type { AnyStateMachine } from 'xstate';
+import { reasonOf } from '../workers/reasons.ts';
+import { Actors } from './actors.ts';
+import { cancelled, type Fold, thrownIn } from './history.ts';
 import {
-  type AnyActorLogic,
-  type AnyEventObject,
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type ExecutableActionObject,
-  initialTransition,
-  transition,
-} from 'xstate';
-import { checkActor, notDurable, refusedActions } from './checks.ts';
+  type Actor,
+  type Effect,
+  type Failure,
+  type Found,
+  find,
+  type Instance,
+  isTask,
+  machineStatusOf,
+  mapEffects,
+  rootId,
+  withEffect,
+} from './instance.ts';
+import {
+  cancelType,
+  canEnd,
+  eventOf,
+  isEvent,
+  isReserved,
+  type Message,
+  retryType,
+  type Setback,
+  startType,
+  type TimedMessage,
+} from './messages.ts';
+import { isMismatch } from './mismatch.ts';
+import { Step } from './step.ts';
+import { restore, store } from './values.ts';
 
-/** An effect's id consists of the run, the number of the event that started it, and its place among that event's actions. */
-export type Effect = { readonly id: string; readonly name: string } & (
-  | { readonly kind: 'timer'; readonly event: AnyEventObject; readonly delayMs: number }
-  | { readonly kind: 'actor'; readonly child: { readonly logic: AnyActorLogic }; readonly input: unknown }
-  | { readonly kind: 'action'; readonly action: ExecutableActionObject }
-);
+/** Throws if this process has no machine of that version. */
+export type MachineOf = (version: string) => AnyStateMachine;
 
-export interface Instance {
-  /** A random text. It tells this instance from an earlier one with the same id that was deleted. */
-  readonly run: string;
-  readonly count: number;
-  readonly snapshot: AnyMachineSnapshot;
-  readonly pending: readonly Effect[];
-}
-
-export const startType = 'xstate.init';
-export const isReserved = (type: string): boolean => type.startsWith('xstate.') || type === '*';
-
-/** Named actions run one after another, so only the first is in progress. */
-export function inProgress(instance: Instance | null): readonly Effect[] {
-  const first = instance?.pending.find(({ kind }) => kind === 'action');
-  return instance?.pending.filter((effect) => effect.kind !== 'action' || effect === first) ?? [];
-}
-
-export const isOver = (instance: Instance | null): boolean =>
-  instance !== null && instance.snapshot.status !== 'active' && instance.pending.length === 0;
-
-/** Returns the instance after any message of its stream. It is null until the start. Only `machineOf` can make this throw. */
-export function fold(
-  instance: Instance | null,
-  message: unknown,
-  machineOf: (version: unknown) => AnyStateMachine,
-): Instance | null {
-  const event: AnyEventObject = Object(message);
-  if (event.type === startType) return started(machineOf(event.version), event.run, event.input);
-  if (!instance || typeof event.type !== 'string') return instance;
-  const effect = inProgress(instance).find(({ id }) => id === event.cause && isReserved(event.type));
-  const next = { ...instance, count: instance.count + 1, pending: instance.pending.filter((each) => each !== effect) };
-  if (!effect && (next.snapshot.status !== 'active' || isReserved(event.type))) return next;
-  const hasFailed = event.type.startsWith('xstate.error.');
-  try {
-    if (!effect) return stepped(next, event);
-    if (effect.kind === 'timer') return stepped(next, effect.event);
-    if (effect.kind === 'action') return hasFailed ? failed({ ...next, pending: [] }, errorOf(event.error)) : next;
-    const outcome = hasFailed ? { error: errorOf(event.error) } : { output: event.output };
-    return stepped(next, { type: event.type, ...outcome, actorId: effect.name });
-  } catch (error) {
-    return failed(next, error);
-  }
-}
-
-export function started(machine: AnyStateMachine, run: string, input: unknown): Instance {
-  const [snapshot, actions] = initialTransition(machine, input);
-  const instance = { run, count: 0, snapshot, pending: [] };
-  try {
-    return snapshot.status === 'error' ? instance : withEffects(instance, {}, snapshot, actions);
-  } catch (error) {
-    return failed(instance, error);
-  }
-}
-
-/** Throws what the machine's guards and assignments throw. */
-export function stepped(instance: Instance, event: AnyEventObject): Instance {
-  const { snapshot } = instance;
-  const machine = snapshot.machine as AnyStateMachine;
-  // `transition` creates an actor of its logic. With the machine itself, that would repeat the initial transition for every event.
-  const logic = { getInitialSnapshot: () => snapshot, transition: machine.transition.bind(machine) };
-  return withEffects(instance, snapshot.children, ...transition(logic as unknown as AnyStateMachine, snapshot, event));
-}
-
-/** The actions of earlier events still run, because XState would have run them by now. */
-const failed = (instance: Instance, error: unknown): Instance => ({
-  ...instance,
-  snapshot: { ...instance.snapshot, status: 'error', error },
-  pending: instance.pending.filter(({ kind }) => kind === 'action'),
-});
-
-function withEffects(
-  instance: Instance,
-  childrenBefore: object,
-  snapshot: AnyMachineSnapshot,
-  actions: readonly ExecutableActionObject[],
-): Instance {
-  const where = `the machine ${snapshot.machine.id}`;
-  const children = new Set(Object.values(childrenBefore));
-  let pending = [...instance.pending];
-  for (const [i, action] of actions.entries()) {
-    // Timers that are due together fire in the order of their names.
-    const id = `${instance.run}.${instance.count}.${`${i}`.padStart(3, '0')}`;
-    const { type, exec } = action;
-    const params = Object(action.params);
-    if (type === 'xstate.raise' && typeof params.delay === 'number')
-      pending.push({ kind: 'timer', id, name: params.id ?? id, event: params.event, delayMs: params.delay });
-    else if (type === 'xstate.cancel')
-      pending = pending.filter(({ kind, name }) => kind !== 'timer' || name !== params.sendId);
-    else if (type === 'xstate.spawnChild') {
-      const child = params.actorRef;
-      checkActor(where, child?.logic);
-      children.add(child);
-      pending.push({ kind: 'actor', id, name: child.id, child, input: params.input });
-    } else if (Object.hasOwn(refusedActions, type)) throw notDurable(where, refusedActions[type] as string);
-    else if (!isReserved(type)) {
-      if (exec !== snapshot.machine.implementations.actions[type]) throw notDurable(where, 'an inline action');
-      pending.push({ kind: 'action', id, name: type, action });
+/** The fold throws only if the machine cannot continue the instance. What the machine itself throws makes the instance fail. */
+export const foldWith =
+  (machineOf: MachineOf): Fold =>
+  (instance, timed) => {
+    const { message } = timed;
+    if (message.type === startType) {
+      const empty = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
+      return withEffectsBegun(take(machineOf, empty, timed));
     }
+    if (!instance) return null;
+    if (!isEvent(message)) return message.$setback ? withSetback(instance, message.$setback) : instance;
+    const counted = { ...instance, count: instance.count + 1 };
+    if (message.type === cancelType) return cancelled(counted);
+    return withEffectsBegun(
+      message.type === retryType ? retried(machineOf, counted, timed.time) : take(machineOf, counted, timed),
+    );
+  };
+
+function take(machineOf: MachineOf, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
+  const { message, time } = timed;
+  const type = message.type as string;
+  const found = effectEndedBy(instance, message);
+  const isError = type.startsWith('xstate.error.');
+  if (found?.effect.kind === 'action' && !isError) return withEffect(instance, found);
+  if (instance.failure) return found ? takeWhileFailed(instance, found, message, isError) : instance;
+  if (!found && type !== startType && (isReserved(type) || machineStatusOf(instance) !== 'active')) return instance;
+
+  const machine = machineOf(instance.version);
+  const actors: Actors = new Actors(machine, instance, (to, event) => step.send(to, event));
+  const step: Step = new Step(actors, { count: instance.count, time, actions });
+  let thrownByTask: unknown;
+  try {
+    const event = eventOf(message, actors);
+    if (isError) thrownByTask = event.error;
+    if (found) endEffect(step, actors, found, event);
+    else if (type === startType) step.start(machine.id, event.input);
+    else step.send(message.$to ?? rootId, event);
+    return { ...instance, actors: step.finish() };
+  } catch (error) {
+    if (isMismatch(error)) throw error;
+    // A task that has thrown runs again when the instance is retried. Any other message is taken again.
+    const failure = failureOf(instance.count, error, isError ? [] : [message]);
+    if (!isError || error !== thrownByTask) thrownIn.set(failure, error);
+    const isHeld = ({ id, kind }: Effect): boolean =>
+      kind === 'actor' || (kind === 'action' && id === found?.effect.id);
+    return mapEffects({ ...instance, failure }, (effect) => (isHeld(effect) ? held(effect) : effect));
   }
-  if (Object.values(snapshot.children).some((child) => !children.has(child))) throw notDurable(where, 'spawn');
-  const goesOn = (effect: Effect): boolean =>
-    effect.kind === 'action' ||
-    (snapshot.status === 'active' && (effect.kind === 'timer' || snapshot.children[effect.name] === effect.child));
-  return { ...instance, snapshot, pending: pending.filter(goesOn) };
 }
 
-/** The stored form of what a task threw. */
-export const storedError = (thrown: unknown): unknown =>
-  thrown instanceof Error ? { ...thrown, name: thrown.name, message: thrown.message } : thrown;
+function effectEndedBy(instance: Instance, { type, cause }: Message): Found | undefined {
+  const prefix = `${instance.run}.`;
+  const found =
+    typeof cause === 'string' && cause.startsWith(prefix) ? find(instance, cause.slice(prefix.length)) : undefined;
+  return found && canEnd(`${type}`, found.effect) ? found : undefined;
+}
 
-function errorOf(stored: unknown): unknown {
-  const { name, message } = Object(stored);
-  return typeof name === 'string' && typeof message === 'string' ? Object.assign(new Error(message), stored) : stored;
+function endEffect(
+  step: Step,
+  actors: Actors,
+  { actor, effect: { id } }: Found,
+  event: ReturnType<typeof eventOf>,
+): void {
+  const effect = step.wake(actor.id).effects.find((each) => each.id === id) as Effect;
+  step.removeEffects(actor.id, (each) => each === effect);
+  if (effect.kind === 'timer') return step.send(effect.to ?? actor.id, restore(effect.event, actors) as never);
+  const { output, error } = event;
+  if (effect.kind === 'action') {
+    if (actor.status !== 'active') throw error;
+    return step.fail(actor.id, error);
+  }
+  const actorId = effect.name;
+  if (event.type.startsWith('xstate.error.'))
+    step.send(actor.id, { type: `xstate.error.actor.${actorId}`, error, actorId });
+  else step.send(actor.id, { type: `xstate.done.actor.${actorId}`, output, actorId });
+}
+
+/** An actor's actions run one after another. Its other effects begin at once. */
+function withEffectsBegun(instance: Instance): Instance {
+  const begun = (actor: Actor): Actor => {
+    const firstAction = actor.effects.find(({ kind }) => kind === 'action');
+    const begins = (effect: Effect): boolean =>
+      effect.since === undefined &&
+      !(isTask(effect) && effect.isHeld) &&
+      (effect.kind !== 'action' || effect === firstAction);
+    if (!actor.effects.some(begins)) return actor;
+    return {
+      ...actor,
+      effects: actor.effects.map((effect) => (begins(effect) ? { ...effect, since: instance.count } : effect)),
+    };
+  };
+  return { ...instance, actors: withoutSpentActors(instance.actors).map(begun) };
+}
+
+/** An action's code is found through the machines above it, so those stay for as long as it does. Children come after their parents. */
+function withoutSpentActors(actors: readonly Actor[]): Actor[] {
+  const needed = new Set<string | undefined>();
+  for (const { id, parent, effects, isDetached } of actors.toReversed())
+    if (!isDetached || effects.length > 0 || needed.has(id)) needed.add(id).add(parent);
+  return actors.filter(({ id }) => needed.has(id));
+}
+
+function withSetback(instance: Instance, { cause, kind, error }: Setback): Instance {
+  const found = find(instance, `${cause}`.slice(instance.run.length + 1));
+  if (!found || !isTask(found.effect) || !`${cause}`.startsWith(instance.run)) return instance;
+  const { retries = 0, crashes = 0, timeouts = 0 } = found.effect.setbacks ?? {};
+  const setbacks = {
+    retries: retries + Number(kind === 'retry'),
+    // A worker first hears of a task's crashes after the second one (R70).
+    crashes: kind === 'crash' ? Math.max(crashes + 1, 2) : crashes,
+    timeouts: timeouts + Number(kind === 'timeout'),
+    error: `${error}`,
+  };
+  return withEffect(instance, found, { ...found.effect, setbacks });
+}
+
+// -------------------------------------------------------------------------------------------------------- failures
+
+const maxErrorLength = 64 * 1024;
+
+function failureOf(count: number, error: unknown, messages: readonly Message[]): Failure {
+  const reason = reasonOf(error);
+  const stored = store(error);
+  const isSmall = JSON.stringify(stored).length <= maxErrorLength;
+  return { count, error: isSmall ? stored : store(new Error(reason)), reason, messages: messages.map(withoutRecord) };
+}
+const withoutRecord = ({ $step: _, ...message }: Message): Message => message;
+const held = (effect: Effect): Effect => ({ ...effect, since: undefined, isHeld: true }) as Effect;
+
+/** Timers keep running, and some promises end before they hear of the failure. Their outcomes wait for the retry. */
+function takeWhileFailed(instance: Instance, found: Found, message: Message, isError: boolean): Instance {
+  if (isError) return withEffect(instance, found, held(found.effect));
+  const failure = instance.failure as Failure;
+  return { ...instance, failure: { ...failure, messages: [...failure.messages, withoutRecord(message)] } };
+}
+
+function retried(machineOf: MachineOf, instance: Instance, time: number): Instance {
+  if (!instance.failure) return instance;
+  const released = (effect: Effect): Effect => {
+    if (!isTask(effect) || !effect.isHeld) return effect;
+    return {
+      ...effect,
+      isHeld: undefined,
+      setbacks: effect.setbacks && { ...effect.setbacks, crashes: 0, timeouts: 0 },
+    };
+  };
+  const actions = { next: 0 };
+  return instance.failure.messages.reduce<Instance>(
+    (next, message) => take(machineOf, next, { message: message as Message, time }, actions),
+    mapEffects({ ...instance, failure: undefined }, released),
+  );
 }

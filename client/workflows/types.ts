@@ -4,11 +4,11 @@ import type { AppendOptions, CallOptions, Consumer, Replica, WorkerOptions } fro
 
 /** Options for `workflows()`. */
 export interface WorkflowOptions {
-  /** Each new instance stores this, and only a machine of the same version ever runs it. Change it whenever the machine changes. */
+  /** Each new instance stores this, and only a machine of the same version ever runs it. A changed machine may keep its version. */
   readonly version: string;
   /** The machines of earlier versions that still have instances. */
   readonly older?: Readonly<Record<string, AnyStateMachine>>;
-  /** A finished instance is deleted after this many seconds without a read. Default: it stays. */
+  /** A finished or cancelled instance is deleted after this many seconds without a read. A failed one stays. Default: all stay. */
   readonly finishedTtlSeconds?: number;
 }
 
@@ -22,7 +22,7 @@ export interface WorkOptions extends Pick<WorkerOptions, 'leaseMs' | 'worker'> {
   readonly crashes?: number;
 }
 
-/** What `taskOf()` tells a promise actor or a named action. */
+/** What `taskOf()` tells a promise actor or an action. */
 export interface Task {
   /** It is the same in every run of this task, and no other task has it. Give it to other systems as their idempotency key. */
   readonly key: string;
@@ -45,13 +45,61 @@ export interface Workflows<M extends AnyStateMachine> {
   send(id: string, event: EventFromLogic<M>, options?: AppendOptions): Promise<SnapshotFrom<M>>;
   /** Resolves with a replica that follows the instance until you close it. */
   open(id: string): Promise<Replica<SnapshotFrom<M>, EventFromLogic<M>>>;
-  /** Waits for the machine's output, by default without a timeout. Rejects with WORKFLOW_FAILED if it ends with an error. */
+  /** Waits for the machine's output, by default without a timeout. Rejects with WORKFLOW_FAILED or WORKFLOW_CANCELLED. */
   result(id: string, options?: CallOptions): Promise<OutputFrom<M>>;
+  /** Iterates over the instances, sorted by id. It reads each of them, so it takes time in proportion to their number. */
+  list(options?: ListInstancesOptions): AsyncIterable<InstanceSummary>;
+  /** Says where an instance is, and what it waits for. */
+  describe(id: string, options?: CallOptions): Promise<InstanceDescription>;
+  /** Continues a failed instance from the step that failed, with today's code. Resolves with false if it has not failed. */
+  retry(id: string, options?: CallOptions): Promise<boolean>;
+  /** Ends an active or failed instance, with its timers, tasks and children. Resolves with false if it has finished already. */
+  cancel(id: string, options?: CallOptions): Promise<boolean>;
   /** Runs the timers and tasks of all instances until it is stopped. Any number of processes may do that. */
   work(options?: WorkOptions): Consumer;
 }
 
-/** A message of `snapshots/NAME/ID`: the instance after the event at `offset`. Each task has the stream `tasks/NAME/ID/TASK_ID`. */
+/** An instance is `active` until its machine is done and its last actions have run. */
+export type InstanceStatus = 'active' | 'done' | 'failed' | 'cancelled';
+/** The active states of a machine, as in XState's `snapshot.value`. */
+export type StateValue = string | { readonly [state: string]: StateValue | undefined };
+
+/** Options for `list()`. The timeout applies to each of its requests. */
+export interface ListInstancesOptions extends CallOptions {
+  /** List only the instances with this status. Default: all. */
+  readonly status?: InstanceStatus | undefined;
+}
+export interface InstanceSummary {
+  readonly id: string;
+  readonly version: string;
+  readonly status: InstanceStatus;
+  /** A failed instance is still in the state from before the step that failed. */
+  readonly state: StateValue;
+  /** Why the instance has failed. */
+  readonly error?: string;
+  /** Why the machine of this process cannot continue the instance, which therefore waits. */
+  readonly problem?: string;
+}
+export interface InstanceDescription extends InstanceSummary {
+  /** The next to fire comes first. `child` names the child machine that set it. */
+  readonly timers: readonly { readonly event: string; readonly at: Date; readonly child?: string }[];
+  readonly tasks: readonly PendingTask[];
+  readonly children: readonly { readonly name: string; readonly state: StateValue; readonly status: string }[];
+}
+export interface PendingTask {
+  readonly name: string;
+  readonly key: string;
+  /** A task that is `due` runs, or needs a worker. It is `delayed` after `RetryLater`, and `waiting` for an earlier action or a retry. */
+  readonly status: 'due' | 'delayed' | 'waiting';
+  /** How many runs have ended without an outcome, and the reason for the last. */
+  readonly tries: number;
+  readonly error?: string;
+  readonly nextRunAt?: Date;
+  /** The child machine that started it. */
+  readonly child?: string;
+}
+
+/** A message of `snapshots/NAME/ID`: the instance after the step at `offset`, with its first 100 tasks. */
 export interface StateRecord {
   readonly offset: string;
   readonly state: unknown;

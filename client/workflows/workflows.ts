@@ -1,22 +1,26 @@
-/** Implements `workflows()`. An instance is a kept stream of events, and its state is their fold (fold.ts). */
+/** Implements `workflows()`. An instance is a kept stream of events, and each event carries the record of its step (history.ts). */
 
-import type { AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
-import { Attempts } from '../connection/attempts.ts';
-import { LogError } from '../errors.ts';
-import { byteLength } from '../messages/write.ts';
-import { randomName, runtimeOf, standardRuntime } from '../runtime/runtime.ts';
-import { within } from '../runtime/waiting.ts';
-import type { AppendOptions, CallOptions, Logic, Replica, Session } from '../types.ts';
-import { reasonOf } from '../workers/reasons.ts';
+import type { AnyStateMachine } from 'xstate';
+import { randomName, sourceOf, standardRuntime } from '../runtime/runtime.ts';
+import type { StreamSource } from '../streams/calls.ts';
+import type { CallOptions, Session } from '../types.ts';
 import { checkDurable, checkXState } from './checks.ts';
-import { fold, type Instance, isOver, isReserved, started, startType, stepped } from './fold.ts';
+import { foldWith } from './fold.ts';
+import { History, thrownIn } from './history.ts';
+import { runMark } from './instance.ts';
+import { beforeWriting, Instances } from './instances.ts';
+import { messageOf, startType } from './messages.ts';
+import { mismatch } from './mismatch.ts';
+import { Operator } from './operator.ts';
+import { InstanceReplica } from './replica.ts';
+import { resultOf } from './result.ts';
+import { runningTasks } from './runner.ts';
+import { send } from './sending.ts';
+import { checkContinues } from './snapshots.ts';
 import type { Task, WorkflowOptions, Workflows } from './types.ts';
-import { runningTasks, WorkflowWorker } from './worker.ts';
+import { work } from './worker.ts';
 
-/** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
-const maxIdBytes = 150;
-
-/** Call this with the first argument of a promise actor or a named action. Outside a workflow, every call gets a new key. */
+/** Call this with the first argument of a promise actor or an action. Outside a workflow, every call gets a new key. */
 export const taskOf = ({ self, signal }: { readonly self: object; readonly signal?: AbortSignal }): Task =>
   runningTasks.get(self) ?? {
     key: randomName(standardRuntime, 3),
@@ -25,8 +29,8 @@ export const taskOf = ({ self, signal }: { readonly self: object; readonly signa
   };
 
 /**
- * Runs a machine durably: its state, delays and promise actors outlast any process. This call does not contact a node. It throws if the
- * machine uses something that cannot be durable. See docs/workflows.md.
+ * Runs a machine durably: its state, delays, promise actors and child machines outlast any process. This call does not contact a node. It
+ * throws if the machine uses something that cannot be durable. See docs/workflows.md.
  *
  * @param name The instances are the streams `NAME/ID`. Their workers use the groups `NAME` and `NAME.tasks`.
  */
@@ -42,139 +46,64 @@ export function workflows(
   machine: AnyStateMachine,
   { version, older = {}, finishedTtlSeconds }: WorkflowOptions,
 ): Workflows<AnyStateMachine> {
-  if (!/^[a-z\d][\w-]{0,49}$/i.test(name) || ['tasks', 'dead', 'snapshots'].includes(name))
-    throw new TypeError(
-      'the name of a workflow has 1 to 50 letters, digits, "_" or "-", and is not tasks, dead or snapshots',
+  const machines = new Map<unknown, AnyStateMachine>([...Object.entries(older), [version, machine]]);
+  function machineOf(wanted: string): AnyStateMachine {
+    const found = machines.get(wanted);
+    if (found) return found;
+    throw mismatch(
+      `this process has no machine for the version ${JSON.stringify(wanted)} of ${name}`,
+      'add it to `older`',
     );
+  }
+  const fold = foldWith(machineOf);
+  const instances = new Instances(sourceOf<StreamSource>(log), name, fold);
   if (typeof version !== 'string' || Object.hasOwn(older, version))
     throw new TypeError('a workflow needs a version, such as "v1", that differs from those of its older machines');
   if (finishedTtlSeconds !== undefined && !(Number.isSafeInteger(finishedTtlSeconds) && finishedTtlSeconds >= 0))
     throw new TypeError('finishedTtlSeconds must be a whole number');
-  const runtime = runtimeOf(log);
-  const machines = new Map<unknown, AnyStateMachine>([...Object.entries(older), [version, machine]]);
   for (const each of machines.values()) {
     checkXState(each);
     checkDurable(each);
   }
+  const operator = new Operator(instances, (instance) => checkContinues(machineOf(instance.version), instance));
 
-  function machineOf(wanted: unknown): AnyStateMachine {
-    const found = machines.get(wanted);
-    if (found) return found;
-    throw new Error(
-      `this process has no machine for the version ${JSON.stringify(wanted)} of ${name}; add it to \`older\``,
-    );
-  }
-  function streamOf(id: string): string {
-    if (typeof id === 'string' && byteLength(id) <= maxIdBytes) return `${name}/${id}`;
-    throw new TypeError(`the id of an instance must be a string of at most ${maxIdBytes} bytes`);
-  }
-  const logic: Logic<Instance | null, AnyEventObject> = {
-    initial: null,
-    reduce: (instance, event) => fold(instance, event, machineOf),
-    // Trying the event makes `send` reject with what the machine throws. In the stream, that would end the instance.
-    accepts: (instance, event) =>
-      typeof event?.type === 'string' &&
-      !isReserved(event.type) &&
-      instance?.snapshot.status === 'active' &&
-      instance.snapshot.can(event) &&
-      !!stepped(instance, event),
-  };
-
-  async function start(id: string, input: unknown, options: CallOptions = {}): Promise<boolean> {
-    const event = JSON.parse(JSON.stringify({ type: startType, version, run: randomName(runtime, 3), input }));
-    const { snapshot } = started(machine, event.run, event.input);
-    if (snapshot.status === 'error') throw snapshot.error;
-    const stream = log.stream(streamOf(id), { keep: true });
-    for (let expected = '-1'; ; ) {
-      try {
-        await stream.append([event], { ...options, expected });
-        return true;
-      } catch (error) {
-        if (Object(error).code !== 'OFFSET_CONFLICT') throw error;
-      }
-      // If an instance is deleted while a task runs, the task's outcome creates the stream again.
-      for await (const { offset, value } of stream.read(options)) {
-        if (Object(value).type === startType) return false;
-        expected = offset;
-      }
-    }
+  async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
+    const stream = instances.streamOf(id);
+    const run = `${randomName(instances.source.runtime, 3)}${runMark}`;
+    const message = messageOf({ type: startType, version, run, input });
+    const started = await instances.update(stream, new History(fold), instances.boundsOf(options), (history) => {
+      // If an instance is deleted while a task runs, the task's outcome may create the stream again.
+      if (history.recorded || history.start) return undefined;
+      const decision = instances.decide(history, [message]);
+      if (decision.instance.failure) throw thrownIn.get(decision.instance.failure);
+      return decision;
+    });
+    return started !== undefined;
   }
 
-  async function open(id: string): Promise<Replica<AnyMachineSnapshot, AnyEventObject>> {
-    const stream = streamOf(id);
-    const replica = await log.state(stream, logic);
-    if (!replica.state) {
-      replica.close();
-      throw new LogError('STREAM_NOT_FOUND', `${stream} has not been started, or has been deleted`, {
-        outcome: 'not_done',
+  const flow: Workflows<AnyStateMachine> = {
+    start: (id, ...[input, options]) => start(id, input, options),
+    async send(id, command, options = {}) {
+      const stream = instances.streamOf(id);
+      const bounds = instances.boundsOf(options);
+      const history = await beforeWriting(instances.read(stream, bounds), options.key);
+      return send({ instances, machineOf, stream, command, bounds, key: options.key }, history);
+    },
+    async open(id) {
+      const stream = instances.streamOf(id);
+      return new InstanceReplica(
+        instances,
+        machineOf,
         stream,
-      });
-    }
-    const snapshotOf = (instance: Instance | null): AnyMachineSnapshot => (instance as Instance).snapshot;
-    return {
-      get state() {
-        return snapshotOf(replica.state);
-      },
-      get offset() {
-        return replica.offset;
-      },
-      send: (command, options) =>
-        replica
-          .send(typeof command === 'function' ? (state) => command(snapshotOf(state)) : command, options)
-          .then(snapshotOf),
-      subscribe: (changed, failed) => replica.subscribe((state) => changed(snapshotOf(state)), failed),
-      close: () => replica.close(),
-    };
-  }
-
-  /** The deadline and the signal cover both reading the instance and appending the event. */
-  async function send(id: string, event: AnyEventObject, options: AppendOptions = {}): Promise<AnyMachineSnapshot> {
-    const { signal, timeoutMs } = options;
-    const until = runtime.now() + (timeoutMs ?? Infinity);
-    const opening = open(id);
-    const replica = await within(runtime, until - runtime.now(), opening, signal);
-    if (!replica) {
-      opening.then(
-        (late) => late.close(),
-        () => {},
+        await beforeWriting(instances.read(stream, instances.boundsOf())),
       );
-      const tries = new Attempts('write');
-      throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
-    }
-    const rest = timeoutMs === undefined ? options : { ...options, timeoutMs: until - runtime.now() };
-    return replica.send(event, rest).finally(replica.close);
-  }
-
-  async function result(id: string, { signal, timeoutMs = Infinity }: CallOptions = {}): Promise<unknown> {
-    const stream = streamOf(id);
-    const late = new AbortController();
-    const cancelTimer = timeoutMs < 2 ** 31 ? runtime.setTimer(timeoutMs, () => late.abort(), true) : undefined;
-    const ended = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
-    let instance: Instance | null = null;
-    try {
-      for await (const { value } of log.stream(stream).follow({ signal: ended })) {
-        instance = fold(instance, value, machineOf);
-        if (!isOver(instance)) continue;
-        const { status, output, error: cause } = (instance as Instance).snapshot;
-        if (status === 'done') return output;
-        throw new LogError('WORKFLOW_FAILED', `${stream} has failed: ${reasonOf(cause)}`, { stream, cause });
-      }
-    } catch (error) {
-      if (!late.signal.aborted || Object(error).code !== 'ABORTED') throw error;
-      throw new LogError('TIMEOUT', `${stream} has not finished within ${timeoutMs} ms; is a worker running?`, {
-        stream,
-      });
-    } finally {
-      cancelTimer?.();
-    }
-    throw new LogError('CLOSED', `the client or the stream was closed before ${stream} had finished`, { stream });
-  }
-
-  return {
-    start,
-    open,
-    result,
-    send,
-    work: (options = {}) => new WorkflowWorker({ runtime, log, name, machineOf, finishedTtlSeconds }, options).consumer,
-  } as Workflows<AnyStateMachine>;
+    },
+    result: async (id, options = {}) => resultOf(instances, machineOf, instances.streamOf(id), options),
+    list: (options) => operator.list(options),
+    describe: (id, options) => operator.describe(id, options),
+    retry: (id, options) => operator.retry(id, options),
+    cancel: (id, options) => operator.cancel(id, options),
+    work: (options = {}) => work({ log, instances, machineOf, finishedTtlSeconds }, options),
+  };
+  return flow;
 }

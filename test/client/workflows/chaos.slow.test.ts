@@ -1,9 +1,11 @@
 /** Workflows while their workers and leaders die. */
+import { isDeepStrictEqual } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyEventObject, assign, fromPromise, setup } from 'xstate';
 import type { Log } from '../../../client/node.ts';
-import { fold, type Instance } from '../../../client/workflows/fold.ts';
+import { foldWith } from '../../../client/workflows/fold.ts';
+import { History } from '../../../client/workflows/history.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { seeds } from '../../support/seeds.ts';
@@ -102,16 +104,19 @@ async function checkEvents(log: Log<string>, id: string): Promise<number> {
   const messages = await all(log.stream<AnyEventObject>(`shifts/${id}`).read());
   const causes = messages.flatMap(({ value }) => value.cause ?? []);
   assert.equal(causes, [...new Set(causes)], `a timer or an outcome of ${id} is in its stream twice`);
-  let instance: Instance | null = null;
+  const history = new History(foldWith(() => machine));
   let [enteredAt, late] = [0, 0];
-  for (const { value, time } of messages) {
-    const before = instance?.snapshot;
-    instance = fold(instance, value, () => machine) as Instance;
-    if (instance.snapshot === before) {
+  for (const message of messages) {
+    const { value, time } = message;
+    const before = history.current?.actors[0];
+    history.add(message);
+    if (!value.type) continue;
+    const [root] = history.current?.actors ?? [];
+    if (before && isDeepStrictEqual([before.state, before.context], [root?.state, root?.context])) {
       late += Number(value.type.startsWith('xstate.done.actor.'));
       continue;
     }
-    const delayMs = before?.value === 'resting' ? restMs : before?.context.timeoutMs;
+    const delayMs = before?.state === 'resting' ? restMs : Object(before?.context).timeoutMs;
     if (value.type.startsWith('xstate.after.'))
       assert.ok(Number(time) >= enteredAt + delayMs, `${id} took an earlier visit's timer`);
     enteredAt = Number(time);

@@ -14,14 +14,20 @@ import {
   createActor,
   SimulatedClock,
 } from 'xstate';
+import { Actors } from '../../../client/workflows/actors.ts';
+import { foldWith } from '../../../client/workflows/fold.ts';
+import { History } from '../../../client/workflows/history.ts';
 import {
-  type Effect,
-  fold,
+  type ActionTask,
+  causeOf,
+  type Found,
   type Instance,
   inProgress,
-  startType,
-  storedError,
-} from '../../../client/workflows/fold.ts';
+  type PromiseTask,
+} from '../../../client/workflows/instance.ts';
+import { type Event, messageOf, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
+import { runnerOf } from '../../../client/workflows/runner.ts';
+import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { oftenEnough, seed } from '../../fuzz/property.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
@@ -29,26 +35,24 @@ import { isSoak } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until } from '../../support/waiting.ts';
 import { withClients } from '../world.ts';
-import { drawMachine, eventTypes, Outside } from './generatedMachines.ts';
+import { drawMachine, eventTypes, inputOf, machinesIn, Outside, statesOf } from './generatedMachines.ts';
 
 const Reference = suite('workflows against XState');
 
 /** Some machines do little but run actions, and those are costly on a node. */
 const maxActions = 40;
 
-const viewOf = (
-  { value, context, status, output, error }: AnyMachineSnapshot,
-  actions: unknown[],
-  dueAt: number[],
-) => ({
-  ...{ value, context, status, output, error: error && `${error}` },
-  ...{ actions, dueAt: dueAt.sort((a, b) => a - b) },
+const viewOf = (snapshot: AnyMachineSnapshot, { actions }: Outside, dueAt: number[]) => ({
+  states: statesOf(snapshot),
+  ...(snapshot.status !== 'error' && { actions: { ...actions }, dueAt: dueAt.sort((a, b) => a - b) }),
 });
+const countOf = ({ actions = {} }: { readonly actions?: Outside['actions'] }): number =>
+  Object.values(actions).flat().length;
 type View = ReturnType<typeof viewOf>;
 
 /** A running instance. Its time starts at 0. */
 interface Subject {
-  send(event: AnyEventObject, isAccepted: boolean): unknown;
+  send(event: AnyEventObject, isAccepted: boolean, isFatal: boolean): unknown;
   setTime(ms: number): unknown;
   settle(promise: string, outcome: string | Error, isWanted: boolean): unknown;
   /** Throws unless the instance gets to this view, and these promises run. */
@@ -68,10 +72,11 @@ async function compare(number: number, start: Start): Promise<string> {
   const random = new SeededRandom(`${seed}/${number}`);
   const machineWith = drawMachine(random);
   const [outside, other, clock] = [new Outside(), new Outside(), new SimulatedClock()];
-  const input = { hash: random.int(1_000), fuel: 6, entered: [] };
-  const actor = createActor(machineWith(outside), { clock, input });
+  const input = inputOf(random.int(1_000));
+  const actor = createActor(machineWith(outside), { clock, input, inspect: outside.inspect });
   actor.subscribe({ error: () => {} });
   actor.start();
+  if (actor.getSnapshot().status === 'error') return 'error';
   const timeouts: Map<number, { start: number; timeout: number }> = Reflect.get(clock, 'timeouts');
   const dueAt = () => [...timeouts.values()].map(({ start, timeout }) => start + timeout);
   const subject = await start(machineWith(other), other, input, random.fork('subject'));
@@ -79,8 +84,9 @@ async function compare(number: number, start: Start): Promise<string> {
 
   async function send(event: AnyEventObject): Promise<void> {
     steps.push(`send ${event.type}`);
-    await subject.send(event, actor.getSnapshot().status === 'active' && actor.getSnapshot().can(event));
+    const isAccepted = actor.getSnapshot().status === 'active' && actor.getSnapshot().can(event);
     actor.send(event);
+    await subject.send(event, isAccepted, actor.getSnapshot().status === 'error');
   }
 
   try {
@@ -88,13 +94,13 @@ async function compare(number: number, start: Start): Promise<string> {
       await nextTurn(); // XState hears of a settled promise.
       while (dueAt().includes(clock.now())) clock.increment(0);
       const snapshot: AnyMachineSnapshot = actor.getSnapshot();
-      const { status, context, children } = snapshot;
-      if (context.isConfused) return 'confused';
-      const running = Object.values(status === 'active' ? children : {}).flatMap(
-        (child): string[] => Object(child).getSnapshot().input ?? [],
-      );
-      await subject.expect(viewOf(snapshot, outside.actions, dueAt()), running);
-      if (stepsLeft === 0 || outside.actions.length > maxActions) return status;
+      const { status, context } = snapshot;
+      const machines = machinesIn(snapshot);
+      if (outside.isConfused) return 'confused';
+      const children = machines.flatMap((each) => Object.values(each.status === 'active' ? each.children : {}));
+      const running = children.flatMap((child): string[] => Object(child).getSnapshot().input ?? []);
+      await subject.expect(viewOf(snapshot, outside, dueAt()), running);
+      if (stepsLeft === 0 || status === 'error' || countOf(outside) > maxActions) return status;
 
       if (status !== 'active') stepsLeft = Math.min(stepsLeft, 3);
       const kind = random.pick(['event', 'time', outside.promises.size > 0 ? 'promise' : 'event']);
@@ -121,23 +127,34 @@ async function compare(number: number, start: Start): Promise<string> {
   }
 }
 
-/** Plays the node and the workers. It never cancels a timer, repeats old outcomes, and is slow to run actions. */
+/** Plays the node and the workers. It never cancels a timer, repeats old outcomes, is slow to run actions, and records only some steps. */
 const inFold: Start = async (machine, outside, input, random) => {
-  let instance: Instance | null = null;
+  const history = new History(foldWith(() => machine));
+  const current = (): Instance => history.current as Instance;
   let now = 0;
+  let offset = 1e9;
   const timers = new Map<string, { type: string; dueAt: number }>();
-  const promises = new Map<unknown, Effect>();
-  const outcomes: object[] = [];
-  const isPending = (id: string) => inProgress(instance).some((effect) => effect.id === id);
-  const perform = (effect: Effect) =>
-    effect.kind === 'action' && effect.action.exec?.(effect.action.info, effect.action.params);
+  const promises = new Map<unknown, PromiseTask>();
+  const outcomes: Event[] = [];
+  const actions = (): Found<ActionTask>[] =>
+    current().actors.flatMap((actor) =>
+      actor.effects.flatMap((effect) => (effect.kind === 'action' ? [{ actor, effect }] : [])),
+    );
+  const perform = (action: Found<ActionTask>) =>
+    runnerOf(new Actors(machine, current()), action, { key: '', signal: new AbortController().signal, retries: 0 })();
 
-  function append(event: object): void {
-    instance = fold(instance, JSON.parse(JSON.stringify(event)), () => machine);
+  function append(event: Event): void {
+    const messages = [messageOf(event)];
+    const written = random.chance(0.7)
+      ? history.withRecord(messages, history.after(messages, now) as Instance, undefined)
+      : messages;
+    for (const value of JSON.parse(JSON.stringify(written)))
+      history.add({ offset: `${offset++}`, time: new Date(now), value });
     if ('cause' in event) outcomes.push(event);
-    for (const effect of inProgress(instance)) {
-      if (effect.kind === 'timer' && !timers.has(effect.id))
-        timers.set(effect.id, { type: effect.event.type, dueAt: now + effect.delayMs });
+    for (const effect of inProgress(current())) {
+      const cause = causeOf(current(), effect);
+      if (effect.kind === 'timer' && !timers.has(cause))
+        timers.set(cause, { type: outcomeTypeOf(effect), dueAt: effect.dueAt });
       if (effect.kind === 'actor') promises.set(effect.input, effect);
     }
   }
@@ -147,33 +164,33 @@ const inFold: Start = async (machine, outside, input, random) => {
     send: append,
     setTime: (ms) => (now = ms),
     settle(input, outcome) {
-      const { id: cause, name } = promises.get(input) as Effect;
-      if (outcome instanceof Error) append({ type: `xstate.error.actor.${name}`, cause, error: storedError(outcome) });
-      else append({ type: `xstate.done.actor.${name}`, cause, output: outcome });
+      const task = promises.get(input) as PromiseTask | undefined;
+      if (!task) return; // XState has started and stopped it within one step.
+      const cause = causeOf(current(), task);
+      if (outcome instanceof Error) append({ type: outcomeTypeOf(task, 'error'), cause, error: outcome });
+      else append({ type: outcomeTypeOf(task), cause, output: outcome });
     },
     expect(view, running) {
       for (const [cause, { type, dueAt }] of timers) {
         if (dueAt > now) continue;
         timers.set(cause, { type, dueAt: Infinity });
-        append({ type: type.startsWith('xstate.') ? type : `xstate.raise.${type}`, cause });
+        append({ type, cause });
       }
       if (outcomes.length > 0) append(random.pick(outcomes));
-      while (random.chance(0.7)) {
-        const action = inProgress(instance).find(({ kind }) => kind === 'action');
-        if (!action) break;
-        perform(action);
-        append({ type: 'xstate.done.action.note', cause: action.id });
+      for (let [action] = actions(); action && random.chance(0.7); [action] = actions()) {
+        void perform(action);
+        append({ type: outcomeTypeOf(action.effect), cause: causeOf(current(), action.effect) });
       }
-      const { snapshot, pending } = instance as Instance;
-      const performed = outside.actions.length;
-      pending.forEach(perform); // This shows the actions that still wait. They are taken back below.
-      const dueAt = [...timers].flatMap(([id, timer]) => (isPending(id) ? [timer.dueAt] : []));
-      deepStrictEqual(viewOf(snapshot, outside.actions, dueAt), view);
+      const performed = { ...outside.actions };
+      actions().forEach(perform); // This shows the actions that still wait. They are taken back below.
+      const effects = inProgress(current());
+      const dueAt = effects.flatMap((effect) => (effect.kind === 'timer' ? [effect.dueAt] : []));
+      deepStrictEqual(viewOf(snapshotOf(machine, current()), outside, dueAt), view);
       deepStrictEqual(
-        pending.flatMap((effect) => (effect.kind === 'actor' ? [effect.input] : [])).sort(),
+        effects.flatMap((effect) => (effect.kind === 'actor' ? [effect.input] : [])).sort(),
         running.toSorted(),
       );
-      outside.actions.length = performed;
+      outside.actions = performed;
     },
   };
 };
@@ -181,9 +198,9 @@ const inFold: Start = async (machine, outside, input, random) => {
 Reference('the fold agrees with XState, whatever comes late or twice', async () => {
   const statuses: string[] = [];
   for (let i = 0; i < (isSoak ? 3_000 : 100); i++) statuses.push(await compare(i, inFold));
-  const countOf = (status: string) => statuses.filter((each) => each === status).length;
-  for (const status of ['active', 'done', 'error']) oftenEnough(countOf(status), statuses.length, 0.05);
-  oftenEnough(statuses.length - countOf('confused'), statuses.length, 0.8);
+  const timesOf = (status: string) => statuses.filter((each) => each === status).length;
+  for (const status of ['active', 'done', 'error']) oftenEnough(timesOf(status), statuses.length, 0.05);
+  oftenEnough(statuses.length - timesOf('confused'), statuses.length, 0.8);
 });
 
 Reference('a workflow on a node agrees with XState', async () => {
@@ -202,15 +219,17 @@ Reference('a workflow on a node agrees with XState', async () => {
           const replica = await instances.open('1');
           const look = async () => {
             const dueAt = (await log.stream(`${name}/1`).timers()).map(({ at }) => Number(at) - startedAt);
-            return viewOf(replica.state, outside.actions, dueAt);
+            return viewOf(replica.state, outside, dueAt);
           };
           return {
-            async send(event, isAccepted) {
+            async send(event, isAccepted, isFatal) {
               const refusal = await replica.send(event).then(
                 () => undefined,
                 (error) => error.code ?? error,
               );
-              assert.is(refusal, isAccepted ? undefined : 'EVENT_REFUSED');
+              // `send` rejects with what the machine throws, so only another program can append such an event.
+              if (isAccepted && isFatal && refusal instanceof Error) await log.stream(`${name}/1`).append([event]);
+              else assert.is(refusal, isAccepted ? undefined : 'EVENT_REFUSED');
             },
             async setTime(ms) {
               now = startedAt + ms;
@@ -225,7 +244,7 @@ Reference('a workflow on a node agrees with XState', async () => {
             },
             async expect(view, running) {
               const agrees = async () =>
-                (outside.actions.length >= view.actions.length &&
+                (countOf(outside) >= countOf(view) &&
                   running.every((each) => outside.promises.has(each)) &&
                   (await log.listGroups()).find(({ group }) => group === name)?.lag === 0 &&
                   isDeepStrictEqual(await look(), view)) ||
@@ -245,7 +264,10 @@ Reference('a workflow on a node agrees with XState', async () => {
       // Each machine takes two of the 256 groups that a cluster allows.
       for (let i = 0; i < (isSoak ? 120 : 8); i++) await compare(i, onNode(`machine${i}`));
       await Promise.all(stops);
-      assert.equal(notices, []);
+      assert.equal(
+        notices.filter((text) => !/has failed$|has thrown$|Unable to send/.test(text)),
+        [],
+      );
     }),
   );
 });

@@ -1,0 +1,194 @@
+/**
+ * Brings the recorded actors of an instance to life in today's machine: their snapshots, and references to them. Pure.
+ *
+ * An instance may have thousands of children, so each is restored only when something asks for it.
+ */
+import {
+  type AnyActorRef,
+  type AnyEventObject,
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  type AnyStateNode,
+  createActor,
+  fromTransition,
+} from 'xstate';
+import type { Actor, Child, Instance } from './instance.ts';
+import { mismatch } from './mismatch.ts';
+import { logicOf } from './sources.ts';
+import type { StateValue } from './types.ts';
+import { type ActorRefs, restore } from './values.ts';
+
+/** Takes what the application sends to a reference. */
+export type Send = (to: string, event: AnyEventObject) => void;
+
+const inert = fromTransition((state) => state, null);
+
+/** What the application gets as `self`, as a child, or from `system.get`. */
+class Ref {
+  id: string;
+  readonly sessionId: string;
+  readonly #actors: Actors;
+
+  constructor(actors: Actors, id: string, name: string) {
+    this.#actors = actors;
+    this.sessionId = id;
+    this.id = name;
+  }
+  static idOf(value: object): string | undefined {
+    return #actors in value ? value.sessionId : undefined;
+  }
+  send(event: AnyEventObject): void {
+    this.#actors.send(this.sessionId, event);
+  }
+  getSnapshot(): unknown {
+    return this.#actors.has(this.sessionId) ? this.#actors.snapshotOf(this.sessionId) : { status: 'active' };
+  }
+}
+
+export class Actors implements ActorRefs {
+  readonly send: Send;
+  readonly #root: AnyStateMachine;
+  readonly #records: Map<string, Actor>;
+  /** The actors that have been restored, as they are now. Their records may be out of date. */
+  readonly #snapshots = new Map<string, AnyMachineSnapshot>();
+  readonly #refs = new Map<string, Ref>();
+  /** The ids of XState's own actors that stand for ours. */
+  readonly #standIns = new Map<object, string>();
+
+  constructor(root: AnyStateMachine, { actors }: Pick<Instance, 'actors'>, send: Send = () => {}) {
+    this.#root = root;
+    this.#records = new Map(actors.map((actor) => [actor.id, actor]));
+    this.send = send;
+  }
+
+  get all(): Actor[] {
+    return [...this.#records.values()];
+  }
+  has(id: string): boolean {
+    return this.#records.has(id);
+  }
+  get(id: string): Actor {
+    return this.#records.get(id) as Actor;
+  }
+  set(actor: Actor): void {
+    this.#records.set(actor.id, actor);
+  }
+  update(id: string, fields: Partial<Actor>): void {
+    this.set({ ...this.get(id), ...fields });
+  }
+  /** The promises and machines that an actor has started and not stopped. */
+  childrenOf(id: string): Child[] {
+    const machines = this.all.filter(({ parent, isDetached }) => parent === id && !isDetached);
+    return [...this.get(id).effects.filter((effect) => effect.kind === 'actor'), ...machines];
+  }
+
+  machineOf(id: string): AnyStateMachine {
+    const { parent, src } = this.get(id);
+    return parent === undefined ? this.#root : (logicOf(this.machineOf(parent), src) as AnyStateMachine);
+  }
+
+  // ------------------------------------------------------------------------------------------------------- snapshots
+
+  snapshotOf(id: string): AnyMachineSnapshot {
+    const snapshot = this.#snapshots.get(id) ?? this.#restored(id);
+    this.#snapshots.set(id, snapshot);
+    const children = lazily(() =>
+      Object.fromEntries(this.childrenOf(id).map((child) => [child.name, this.refOf(child.id, child.name)])),
+    );
+    return { ...snapshot, children };
+  }
+  isRestored(id: string): boolean {
+    return this.#snapshots.has(id);
+  }
+  setSnapshot(id: string, snapshot: AnyMachineSnapshot): void {
+    this.#snapshots.set(id, snapshot);
+  }
+
+  #restored(id: string): AnyMachineSnapshot {
+    const { state, status, context, output, history = {} } = this.get(id);
+    const machine = this.machineOf(id);
+    activeStatesOf(machine.root, state);
+    const remembered = Object.entries(history).map(
+      ([key, ids]) => [key, ids.map((each) => stateWithId(machine, each))] as const,
+    );
+    // A history state that remembers a state which is gone uses its default.
+    const historyValue = Object.fromEntries(remembered.filter(([, nodes]) => nodes.every(Boolean)));
+    const snapshot = machine.resolveState({ value: state, context: restore(context, this), historyValue } as never);
+    if (status === 'active' && snapshot.status === 'done')
+      throw mismatch(
+        `the state ${JSON.stringify(state)} of the machine ${machine.id} was not final when the instance entered it`,
+      );
+    return { ...snapshot, status, output: restore(output, this) } as AnyMachineSnapshot;
+  }
+
+  // ------------------------------------------------------------------------------------------------------ references
+
+  idOf(value: object): string | undefined {
+    return Ref.idOf(value) ?? this.#standIns.get(value);
+  }
+  refOf(id: string, name = this.#records.get(id)?.name ?? id): AnyActorRef {
+    const ref = this.#refs.get(id) ?? new Ref(this, id, name);
+    this.#refs.set(id, ref);
+    return ref as unknown as AnyActorRef;
+  }
+  standsFor(id: string, actor: object): void {
+    this.#standIns.set(actor, id);
+  }
+
+  /**
+   * Returns `self` and `system` for one transition. XState needs a real actor there, to find the parent and to create children.
+   * So the reference inherits from one that is never started.
+   */
+  scopeOf(id: string): Pick<AnyActorRef, 'system'> & { readonly self: AnyActorRef } {
+    const parentId = this.get(id).parent;
+    const parent = parentId === undefined ? undefined : createActor(inert);
+    if (parent) this.standsFor(parentId as string, parent);
+    const real = createActor(inert, parent && { parent });
+    const self = this.refOf(id);
+    const { send, getSnapshot } = Ref.prototype;
+    Object.setPrototypeOf(Object.assign(self, { send: send.bind(self), getSnapshot: getSnapshot.bind(self) }), real);
+    return { self, system: Object.assign(Object.create(real.system), this.registry) };
+  }
+
+  /** The methods of `system` that find the running actors by their system ids. */
+  get registry(): { get(systemId: string): AnyActorRef | undefined; getAll(): Record<string, AnyActorRef> } {
+    const getAll = (): Record<string, AnyActorRef> => {
+      const machines = this.all.filter(({ status, isDetached }) => status === 'active' && !isDetached);
+      const promises = machines.flatMap(({ effects }) => effects.filter((effect) => effect.kind === 'actor'));
+      const named = [...machines, ...promises].filter(({ systemId }) => systemId !== undefined);
+      return Object.fromEntries(named.map(({ systemId, id, name }) => [systemId, this.refOf(id, name)]));
+    };
+    return { getAll, get: (systemId) => getAll()[systemId] };
+  }
+}
+
+/** The states of a state value. It throws if one of them no longer exists. */
+export function activeStatesOf(node: AnyStateNode, value: StateValue | undefined): AnyStateNode[] {
+  const inner = typeof value === 'string' ? [[value, undefined] as const] : Object.entries(value ?? {});
+  const below = inner.flatMap(([key, rest]) => {
+    const child = node.states[key];
+    if (child && Object.hasOwn(node.states, key)) return activeStatesOf(child, rest);
+    throw mismatch(`the state "${[...node.path, key].join('.')}" no longer exists in the machine ${node.machine.id}`);
+  });
+  return [node, ...below];
+}
+
+function stateWithId(machine: AnyStateMachine, id: string): AnyStateNode | undefined {
+  try {
+    return machine.getStateNodeById(id);
+  } catch {
+    return undefined;
+  }
+}
+
+/** An object that is made when it is first used. */
+function lazily<T extends object>(make: () => T): T {
+  let made: T | undefined;
+  const target = (): T => (made ??= make());
+  return new Proxy({} as T, {
+    get: (_, key) => Reflect.get(target(), key),
+    has: (_, key) => key in target(),
+    ownKeys: () => Reflect.ownKeys(target()),
+    getOwnPropertyDescriptor: (_, key) => Reflect.getOwnPropertyDescriptor(target(), key),
+  });
+}

@@ -1,0 +1,48 @@
+/**
+ * The appends that start an instance's effects. Pure.
+ *
+ * A timer is a timer of the instance's own stream. A task gets the stream `tasks/NAME/ID/KEY`, whose message only says that it is due.
+ * That message is null, because a worker of 0.9.0 cannot acknowledge a null. It would compute the task from its own machine.
+ */
+import type { Append, Due } from '../types.ts';
+import { causeOf, type Effect, type Instance, isTask, keyOf, type Timer } from './instance.ts';
+import { outcomeTypeOf } from './messages.ts';
+
+export type Timers = NonNullable<Append['timers']>;
+
+export const taskTtlSeconds = 60;
+/** The limits of a write, less the instance's own stream and the stream of its states. */
+const maxTasksInWrite = 98;
+export const maxTimersInWrite = 1_000;
+
+export const taskStreamOf = (stream: string, key: string): string => `tasks/${stream}/${key}`;
+
+export function fitsInOneWrite(effects: readonly Effect[]): boolean {
+  const tasks = effects.filter(isTask).length;
+  return tasks <= maxTasksInWrite && effects.length - tasks <= maxTimersInWrite / 2;
+}
+
+export const inWrites = (effects: readonly Effect[]): Effect[][] =>
+  Array.from({ length: Math.ceil(effects.length / maxTasksInWrite) }, (_, i) =>
+    effects.slice(i * maxTasksInWrite, (i + 1) * maxTasksInWrite),
+  );
+
+export const tasksOf = (stream: string, instance: Instance, effects: readonly Effect[]): Append[] =>
+  effects.filter(isTask).map((task) => ({
+    stream: taskStreamOf(stream, keyOf(instance, task)),
+    values: [null],
+    keep: true,
+    ttlSeconds: taskTtlSeconds,
+  }));
+
+export const timersOf = (instance: Instance, effects: readonly Effect[], dueOf: (timer: Timer) => Due): Timers =>
+  Object.fromEntries(
+    effects.flatMap((effect) => {
+      const cause = causeOf(instance, effect);
+      return isTask(effect) ? [] : [[cause, { ...dueOf(effect), value: { type: outcomeTypeOf(effect), cause } }]];
+    }),
+  );
+
+/** A timer that is left out fires without effect. */
+export const cancellationsOf = (names: readonly string[]): Timers =>
+  Object.fromEntries(names.slice(0, maxTimersInWrite / 2).map((name) => [name, null]));

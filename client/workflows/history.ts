@@ -1,0 +1,283 @@
+/**
+ * Follows the messages of one instance, and makes the record of its next step. Pure.
+ *
+ * The instance is its last record, plus a fold of the events after that. Invariants:
+ * - A record is written only at the tail of the stream, on the condition that the tail has not moved. So it covers all that is before it,
+ *   and a recorded step never changes.
+ * - A record that lacks a value is only a check. The instance is then folded from the last complete record, and must agree with it.
+ * - The messages since the last whole record are smaller than that record. So the stream grows, and is read, in linear time.
+ */
+import { maxMessageBytes } from '../limits.ts';
+import { byteLength } from '../messages/write.ts';
+import { noOffset } from '../streams/calls.ts';
+import type { Envelope } from '../types.ts';
+import {
+  type Actor,
+  type Effect,
+  type Failure,
+  type Instance,
+  inProgress,
+  isComplete,
+  isOver,
+  isTask,
+  machineStatusOf,
+} from './instance.ts';
+import {
+  cancelType,
+  isEvent,
+  type Message,
+  type RecordBody,
+  type StepRecord,
+  startType,
+  type TimedMessage,
+} from './messages.ts';
+import { isMismatch, mismatch } from './mismatch.ts';
+import { diff, patched } from './patches.ts';
+import type { StateRecord } from './types.ts';
+import { isUnstored, Unstored } from './values.ts';
+
+export type Fold = (instance: Instance | null, message: TimedMessage) => Instance | null;
+
+/** What a machine threw, for the failures that this process has decided. */
+export const thrownIn = new WeakMap<Failure, unknown>();
+
+/** A record of up to this length is never a patch, so that most readers need only the last message. */
+const smallLength = 4_096;
+/** This leaves room in the write for an event and the step's tasks. */
+const maxRecordBytes = 2.5 * 1024 * 1024;
+/** A character of JSON text takes at most three bytes in a piece. */
+const pieceLength = 300_000;
+const maxListedTasks = 100;
+
+interface Later extends TimedMessage {
+  /** The record after this message, if it lacks a value. */
+  check?: Instance;
+}
+
+export class History {
+  /** The offset of the last message. */
+  offset = noOffset;
+  /** The last record, and its offset. */
+  recorded: Instance | null = null;
+  recordedAt = noOffset;
+  /** Whether any message after the last record may have changed the instance. */
+  hasUnrecorded = false;
+  fold: Fold;
+  #base: Instance | null = null;
+  #later: Later[] = [];
+  #wholeLength = 0;
+  #lengthSinceWhole = 0;
+  #pieces: { readonly count: number; readonly texts: string[] } | undefined;
+
+  constructor(fold: Fold) {
+    this.fold = fold;
+  }
+
+  /** Reads may overlap, so a message that is known already is ignored. */
+  add({ offset, time, value }: Omit<Envelope<unknown>, 'stream'>): void {
+    if (offset <= this.offset) return;
+    this.offset = offset;
+    const message: Message = Object(value);
+    if (message.type === startType) {
+      this.recorded = null;
+      this.#base = null;
+      this.#later = [];
+    }
+    if (isEvent(message) || message.$setback) {
+      this.#later.push({ message, offset, time: Number(time ?? 0) });
+      this.hasUnrecorded = true;
+    }
+    if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;
+
+    const pieces = this.#pieces;
+    this.#pieces = message.$step?.pieces ? { count: message.$step.pieces, texts: [] } : undefined;
+    if (message.$step) this.#take(message.$step);
+    else if (pieces && typeof message.$piece === 'string') {
+      if (pieces.texts.push(message.$piece) < pieces.count) this.#pieces = pieces;
+      else this.#take(JSON.parse(pieces.texts.join('')));
+    }
+  }
+
+  #take({ instance, patch }: RecordBody): void {
+    const recorded = (instance ?? (patch && this.recorded && patched(this.recorded, patch))) as Instance | undefined;
+    if (!Array.isArray(recorded?.actors)) return;
+    this.recorded = recorded;
+    this.recordedAt = this.offset;
+    this.hasUnrecorded = false;
+    if (instance) {
+      this.#wholeLength = JSON.stringify(instance).length;
+      this.#lengthSinceWhole = 0;
+    }
+    const last = this.#later.at(-1);
+    if (isComplete(recorded)) {
+      this.#base = recorded;
+      this.#later = [];
+    } else if (last) last.check = recorded;
+  }
+
+  /** The first message, if nothing has been recorded or folded yet. */
+  get start(): Message | undefined {
+    return this.#base || this.recorded
+      ? undefined
+      : this.#later.find(({ message }) => message.type === startType)?.message;
+  }
+
+  /** The instance, or null if it has not been started. It may lack values, but needs the machine only for unrecorded events. */
+  get latest(): Instance | null {
+    return this.hasUnrecorded ? this.current : this.recorded;
+  }
+
+  /** The instance with all its values. */
+  get current(): Instance | null {
+    const instance = this.#foldAll(this.#base, this.#later);
+    // The application could modify a value that is not stored, so such a value is computed anew each time.
+    if (instance === null || isComplete(instance)) {
+      this.#base = instance;
+      this.#later = [];
+    }
+    return instance;
+  }
+
+  /** The instance after these messages, if they were appended now. */
+  after(messages: readonly Message[], time: number): Instance | null {
+    const next = messages.map((message) => ({ message, time }));
+    // A cancellation must work even if the fold cannot reach it.
+    const hasCancel = messages.some(({ type }) => type === cancelType);
+    return hasCancel ? this.#foldAll(this.#base, [...this.#later, ...next]) : this.#foldAll(this.current, next);
+  }
+
+  #foldAll(from: Instance | null, messages: readonly Later[]): Instance | null {
+    let instance = from;
+    for (let i = 0; i < messages.length; i++) {
+      const later = messages[i] as Later;
+      try {
+        const isIdle = instance?.isCancelled && later.message.type !== startType;
+        instance = isIdle ? skipped(instance, [later]) : this.fold(instance, later);
+        if (later.check) checkReplay(instance, later.check);
+      } catch (error) {
+        const end = isMismatch(error)
+          ? messages.findIndex(({ message }, j) => j >= i && message.type === cancelType)
+          : -1;
+        if (end < 0) throw error;
+        instance = cancelled(skipped(from, messages.slice(0, end + 1), instance) as Instance);
+        i = end;
+      }
+    }
+    return instance;
+  }
+
+  /** Adds the record of `instance` to the messages that lead to it. */
+  withRecord(messages: readonly Message[], instance: Instance, deferredAfter: number | undefined): Message[] {
+    const { body, text } = this.#bodyOf(instance);
+    const summary = summaryOf(instance);
+    const head: StepRecord = {
+      count: instance.count,
+      ...summary,
+      ...(deferredAfter !== undefined && { deferredAfter }),
+    };
+    const anchor = body.instance && isComplete(body.instance) ? ({ isAnchor: true } as const) : {};
+    const last = messages.at(-1);
+    const fits = (...parts: unknown[]): boolean =>
+      byteLength(JSON.stringify(parts)) + byteLength(text) < maxMessageBytes - 100;
+    const hasFailed = instance.failure && instance.failure.count !== this.recorded?.failure?.count;
+    const letter = hasFailed ? [{ $failed: { state: summary.state, error: instance.failure.reason } }] : [];
+    if (fits(last, head))
+      return [...messages.slice(0, -1), { ...last, $step: { ...head, ...anchor, ...body } }, ...letter];
+    const pieces = Array.from({ length: Math.ceil(text.length / pieceLength) }, (_, i) => ({
+      $piece: text.slice(i * pieceLength, (i + 1) * pieceLength),
+    }));
+    return [...messages, { $step: { ...head, ...anchor, pieces: pieces.length } }, ...pieces, ...letter];
+  }
+
+  #bodyOf(instance: Instance): { readonly body: RecordBody; readonly text: string } {
+    const { recorded } = this;
+    const wantsPatch = this.#wholeLength > smallLength && this.#lengthSinceWhole < this.#wholeLength;
+    const canPatch = recorded?.run === instance.run;
+    const patchTo = (next: Instance): RecordBody => ({ patch: diff(recorded, next) ?? { fields: {} } });
+    const choices = [
+      () => wantsPatch && canPatch && patchTo(instance),
+      () => ({ instance }),
+      () => !wantsPatch && canPatch && patchTo(instance),
+      () => ({ instance: withoutValues(instance) }),
+    ];
+    for (const choose of choices) {
+      const body = choose();
+      const text = JSON.stringify(body);
+      if (body && (text.length < maxRecordBytes / 6 || byteLength(JSON.stringify(text)) <= maxRecordBytes))
+        return { body, text };
+    }
+    throw new RangeError(
+      `the pending tasks, timers and children of an instance take more than ${maxRecordBytes} bytes`,
+    );
+  }
+}
+
+/** Whether a reader may begin at this message. */
+export const isAnchor = (value: unknown): boolean =>
+  Object(value).type === startType || Object(value).$step?.isAnchor === true;
+
+export function summaryOf(instance: Instance): Omit<StateRecord, 'offset'> {
+  const tasks = inProgress(instance).filter(isTask).slice(0, maxListedTasks);
+  return {
+    state: instance.actors[0]?.state ?? {},
+    status: machineStatusOf(instance),
+    tasks: tasks.map(({ id, name }) => ({ id: `${instance.run}.${id}`, name })),
+    ...(instance.failure && { error: instance.failure.reason }),
+  };
+}
+
+/** An instance that has ended stays as it is, unless it has failed. */
+export function cancelled(instance: Instance): Instance {
+  if (isOver(instance) && !instance.failure) return instance;
+  const actors = instance.actors.slice(0, 1).map((root) => ({
+    ...root,
+    context: isUnstored(root.context) ? {} : root.context,
+    output: undefined,
+    effects: [],
+  }));
+  return { ...instance, actors, failure: undefined, isCancelled: true };
+}
+
+/** Counts the events of these messages without taking them. The state is that of the last record among them, or else `reached`. */
+function skipped(from: Instance | null, messages: readonly Later[], reached = from): Instance | null {
+  let instance = from;
+  for (const { message } of messages)
+    if (message.type === startType)
+      instance = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
+    else if (instance && isEvent(message)) instance = { ...instance, count: instance.count + 1 };
+  const known = messages.findLast(({ check }) => check)?.check ?? reached;
+  return instance && { ...instance, ...known, count: instance.count };
+}
+
+function checkReplay(replayed: Instance | null, recorded: Instance): void {
+  const outlineOf = (instance: Instance | null): string =>
+    JSON.stringify(
+      instance && [
+        machineStatusOf(instance),
+        instance.actors.map(({ state, effects }) => [state, effects.map(({ id, name }) => `${name} ${id}`)]),
+      ],
+    );
+  if (outlineOf(replayed) === outlineOf(recorded)) return;
+  throw mismatch(
+    `the instance has a value that cannot be stored, so its events were taken again, but event ${recorded.count} led to ` +
+      `${outlineOf(replayed).slice(0, 200)} instead of the recorded ${outlineOf(recorded).slice(0, 200)}`,
+    'such an instance needs the machine that it began with, and guards and assignments that are pure',
+  );
+}
+
+/** Values that are too large for a record are computed again, like those that cannot be stored. */
+function withoutValues(instance: Instance): Instance {
+  const hole = new Unstored(undefined);
+  const effectOf = (effect: Effect): Effect =>
+    effect.kind === 'actor'
+      ? { ...effect, input: undefined }
+      : ({ ...effect, event: hole, params: undefined, context: undefined } as Effect);
+  const actorOf = (actor: Actor): Actor => ({
+    ...actor,
+    context: hole,
+    output: actor.output === undefined ? undefined : hole,
+    effects: actor.effects.map(effectOf),
+  });
+  const failure = instance.failure && { ...instance.failure, messages: [] };
+  return { ...instance, actors: instance.actors.map(actorOf), failure };
+}

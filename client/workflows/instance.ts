@@ -1,0 +1,167 @@
+/**
+ * The state of a workflow instance, as it is recorded. It is JSON, and is never modified. Nothing here needs the machine. Pure.
+ *
+ * An instance is a tree of *actors*: its machine, and the child machines. What takes time in an actor is an *effect*: a timer, a promise
+ * or an action. The last two are *tasks*. An effect ends with a message that names it as its `cause`.
+ */
+
+import type { Patch } from './patches.ts';
+import type { StateValue } from './types.ts';
+import { isUnstored, type Stored } from './values.ts';
+
+/** Code of the application: its name in `setup()`, or else the place and the hash of an inline function (sources.ts). */
+export type Source = string | InlineSource | Stored;
+export interface InlineSource {
+  readonly state: string;
+  readonly list: string;
+  readonly index: number;
+  readonly length: number;
+  readonly hash: number;
+}
+
+/** What promises and child machines have in common. */
+export interface Child {
+  /** The number of the event that made it, and its place among that event's actions. */
+  readonly id: string;
+  /** The id that XState knows it by. */
+  readonly name: string;
+  readonly src: Source;
+  readonly isInvoked?: true | undefined;
+  readonly systemId?: string | undefined;
+}
+
+interface EffectBase extends Pick<Child, 'id' | 'name'> {
+  /** The number of the event since which it is in progress. It is missing while the effect waits. */
+  readonly since?: number | undefined;
+}
+export interface Timer extends EffectBase {
+  readonly kind: 'timer';
+  readonly type: string;
+  readonly event: Stored;
+  /** The actor that gets the event, unless that is the timer's own. */
+  readonly to?: string | undefined;
+  readonly delayMs: number;
+  readonly dueAt: number;
+}
+interface TaskBase extends EffectBase {
+  /** It waits until an operator retries the failed instance. */
+  readonly isHeld?: true | undefined;
+  readonly setbacks?: Setbacks | undefined;
+}
+/** How often a task has asked to be run later, crashed its worker and timed out, and what happened last. */
+export interface Setbacks {
+  readonly retries: number;
+  readonly crashes: number;
+  readonly timeouts: number;
+  readonly error: string;
+}
+export interface PromiseTask extends TaskBase, Child {
+  readonly kind: 'actor';
+  readonly input?: Stored;
+}
+export interface ActionTask extends TaskBase {
+  readonly kind: 'action';
+  readonly src: Source;
+  readonly event: Stored;
+  readonly params?: Stored;
+  /** Turns the actor's context into the one that the action must see. */
+  readonly context?: Patch | undefined;
+}
+export type TaskEffect = PromiseTask | ActionTask;
+export type Effect = Timer | TaskEffect;
+
+export interface Actor extends Child {
+  readonly parent?: string | undefined;
+  readonly state: StateValue;
+  readonly status: 'active' | 'done' | 'error' | 'stopped';
+  readonly context: Stored;
+  readonly output?: Stored;
+  /** The ids of the states that each history state remembers. */
+  readonly history?: Readonly<Record<string, readonly string[]>> | undefined;
+  readonly effects: readonly Effect[];
+  /** Its parent has stopped it. It stays only until its last actions have run. */
+  readonly isDetached?: true | undefined;
+}
+export const rootId = '';
+
+/** A failed instance keeps its actors as they were before the step that failed. */
+export interface Failure {
+  /** The number of the event that failed. */
+  readonly count: number;
+  readonly error: Stored;
+  readonly reason: string;
+  /** The messages to take again when the instance is retried. */
+  readonly messages: readonly unknown[];
+}
+
+export interface Instance {
+  /** A random text. It tells this instance from an earlier one with the same id that was deleted. */
+  readonly run: string;
+  readonly version: string;
+  /** The number of its newest event. The start has 0. */
+  readonly count: number;
+  /** The root comes first. There is none if the start has failed. */
+  readonly actors: readonly Actor[];
+  readonly failure?: Failure | undefined;
+  readonly isCancelled?: true | undefined;
+}
+
+/**
+ * The runs of new instances end with this, which no stream's name may contain. A worker of 0.9.0 would put it into the names of their
+ * tasks' streams, and so cannot queue a task a second time. Its readers only compare runs, and work as before.
+ */
+export const runMark = '*';
+/** Whether 0.9.0 has started the instance. Only its group may start its effects, because a worker of 0.9.0 may do so too. */
+export const isLegacy = ({ run }: Pick<Instance, 'run'>): boolean => !run.endsWith(runMark);
+
+export const causeOf = ({ run }: Instance, { id }: Effect): string => `${run}.${id}`;
+export const keyOf = (instance: Instance, effect: Effect): string => causeOf(instance, effect).replace(runMark, '');
+
+export const isTask = (effect: Effect): effect is TaskEffect => effect.kind !== 'timer';
+export const inProgress = (instance: Instance | null): Effect[] =>
+  instance?.actors.flatMap(({ effects }) => effects.filter(({ since }) => since !== undefined)) ?? [];
+
+/** An effect with its actor. */
+export interface Found<E extends Effect = Effect> {
+  readonly actor: Actor;
+  readonly effect: E;
+}
+export function find(instance: Instance, id: string): Found | undefined {
+  for (const actor of instance.actors) {
+    const effect = actor.effects.find((each) => each.id === id);
+    if (effect) return { actor, effect };
+  }
+  return undefined;
+}
+
+/** Replaces an effect, or removes it. */
+export function withEffect(instance: Instance, { actor, effect }: Found, changed?: Effect): Instance {
+  const effects = actor.effects.toSpliced(actor.effects.indexOf(effect), 1, ...(changed ? [changed] : []));
+  return { ...instance, actors: instance.actors.map((each) => (each === actor ? { ...actor, effects } : each)) };
+}
+export const mapEffects = (instance: Instance, change: (effect: Effect) => Effect): Instance => ({
+  ...instance,
+  actors: instance.actors.map((actor) => ({ ...actor, effects: actor.effects.map(change) })),
+});
+
+/** The status as XState names it. */
+export function machineStatusOf({ isCancelled, failure, actors }: Instance): Actor['status'] {
+  if (isCancelled) return 'stopped';
+  return failure ? 'error' : (actors[0]?.status ?? 'active');
+}
+/** Whether the machine has ended, and its last actions have run. */
+export const isOver = (instance: Instance): boolean =>
+  machineStatusOf(instance) !== 'active' && !inProgress(instance).some(isTask);
+
+/** Whether the instance has no value that must be computed again from its events. */
+export function isComplete({ actors }: Instance): boolean {
+  const valuesOf = (effect: Effect): Stored[] => {
+    if (effect.kind === 'timer') return [effect.event];
+    if (effect.kind === 'actor') return [effect.src, effect.input];
+    return [effect.src, effect.event, effect.params, Object(effect.context).set];
+  };
+  return actors.every(
+    ({ src, context, output, effects }) =>
+      ![src, context, output].some(isUnstored) && !effects.some((effect) => valuesOf(effect).some(isUnstored)),
+  );
+}

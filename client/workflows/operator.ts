@@ -1,0 +1,208 @@
+/** An operator's calls: `list`, `describe`, `retry` and `cancel`. They need no XState, so the command can use them too. */
+
+import { listings } from '../streams/listings.ts';
+import type { CallOptions } from '../types.ts';
+import { groupOf } from '../workers/group.ts';
+import { taskStreamOf } from './dispatch.ts';
+import type { History } from './history.ts';
+import { type Actor, causeOf, type Instance, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
+import { type Bounds, beforeWriting, type Instances, isMissing, lacksRight, notStarted } from './instances.ts';
+import { cancelType, retryType } from './messages.ts';
+import { isMismatch } from './mismatch.ts';
+import type {
+  InstanceDescription,
+  InstanceStatus,
+  InstanceSummary,
+  ListInstancesOptions,
+  PendingTask,
+} from './types.ts';
+
+export const instanceStatuses: readonly InstanceStatus[] = ['active', 'done', 'failed', 'cancelled'];
+const parallelReads = 32;
+
+function statusOf(instance: Instance): InstanceStatus {
+  if (instance.failure) return 'failed';
+  if (instance.isCancelled) return 'cancelled';
+  return isOver(instance) ? 'done' : 'active';
+}
+
+export class Operator {
+  readonly #instances: Instances;
+  readonly #check: (instance: Instance) => void;
+
+  /** @param check Throws if today's machine cannot continue the instance. */
+  constructor(instances: Instances, check: (instance: Instance) => void) {
+    this.#instances = instances;
+    this.#check = check;
+  }
+
+  async *list({ status, ...options }: ListInstancesOptions = {}): AsyncIterable<InstanceSummary> {
+    if (status !== undefined && !instanceStatuses.includes(status))
+      throw new TypeError(`the status must be one of ${instanceStatuses.join(', ')}, not ${JSON.stringify(status)}`);
+    const instances = this.#instances;
+    const prefix = `${instances.name}/`;
+    for (let after = ''; ; ) {
+      const page = await listings.listStreams(instances.source, { ...instances.boundsOf(options)(), prefix, after });
+      // Only a finished instance has a time to live, and reading it would start that again.
+      const streams = page.flatMap((entry) =>
+        'stream' in entry && !(entry.ttl_seconds !== undefined && (status === 'active' || status === 'failed'))
+          ? [entry.stream]
+          : [],
+      );
+      for (let i = 0; i < streams.length; i += parallelReads) {
+        const bounds = instances.boundsOf(options);
+        const found = await Promise.all(
+          streams
+            .slice(i, i + parallelReads)
+            .map(async (stream) => this.#look(stream, await instances.read(stream, bounds), bounds)),
+        );
+        for (const each of found)
+          if (each && each.summary.status === (status ?? each.summary.status)) yield each.summary;
+      }
+      const last = page.at(-1);
+      if (!last || !('stream' in last)) return;
+      after = last.stream;
+    }
+  }
+
+  /** If the events after the last record cannot be folded here, this shows that record. */
+  async #look(
+    stream: string,
+    history: History,
+    bounds: Bounds,
+  ): Promise<{ summary: InstanceSummary; instance: Instance | null } | undefined> {
+    let instance = history.recorded;
+    let problem: string | undefined;
+    try {
+      instance = history.latest;
+      if (!instance) return undefined;
+      if (statusOf(instance) === 'active') this.#check(history.current as Instance);
+    } catch (error) {
+      if (!isMismatch(error)) throw error;
+      problem = error.message;
+    }
+    const id = stream.slice(this.#instances.name.length + 1);
+    const head = { id, version: `${(instance ?? history.start)?.version}` };
+    const tail = problem === undefined ? {} : { problem };
+    if (instance) {
+      const error = instance.failure && { error: instance.failure.reason };
+      return {
+        instance,
+        summary: { ...head, status: statusOf(instance), state: instance.actors[0]?.state ?? {}, ...error, ...tail },
+      };
+    }
+    const reported = await this.#instances.reportedStateOf(stream, bounds);
+    const isDone = reported?.status === 'done' && reported.tasks.length === 0;
+    const status = reported?.status === 'error' ? 'failed' : isDone ? 'done' : 'active';
+    const error = reported?.error === undefined ? {} : { error: reported.error };
+    return {
+      instance,
+      summary: { ...head, status, state: (reported?.state ?? {}) as Actor['state'], ...error, ...(!isDone && tail) },
+    };
+  }
+
+  async describe(id: string, options?: CallOptions): Promise<InstanceDescription> {
+    const instances = this.#instances;
+    const stream = instances.streamOf(id);
+    const bounds = instances.boundsOf(options);
+    const found = await this.#look(stream, await instances.read(stream, bounds), bounds);
+    if (!found) throw notStarted(stream);
+    const { instance, summary } = found;
+    if (!instance) return { ...summary, timers: [], tasks: [], children: [] };
+
+    const dueTimes = await this.#timersOf(stream, bounds);
+    const effects = instance.actors.flatMap((actor) =>
+      actor.effects.map((effect) => ({ effect, ...(actor.parent !== undefined && { child: actor.name }) })),
+    );
+    const timers = effects.flatMap(({ effect, ...owner }) =>
+      isTask(effect)
+        ? []
+        : [{ event: effect.type, at: dueTimes.get(causeOf(instance, effect)) ?? new Date(effect.dueAt), ...owner }],
+    );
+    const tasks: PendingTask[] = [];
+    for (const { effect, ...owner } of effects)
+      if (isTask(effect)) tasks.push({ ...(await this.#describeTask(stream, instance, effect, bounds)), ...owner });
+    const children = instance.actors
+      .slice(1)
+      .filter(({ isDetached }) => !isDetached)
+      .map(({ name, state, status }) => ({ name, state, status }));
+    return { ...summary, timers: timers.sort((a, b) => +a.at - +b.at), tasks, children };
+  }
+
+  async #describeTask(stream: string, instance: Instance, task: TaskEffect, bounds: Bounds): Promise<PendingTask> {
+    const key = keyOf(instance, task);
+    const { retries = 0, crashes = 0, timeouts = 0, error } = task.setbacks ?? {};
+    const [nextRunAt] =
+      retries > 0 && task.since !== undefined ? (await this.#timersOf(taskStreamOf(stream, key), bounds)).values() : [];
+    return {
+      name: typeof task.src === 'string' ? task.src : task.name,
+      key,
+      status: task.since === undefined ? 'waiting' : nextRunAt ? 'delayed' : 'due',
+      tries: retries + crashes + timeouts,
+      ...(error !== undefined && { error }),
+      ...(nextRunAt && { nextRunAt }),
+    };
+  }
+
+  async #timersOf(stream: string, bounds: Bounds): Promise<Map<string, Date>> {
+    const timers = await listings
+      .listTimers(this.#instances.source, stream, bounds())
+      .catch((error) => (isMissing(error) ? [] : Promise.reject(error)));
+    return new Map(timers.map(({ name, at }) => [name, at]));
+  }
+
+  retry(id: string, options?: CallOptions): Promise<boolean> {
+    return this.#repair(id, retryType, ['failed'], options);
+  }
+  cancel(id: string, options?: CallOptions): Promise<boolean> {
+    return this.#repair(id, cancelType, ['active', 'failed'], options);
+  }
+
+  async #repair(
+    id: string,
+    type: string,
+    statuses: readonly InstanceStatus[],
+    options: CallOptions | undefined,
+  ): Promise<boolean> {
+    const instances = this.#instances;
+    const stream = instances.streamOf(id);
+    const bounds = instances.boundsOf(options);
+    const history = await beforeWriting(instances.read(stream, bounds));
+    const found = await beforeWriting(this.#look(stream, history, bounds));
+    if (!found) throw notStarted(stream);
+    if (!statuses.includes(found.summary.status)) return false;
+    const letters = found.summary.status === 'failed' ? await beforeWriting(this.#lettersOf(stream, bounds)) : [];
+    const written = await instances.update(stream, history, bounds, (now) => {
+      const latest = latestOrRecorded(now);
+      if (latest && !statuses.includes(statusOf(latest))) return undefined;
+      const decision = instances.decide(now, [{ type }]);
+      if (!decision.instance) throw notStarted(stream);
+      return type === cancelType && !decision.instance.isCancelled ? undefined : decision;
+    });
+    // A worker would discard the letters too, but none may be running. So it does not matter if this fails.
+    for (const letter of written ? letters : []) await this.#group.discard({ ...bounds(), letter }).catch(() => {});
+    return written !== undefined;
+  }
+
+  get #group(): ReturnType<typeof groupOf> {
+    return groupOf(() => this.#instances.source, this.#instances.name);
+  }
+  async #lettersOf(stream: string, bounds: Bounds): Promise<string[]> {
+    const letters: string[] = [];
+    try {
+      for await (const { letter } of this.#group.deadLetters({ ...bounds(), stream })) letters.push(letter);
+    } catch (error) {
+      if (!lacksRight(error) && Object(error).code !== 'GROUP_NOT_FOUND') throw error;
+    }
+    return letters;
+  }
+}
+
+function latestOrRecorded(history: History): Instance | null {
+  try {
+    return history.latest;
+  } catch (error) {
+    if (isMismatch(error)) return history.recorded;
+    throw error;
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * The handler of the group `NAME`. It sees every message of every instance, and does what the message's own write could not:
+ *
+ * - It records the events that came without a step: from timers, from other programs, and from tokens that may not start tasks.
+ * - It starts effects that did not fit in one write, and all effects of an instance that 0.9.0 has started.
+ * - It reports each recorded state to `snapshots/NAME/ID`, and gives a finished instance its time to live.
+ * - It makes a failed instance a dead letter, and retries the instance when an operator replays that.
+ */
+
+import { InstanceFailed } from '../errors.ts';
+import type { Append, Delivery } from '../types.ts';
+import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
+import { type History, thrownIn } from './history.ts';
+import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
+import type { Bounds } from './instances.ts';
+import { cancelType, isEvent, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import type { RecentInstances } from './recentInstances.ts';
+import type { StateRecord } from './types.ts';
+import type { Workflow } from './worker.ts';
+
+export class Recorder {
+  readonly #workflow: Workflow;
+  readonly #recent: RecentInstances;
+
+  constructor(workflow: Workflow, recent: RecentInstances) {
+    this.#workflow = workflow;
+    this.#recent = recent;
+  }
+
+  async handle(delivery: Delivery<unknown>): Promise<Append[]> {
+    const { log, instances } = this.#workflow;
+    const { stream, offset } = delivery;
+    const message: Message = Object(delivery.value);
+    const { $step: record, type } = message;
+    if (message.$failed) return this.#handleFailure(delivery);
+    if (type === retryType || type === cancelType) await log.group(instances.name).discard({ stream });
+
+    const isRecorded = record !== undefined || !(isEvent(message) || message.$setback);
+    const hasDeferred = record?.deferredAfter !== undefined;
+    const starts = isRecorded && !hasDeferred ? [] : await this.#startEffects(delivery, await this.#recorded(delivery));
+    if (!Array.isArray(record?.tasks)) return starts;
+    const { state, status, tasks, error } = record;
+    const reported: StateRecord = { offset, state, status, tasks, ...(error !== undefined && { error }) };
+    return [...starts, await this.#report(stream, reported)];
+  }
+
+  /** Resolves with a history in which the message has a record. */
+  async #recorded({ stream, offset, signal }: Delivery<unknown>): Promise<History> {
+    const { instances } = this.#workflow;
+    const bounds = instances.boundsOf({ signal });
+    const history = await this.#recent.read(stream, bounds, offset);
+    const instance = await instances.record(stream, history, bounds);
+    if (instance) reportThrow(this.#workflow, stream, instance);
+    return history.hasUnrecorded ? this.#recent.read(stream, bounds) : history;
+  }
+
+  /** Starts what is still wanted of the effects that this message has begun. Only the last write is the acknowledgement's. */
+  async #startEffects(delivery: Delivery<unknown>, history: History): Promise<Append[]> {
+    const { log, instances } = this.#workflow;
+    const { stream, time, signal } = delivery;
+    const message: Message = Object(delivery.value);
+    const instance = history.recorded;
+    if (!instance || (!isLegacy(instance) && message.$step?.deferredAfter === undefined)) return [];
+    const bounds = instances.boundsOf({ signal });
+    const { deferredAfter, count } = message.$step ?? (await this.#rangeOf(delivery, history, bounds));
+    const begun = inProgress(instance).filter(({ since = 0 }) => since > (deferredAfter as number) && since <= count);
+
+    // A backup of 0.9.0 has the timers, but not the group's position. They keep their times.
+    const set = new Set((await log.stream(stream).timers(bounds())).map(({ name }) => name));
+    const wanted = begun.filter((effect) => !set.has(causeOf(instance, effect)));
+    const dueOf = ({ since, delayMs, dueAt }: Timer): { at: Date } => ({
+      at: new Date(since === count && time && isEvent(message) ? +time + delayMs : dueAt),
+    });
+    const appendsOf = (effects: readonly Effect[]): Append[] => [
+      ...(effects.every(isTask) ? [] : [{ stream, timers: timersOf(instance, effects, dueOf) }]),
+      ...tasksOf(stream, instance, effects),
+    ];
+    const writes = inWrites(wanted);
+    for (const effects of writes.slice(0, -1)) await log.appendAll(appendsOf(effects), { signal });
+    const ended = isLegacy(instance) ? endedTimers(instance, set) : [];
+    return [{ stream, timers: cancellationsOf(ended) }, ...appendsOf(writes.at(-1) ?? [])];
+  }
+
+  /** The number of an event without a record follows from the events between it and the last record. */
+  async #rangeOf(
+    { stream, offset, value }: Delivery<unknown>,
+    history: History,
+    bounds: Bounds,
+  ): Promise<Pick<StepRecord, 'deferredAfter' | 'count'>> {
+    const { recordedAt, recorded } = history;
+    const later = await this.#workflow.instances.messagesOf(stream, { ...bounds(), after: offset });
+    const events = later.filter((each) => each.offset <= recordedAt && isEvent(Object(each.value)));
+    const isReplaced = events.some((each) => each.value.type === startType);
+    const count = (recorded as Instance).count - events.length;
+    return { deferredAfter: isReplaced || !isEvent(Object(value)) ? count : count - 1, count };
+  }
+
+  /** A failed instance stays until an operator has retried or cancelled it. */
+  async #report(stream: string, state: StateRecord): Promise<Append> {
+    const { log, finishedTtlSeconds: ttlSeconds } = this.#workflow;
+    const report = { stream: `snapshots/${stream}`, values: [state], keep: true };
+    if (state.status === 'active' || state.status === 'error' || state.tasks.length > 0) return report;
+    this.#recent.forget(stream);
+    if (ttlSeconds === undefined) return report;
+    // The states must not expire before this lease's acknowledgement, which would create their stream again.
+    const expiring = { ...report, ttlSeconds: Math.max(ttlSeconds, taskTtlSeconds) };
+    // If all events came in one lease, the states have no stream yet, and the first would create it to stay.
+    await log
+      .stream(report.stream)
+      .configure({ ttlSeconds: expiring.ttlSeconds })
+      .catch((error) => (error.code === 'STREAM_NOT_FOUND' ? log.appendAll([expiring]) : Promise.reject(error)));
+    await log.stream(stream).configure({ ttlSeconds });
+    return expiring;
+  }
+
+  async #handleFailure({ stream, replayed, signal }: Delivery<unknown>): Promise<Append[]> {
+    const { instances } = this.#workflow;
+    const bounds = instances.boundsOf({ signal });
+    const history = await this.#recent.read(stream, bounds);
+    const failure = history.recorded?.failure;
+    if (failure && !replayed) throw new InstanceFailed(failure.reason);
+    if (failure)
+      await instances.update(stream, history, bounds, (now) =>
+        now.latest?.failure ? instances.decide(now, [{ type: retryType }]) : undefined,
+      );
+    return [];
+  }
+}
+
+/** The timers that are set for effects which the record has seen end. */
+function endedTimers(instance: Instance, set: ReadonlySet<string>): string[] {
+  const pending = new Set(inProgress(instance).map((effect) => causeOf(instance, effect)));
+  const prefix = `${instance.run}.`;
+  return [...set].filter(
+    (name) =>
+      name.startsWith(prefix) && !pending.has(name) && Number.parseInt(name.slice(prefix.length), 10) <= instance.count,
+  );
+}
+
+/** The test kit shows what a machine throws, which would otherwise fail no handler. */
+export function reportThrow({ instances }: Workflow, stream: string, { failure }: Instance): void {
+  if (!failure || !thrownIn.has(failure)) return;
+  instances.source.runtime.workflowThrew?.({ group: instances.name, stream, error: thrownIn.get(failure) });
+  thrownIn.delete(failure);
+}

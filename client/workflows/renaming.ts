@@ -1,0 +1,64 @@
+/**
+ * XState names a state's delays and invocations by their length, their position and the state's id. So a deploy renames them when it
+ * changes a delay or adds an invocation. Here the pending ones get their new names, or their outcomes would be dropped in silence. Pure.
+ */
+import type { AnyStateNode } from 'xstate';
+import { type Actors, activeStatesOf } from './actors.ts';
+import type { Child, Effect, Timer } from './instance.ts';
+import { mismatch } from './mismatch.ts';
+import { invokedBy, logicOf } from './sources.ts';
+
+export function renameForToday(actors: Actors, id: string): void {
+  const { state, effects } = actors.get(id);
+  const states = activeStatesOf(actors.machineOf(id).root, state);
+  const timers = effects.filter(
+    (effect): effect is Timer => effect.kind === 'timer' && effect.name.startsWith('xstate.after.'),
+  );
+  const names = new Map([...newDelayNames(states, timers), ...newInvocationNames(states, actors, id)]);
+  if (names.size === 0) return;
+  const renamed = (effect: Effect): Effect => {
+    const name = names.get(effect.id);
+    if (name === undefined) return effect;
+    return effect.kind === 'timer' ? { ...effect, name, type: name, event: { type: name } } : { ...effect, name };
+  };
+  actors.update(id, { effects: effects.map(renamed) });
+  for (const [child, name] of names) if (actors.has(child)) actors.update(child, { name });
+}
+
+/** A timer keeps its time. If its state has lost the delay, it fires without effect. */
+function* newDelayNames(states: readonly AnyStateNode[], timers: readonly Timer[]): Iterable<[string, string]> {
+  const delays = new Map(
+    states.flatMap((node) => node.after.map(({ eventType, delay }) => [eventType, { node, delay }] as const)),
+  );
+  for (const timer of timers.filter(({ name }) => !delays.delete(name))) {
+    const left = [...delays];
+    const inSameState = left.filter(([, { node }]) => timer.name.endsWith(`.${node.id}`));
+    const asLong = left.filter(([, { delay }]) => timer.name.startsWith(`xstate.after.${delay}.`));
+    const candidates = inSameState.length > 0 ? inSameState : asLong;
+    if (candidates.length > 1) throw mismatch(`several delays of the machine could be the pending ${timer.name}`);
+    for (const [name] of candidates) {
+      delays.delete(name);
+      yield [timer.id, name];
+    }
+  }
+}
+
+function* newInvocationNames(states: readonly AnyStateNode[], actors: Actors, id: string): Iterable<[string, string]> {
+  const machine = actors.machineOf(id);
+  const invocations = new Map(
+    states.flatMap((node) => invokedBy(node).map((src, i) => [node.invoke[i]?.id as string, src] as const)),
+  );
+  const isSourceOf = ({ src }: Child, other: unknown): boolean =>
+    other === (typeof src === 'string' ? src : logicOf(machine, src));
+  const invoked = actors.childrenOf(id).filter(({ isInvoked }) => isInvoked);
+  const changed = invoked.filter(
+    (child) => !(isSourceOf(child, invocations.get(child.name)) && invocations.delete(child.name)),
+  );
+  for (const child of changed) {
+    const [moved] = [...invocations].find(([, src]) => isSourceOf(child, src)) ?? [];
+    const name = moved ?? child.name;
+    if (!invocations.delete(name))
+      throw mismatch(`the machine ${machine.id} no longer invokes the pending ${child.name}`);
+    if (moved) yield [child.id, moved];
+  }
+}

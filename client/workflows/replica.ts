@@ -1,0 +1,132 @@
+/** Implements `open()`: follows an instance from its last record on. */
+
+import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
+import { Attempts } from '../connection/attempts.ts';
+import { LogError } from '../errors.ts';
+import { onAbort, whenAborted, within } from '../runtime/waiting.ts';
+import { readStream } from '../streams/reader.ts';
+import type { AppendOptions, Envelope, Replica } from '../types.ts';
+import type { MachineOf } from './fold.ts';
+import type { History } from './history.ts';
+import type { Instance } from './instance.ts';
+import { type Bounds, beforeWriting, type Instances, notStarted } from './instances.ts';
+import { isEvent, type Message } from './messages.ts';
+import { diff } from './patches.ts';
+import { type MachineCommand, send } from './sending.ts';
+import { snapshotOf } from './snapshots.ts';
+
+export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObject> {
+  readonly #instances: Instances;
+  readonly #machineOf: MachineOf;
+  readonly #stream: string;
+  readonly #history: History;
+  /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
+  readonly #ended = new AbortController();
+  readonly #subscribers = new Set<(state: AnyMachineSnapshot) => void>();
+  #instance: Instance;
+  #state: AnyMachineSnapshot;
+  /** Resolves when all sends so far have settled. */
+  #queue: Promise<unknown> = Promise.resolve([]);
+
+  constructor(instances: Instances, machineOf: MachineOf, stream: string, history: History) {
+    const instance = history.current;
+    if (!instance) throw notStarted(stream);
+    this.#instances = instances;
+    this.#machineOf = machineOf;
+    this.#stream = stream;
+    this.#history = history;
+    this.#instance = instance;
+    this.#state = snapshotOf(machineOf(instance.version), instance);
+    const unsubscribe = whenAborted(instances.source.closing, () => this.close());
+    onAbort(this.#ended.signal, unsubscribe);
+    this.#follow().catch((error) => this.#fail(error));
+  }
+
+  get state(): AnyMachineSnapshot {
+    return this.#state;
+  }
+  get offset(): string {
+    return this.#history.offset;
+  }
+
+  async send(command: MachineCommand, options: AppendOptions = {}): Promise<AnyMachineSnapshot> {
+    const bounds = this.#instances.boundsOf(options);
+    const turn = this.#queue;
+    const sending = this.#sendAfter(turn, command, bounds, options.key);
+    this.#queue = Promise.allSettled([turn, sending]).then(() => []);
+    return sending;
+  }
+
+  async #sendAfter(
+    turn: Promise<unknown>,
+    command: MachineCommand,
+    bounds: Bounds,
+    key: string | undefined,
+  ): Promise<AnyMachineSnapshot> {
+    const instances = this.#instances;
+    const stream = this.#stream;
+    const { signal, timeoutMs = 0 } = bounds();
+    const tries = new Attempts('write');
+    if (!(await within(instances.source.runtime, timeoutMs, turn, signal)))
+      throw signal?.aborted ? tries.aborted(signal.reason) : tries.late;
+    this.#ended.signal.throwIfAborted();
+    // A send has its own history, so that the replica's sees each message, and tells the subscribers.
+    const history = await beforeWriting(instances.read(stream, bounds), key);
+    this.#ended.signal.throwIfAborted();
+    const state = await send({ instances, machineOf: this.#machineOf, stream, command, bounds, key }, history);
+    const messages = await instances.messagesOf(stream, { ...bounds(), after: this.offset }).catch((error) => {
+      throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome: 'done' });
+    });
+    for (const message of messages) this.#take(message);
+    return state;
+  }
+
+  subscribe(changed: (state: AnyMachineSnapshot) => void, failed?: (error: Error) => void): () => void {
+    const { signal } = this.#ended;
+    // Callbacks run in microtasks of their own, so that one that throws cannot disturb the replica.
+    const later = (call: () => void): void => queueMicrotask(() => this.#subscribers.has(subscriber) && call());
+    const subscriber = (state: AnyMachineSnapshot): void => later(() => changed(state));
+    const unsubscribe = whenAborted(signal, () =>
+      later(() => signal.reason.code === 'CLOSED' || failed?.(signal.reason)),
+    );
+    this.#subscribers.add(subscriber);
+    return () => {
+      this.#subscribers.delete(subscriber);
+      unsubscribe();
+    };
+  }
+
+  close(): void {
+    this.#ended.abort(new LogError('CLOSED', 'the replica was closed', { outcome: 'not_done' }));
+  }
+
+  async #follow(): Promise<void> {
+    const source = { ...this.#instances.source, closing: this.#ended.signal };
+    for await (const message of readStream<Message>(source, this.#stream, { after: this.offset }, true))
+      this.#take(message);
+  }
+
+  /** The record of an earlier event tells the subscribers again only if it differs from what we had computed. */
+  #take(message: Envelope<Message>): void {
+    if (message.offset <= this.offset || this.#ended.signal.aborted) return;
+    try {
+      this.#history.add(message);
+      const instance = this.#history.current as Instance;
+      const viewOf = ({ actors: [root], failure }: Instance): unknown => [root?.state, root?.context, failure?.reason];
+      if (!isEvent(Object(message.value)) && !diff(viewOf(this.#instance), viewOf(instance))) return;
+      this.#instance = instance;
+      this.#state = snapshotOf(this.#machineOf(instance.version), instance);
+      for (const subscriber of this.#subscribers) subscriber(this.#state);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(cause: unknown): void {
+    if (this.#ended.signal.aborted) return;
+    const { code = 'REDUCE_FAILED', message: reason } = Object(cause);
+    const message = `the replica of ${this.#stream} failed at offset ${this.offset}: ${reason}`;
+    this.#ended.abort(new LogError(code, message, { outcome: 'not_done', stream: this.#stream, cause }));
+    this.#instances.source.nodes.notice(message, this.#ended.signal.reason);
+  }
+}

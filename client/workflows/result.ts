@@ -1,0 +1,90 @@
+/** Implements `result()`. */
+
+import { LogError } from '../errors.ts';
+import { whenAborted } from '../runtime/waiting.ts';
+import { readPages } from '../streams/reader.ts';
+import type { CallOptions } from '../types.ts';
+import type { MachineOf } from './fold.ts';
+import type { History } from './history.ts';
+import { type Instance, isLegacy, isOver } from './instance.ts';
+import { type Bounds, type Instances, lacksRight, notStarted } from './instances.ts';
+import { isMismatch } from './mismatch.ts';
+import { isUnstored, restore } from './values.ts';
+
+export async function resultOf(
+  instances: Instances,
+  machineOf: MachineOf,
+  stream: string,
+  { signal, timeoutMs = Infinity }: CallOptions,
+): Promise<unknown> {
+  const { runtime } = instances.source;
+  const ended = timeoutMs < 2 ** 31 ? new AbortController() : undefined;
+  const cancelTimer = ended && runtime.setTimer(timeoutMs, () => ended.abort(), true);
+  const unsubscribe = ended && whenAborted(signal, () => ended.abort(signal?.reason));
+  try {
+    const stop = ended?.signal ?? signal;
+    const bounds = instances.boundsOf({ ...(stop && { signal: stop }), timeoutMs: Infinity });
+    return outcomeOf(stream, await waitForEnd(instances, machineOf, stream, bounds));
+  } catch (error) {
+    if (Object(error).code !== 'ABORTED' || signal?.aborted) throw error;
+    throw new LogError('TIMEOUT', `${stream} has not finished within ${timeoutMs} ms; is a worker running?`, {
+      stream,
+    });
+  } finally {
+    cancelTimer?.();
+    unsubscribe?.();
+  }
+}
+
+async function waitForEnd(
+  instances: Instances,
+  machineOf: MachineOf,
+  stream: string,
+  bounds: Bounds,
+): Promise<History> {
+  let history = await instances.read(stream, bounds);
+  const first = history.recorded ?? history.latest;
+  if (!first) throw notStarted(stream);
+  // Without its machine, we could not tell that an event has ended the instance while no worker runs.
+  if (!isOver(first)) machineOf(first.version);
+  for (;;) {
+    if (!hasEnded(history)) await followToEnd(instances, stream, history, bounds);
+    if (!history.hasUnrecorded || isLegacy(history.latest as Instance)) return history;
+    // Only a recorded outcome is the same for everyone. A reader that may not write has to trust its own.
+    const mayRecord = await instances.record(stream, history, bounds).then(
+      () => true,
+      (error) => (lacksRight(error) ? false : Promise.reject(error)),
+    );
+    if (!mayRecord) return history;
+    history = await instances.read(stream, bounds, history);
+  }
+}
+
+async function followToEnd({ source }: Instances, stream: string, history: History, bounds: Bounds): Promise<void> {
+  for await (const { messages } of readPages(source, stream, { ...bounds(), after: history.offset }, true)) {
+    for (const message of messages) history.add(message);
+    if (hasEnded(history)) return;
+  }
+  throw new LogError('CLOSED', `the client or the stream was closed before ${stream} had finished`, { stream });
+}
+
+/** If our machine cannot take the newest events, a worker's may, and will record them. */
+function hasEnded(history: History): boolean {
+  try {
+    return history.latest !== null && isOver(history.latest);
+  } catch (error) {
+    if (isMismatch(error)) return false;
+    throw error;
+  }
+}
+
+function outcomeOf(stream: string, history: History): unknown {
+  const { failure, isCancelled, actors } = history.latest as Instance;
+  if (isCancelled) throw new LogError('WORKFLOW_CANCELLED', `${stream} has been cancelled`, { stream });
+  if (failure)
+    throw new LogError('WORKFLOW_FAILED', `${stream} has failed: ${failure.reason}`, {
+      stream,
+      cause: restore(failure.error),
+    });
+  return restore(isUnstored(actors[0]?.output) ? history.current?.actors[0]?.output : actors[0]?.output);
+}

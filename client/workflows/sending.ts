@@ -1,0 +1,83 @@
+/** Implements `send()`: an event is appended with its step, if the newest state accepts it. */
+
+import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
+import { LogError } from '../errors.ts';
+import { repeatWindow } from '../limits.ts';
+import { differenceOf } from '../state/states.ts';
+import { appendAll, hashOf, unreachedOffset } from '../streams/calls.ts';
+import type { AppendOptions, Command } from '../types.ts';
+import type { MachineOf } from './fold.ts';
+import { type History, thrownIn } from './history.ts';
+import { type Bounds, type Decision, type Instances, notStarted } from './instances.ts';
+import { eventOf, isReserved, messageOf } from './messages.ts';
+import { snapshotOf } from './snapshots.ts';
+
+export type MachineCommand = Command<AnyMachineSnapshot, AnyEventObject>;
+
+export interface Sending {
+  readonly instances: Instances;
+  readonly machineOf: MachineOf;
+  readonly stream: string;
+  readonly command: MachineCommand;
+  readonly bounds: Bounds;
+  readonly key: AppendOptions['key'];
+}
+
+/** Resolves with the state directly after the event. The history must be up to date. */
+export async function send(sending: Sending, history: History): Promise<AnyMachineSnapshot> {
+  const { instances, machineOf, stream, bounds } = sending;
+  // The same key may be used for sends to other instances.
+  const key = sending.key === undefined ? undefined : `${sending.key}@${hashOf(stream)}`;
+  const keyed = (): AppendOptions => ({ ...bounds(), ...(key !== undefined && { key }) });
+  for (let known = history; ; known = await instances.read(stream, bounds, known)) {
+    try {
+      const instance = await instances.update(stream, known, keyed, (now) => decide(sending, now));
+      return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>);
+    } catch (error) {
+      const { code, outcome } = Object(error);
+      const isReused = code === 'KEY_REUSED';
+      // The state may refuse an event only because an earlier attempt has appended it.
+      if (key === undefined || !(isReused || code === 'EVENT_REFUSED' || outcome === undefined)) throw error;
+      if (!(await wasSent(sending, keyed))) {
+        if (isReused) continue;
+        throw error;
+      }
+      const instance = (await instances.read(stream, bounds, known)).current;
+      if (!instance) throw notStarted(stream);
+      return snapshotOf(machineOf(instance.version), instance);
+    }
+  }
+}
+
+function decide({ instances, machineOf, stream, command }: Sending, history: History): Decision {
+  const instance = history.current;
+  if (!instance) throw notStarted(stream);
+  const snapshot = snapshotOf(machineOf(instance.version), instance);
+  const event = typeof command === 'function' ? command(snapshot) : command;
+  const message = typeof event?.type === 'string' && !isReserved(event.type) ? messageOf(event) : undefined;
+  if (!message || snapshot.status !== 'active' || !snapshot.can(eventOf(message)))
+    throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
+  const decision = instances.decide(history, [message]);
+  // In the stream, an event at which the machine throws would make the instance fail.
+  if (decision.instance.failure) throw thrownIn.get(decision.instance.failure);
+  return decision;
+}
+
+/**
+ * Whether a send with this key is committed. A repeat has another record than the first send had, so nodes take it for another write.
+ * They also say KEY_REUSED while a write that they refuse is in flight, so we ask twice.
+ */
+async function wasSent({ instances, stream, command, bounds }: Sending, keyed: () => AppendOptions): Promise<boolean> {
+  for (const isLast of [false, true]) {
+    const probe = [{ stream, values: [null], expected: unreachedOffset }];
+    const answer = await appendAll(instances.source, probe, keyed()).catch((error) => error);
+    if (/^(OFFSET|STREAM)_/.test(answer.code)) return false;
+    if (answer.code !== 'KEY_REUSED') throw answer;
+    const recent = await instances.messagesOf(stream, { ...bounds(), last: isLast ? repeatWindow : 1 });
+    // There is no telling what a function made then.
+    if (!isLast || typeof command === 'function') continue;
+    const event = eventOf(messageOf(command));
+    if (recent.every(({ value }) => differenceOf(eventOf(Object(value)), event))) throw answer;
+  }
+  return true;
+}

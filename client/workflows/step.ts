@@ -1,0 +1,376 @@
+/**
+ * One step of an instance: an event goes to one of its machines, and all of them run until they are at rest. Pure.
+ *
+ * XState makes each transition, and hands us the actions instead of running them. Those that take time become effects. Events between
+ * the machines are delivered within the step, in the order of XState's own actors. So they take effect exactly once, with the step.
+ */
+import type { AnyActorRef, AnyActorScope, AnyEventObject, AnyMachineSnapshot, ExecutableActionObject } from 'xstate';
+import { type Actors, activeStatesOf } from './actors.ts';
+import { checkActor, notDurable, withOwnContext } from './checks.ts';
+import { type ActionTask, type Actor, type Child, type Effect, rootId, type Timer } from './instance.ts';
+import { isMismatch } from './mismatch.ts';
+import { diff, type Patch, patched } from './patches.ts';
+import { renameForToday } from './renaming.ts';
+import { isMachine, sourceOf } from './sources.ts';
+import { isUnstored, type Stored, storeExactly } from './values.ts';
+
+const maxDelayMs = 10 * 365 * 86_400_000;
+/** The record of an instance must fit in one write. */
+export const maxPending = 20_000;
+
+export interface Moment {
+  /** The number of the step's event. */
+  readonly count: number;
+  /** The delays of the step count from here. */
+  readonly time: number;
+  /** Numbers the event's actions. A retry may take several steps under one event. */
+  readonly actions: { next: number };
+}
+
+/** A machine that takes part in the step. */
+interface Running {
+  readonly mailbox: (() => void)[];
+  phase: 'created' | 'idle' | 'busy' | 'ended';
+  /** What its last transition has left to do. */
+  readonly deferred: (() => void)[];
+  /** Starts the child machines of its initial state. */
+  readonly starts: (() => void)[];
+  /** Its effects are changed in place during the step. */
+  readonly effects: Effect[];
+  /** The contexts that its new actions must see, by their ids. */
+  readonly contexts: Map<string, Stored>;
+}
+
+export class Step {
+  readonly #actors: Actors;
+  readonly #count: number;
+  readonly #time: number;
+  readonly #actions: Moment['actions'];
+  readonly #running = new Map<string, Running>();
+
+  constructor(actors: Actors, { count, time, actions }: Moment) {
+    this.#actions = actions;
+    this.#actors = actors;
+    this.#count = count;
+    this.#time = time;
+  }
+
+  /** Like the other ways to begin a step, this throws if the root machine fails. */
+  start(name: string, input: unknown): void {
+    this.#create({ id: rootId, name, src: name }, undefined, input);
+    this.#start(rootId);
+  }
+
+  /** Returns the actor's record, with today's names for its effects. */
+  wake(id: string): Actor {
+    this.#runningOf(id);
+    return this.#actors.get(id);
+  }
+
+  send(id: string, event: AnyEventObject): void {
+    const actors = this.#actors;
+    this.#enqueue(id, () => {
+      this.#transition(id, (scope) => actors.machineOf(id).transition(actors.snapshotOf(id), event, scope));
+      this.#settle(id);
+    });
+  }
+
+  /** Ends a machine, as if it had thrown. */
+  fail(id: string, error: unknown): void {
+    this.#enqueue(id, () => this.#end(id, { ...this.#actors.snapshotOf(id), status: 'error', error }));
+  }
+
+  removeEffects(id: string, isRemoved: (effect: Effect) => boolean): void {
+    const { effects } = this.#runningOf(id);
+    for (let i = effects.length - 1; i >= 0; i--) if (isRemoved(effects[i] as Effect)) effects.splice(i, 1);
+  }
+
+  /** Returns the records of all actors after the step. */
+  finish(): Actor[] {
+    for (const [id, running] of this.#running) this.#save(id, running);
+    const { all } = this.#actors;
+    const pending = all.reduce((sum, { effects }) => sum + effects.length, all.length - 1);
+    if (pending > maxPending)
+      throw new RangeError(
+        `an instance can have ${maxPending} pending tasks, timers and children, but this one needs ${pending}`,
+      );
+    return all;
+  }
+
+  // ------------------------------------------------------------------------------------------------------- machines
+
+  #runningOf(id: string, phase?: Running['phase']): Running {
+    const known = this.#running.get(id);
+    if (known) return known;
+    const isActive = this.#actors.get(id).status === 'active';
+    if (isActive && !phase) renameForToday(this.#actors, id);
+    const effects = [...this.#actors.get(id).effects];
+    this.#actors.update(id, { effects });
+    const running: Running = {
+      phase: phase ?? (isActive ? 'idle' : 'ended'),
+      mailbox: [],
+      deferred: [],
+      starts: [],
+      effects,
+      contexts: new Map(),
+    };
+    this.#running.set(id, running);
+    return running;
+  }
+
+  /** A machine handles one thing at a time. What it is sent meanwhile waits in its mailbox. */
+  #enqueue(id: string, handle: () => void): void {
+    // A promise ignores events, and so does a machine that has ended.
+    if (!this.#actors.has(id) || this.#actors.get(id).status !== 'active') return;
+    const running = this.#runningOf(id);
+    running.mailbox.push(handle);
+    if (running.phase === 'idle') this.#drain(running);
+  }
+  #drain(running: Running): void {
+    running.phase = 'busy';
+    while (running.phase === 'busy' && running.mailbox.length > 0) running.mailbox.shift()?.();
+    if (running.phase === 'busy') running.phase = 'idle';
+  }
+
+  #create(child: Child, parent: string | undefined, input: unknown): void {
+    this.#actors.set({ ...child, parent, state: {}, status: 'active', context: {}, effects: [] });
+    this.#runningOf(child.id, 'created');
+    const machine = withOwnContext(this.#actors.machineOf(child.id));
+    this.#transition(child.id, (scope) => machine.getInitialSnapshot(scope, input));
+  }
+
+  #start(id: string): void {
+    const running = this.#runningOf(id);
+    if (running.phase !== 'created') return;
+    running.mailbox.unshift(() => {
+      // XState starts the children of the initial state before it runs that state's actions.
+      if (this.#actors.snapshotOf(id).status === 'active') for (const start of running.starts) start();
+      this.#settle(id);
+    });
+    this.#drain(running);
+  }
+
+  #transition(id: string, next: (scope: AnyActorScope) => AnyMachineSnapshot): void {
+    const actors = this.#actors;
+    const { self, system } = actors.scopeOf(id);
+    const ignore = (): void => {};
+    const scope: AnyActorScope = {
+      self,
+      system,
+      id: self.id,
+      sessionId: id,
+      logger: ignore,
+      emit: ignore,
+      stopChild: ignore,
+      actionExecutor: (action) => this.#execute(id, action),
+      defer: () => {
+        throw notDurable(`the machine ${actors.machineOf(id).id}`, 'spawn');
+      },
+    };
+    try {
+      actors.setSnapshot(id, next(scope));
+    } catch (error) {
+      if (id === rootId || isMismatch(error)) throw error;
+      actors.setSnapshot(id, { ...actors.snapshotOf(id), status: 'error', error });
+    }
+  }
+
+  /** Does what a transition has left to do. */
+  #settle(id: string): void {
+    const snapshot = this.#actors.snapshotOf(id);
+    const deferred = this.#runningOf(id).deferred.splice(0);
+    if (snapshot.status !== 'error') for (const run of deferred) run();
+    if (snapshot.status !== 'active') this.#end(id, snapshot);
+  }
+
+  #end(id: string, snapshot: AnyMachineSnapshot): void {
+    const { status, output, error } = snapshot;
+    if (id === rootId && status === 'error') throw error;
+    this.#actors.setSnapshot(id, snapshot);
+    this.#halt(id, status);
+    const { parent } = this.#actors.get(id);
+    if (parent === undefined) return;
+    this.wake(parent); // That may rename this child.
+    const actorId = this.#actors.get(id).name;
+    this.send(parent, {
+      type: `xstate.${status}.actor.${actorId}`,
+      ...(status === 'done' ? { output } : { error }),
+      actorId,
+    });
+  }
+
+  /** Its actions still run, because XState would have run them by now. This needs no machine. */
+  #halt(id: string, status: Actor['status']): void {
+    const actors = this.#actors;
+    const machines = actors.childrenOf(id).filter((child) => actors.has(child.id));
+    actors.update(id, { status });
+    this.#runningOf(id).phase = 'ended';
+    this.removeEffects(id, ({ kind }) => kind !== 'action');
+    for (const child of machines) this.#stop(id, child.id);
+  }
+
+  #stop(parent: string, id: string): void {
+    const actors = this.#actors;
+    if (!actors.has(id)) return this.removeEffects(parent, (effect) => effect.id === id);
+    actors.update(id, { isDetached: true });
+    if (actors.get(id).status !== 'active') return;
+    const running = this.#running.get(id);
+    if (running?.phase === 'busy') running.mailbox.splice(0, Infinity, () => this.#halt(id, 'stopped'));
+    else this.#halt(id, 'stopped');
+  }
+
+  // -------------------------------------------------------------------------------------------------------- actions
+
+  #execute(id: string, action: ExecutableActionObject): void {
+    // Timers that are due together fire in the order of their names.
+    const effectId = `${this.#count}.${`${this.#actions.next++}`.padStart(3, '0')}`;
+    const { deferred } = this.#runningOf(id);
+    const params = Object(action.params);
+    switch (action.type) {
+      case 'xstate.raise':
+      case 'xstate.sendTo':
+        return this.#sendLater(id, effectId, action);
+      case 'xstate.cancel':
+        return void deferred.push(() =>
+          this.removeEffects(id, ({ kind, name }) => kind === 'timer' && name === params.sendId),
+        );
+      case 'xstate.spawnChild':
+        return this.#spawn(id, effectId, params);
+      case 'xstate.stopChild':
+        return this.#stopChild(id, action);
+      case 'xstate.emit':
+        throw notDurable(`the machine ${this.#actors.machineOf(id).id}`, 'emit');
+      default:
+        if (!action.type.startsWith('xstate.')) this.#addAction(id, effectId, action);
+    }
+  }
+
+  #sendLater(id: string, effectId: string, { type, params }: ExecutableActionObject): void {
+    const { deferred, effects } = this.#runningOf(id);
+    const sent = Object(params);
+    const { event, delay } = sent;
+    const isDelayed = delay !== undefined || (type === 'xstate.raise' && event.type.startsWith('xstate.after.'));
+    if (isDelayed && (typeof delay !== 'number' || Number.isNaN(delay)))
+      throw new TypeError(
+        `the delay of ${event.type} must be a number, but is ${typeof delay === 'string' ? JSON.stringify(delay) : delay}`,
+      );
+    if (type === 'xstate.raise' && !isDelayed) return;
+    deferred.push(() => {
+      // XState fills in a child that the same state invokes only after all the state's actions.
+      const to = type === 'xstate.raise' ? id : this.#actors.idOf(Object(sent.to));
+      if (to === undefined)
+        throw notDurable(`the machine ${this.#actors.machineOf(id).id}`, 'an actor outside the instance');
+      if (!isDelayed) return this.send(to, event);
+      const delayMs = Math.min(Math.max(Math.ceil(delay), 0), maxDelayMs);
+      const timer: Timer = {
+        id: effectId,
+        kind: 'timer',
+        name: sent.id ?? effectId,
+        type: event.type,
+        event: storeExactly(event, this.#actors),
+        to: to === id ? undefined : to,
+        delayMs,
+        dueAt: this.#time + delayMs,
+      };
+      effects.push(timer);
+    });
+  }
+
+  #spawn(
+    id: string,
+    childId: string,
+    params: { actorRef?: AnyActorRef; id?: unknown; src: unknown; systemId?: string; input: unknown },
+  ): void {
+    const actors = this.#actors;
+    const machine = actors.machineOf(id);
+    const { actorRef, systemId, input } = params;
+    const { logic, options } = Object(actorRef);
+    checkActor(`the machine ${machine.id}`, logic, options?.syncSnapshot);
+    actors.standsFor(childId, actorRef as AnyActorRef);
+    // The name that XState makes up differs between processes.
+    const name = params.id === undefined ? childId : (actorRef as AnyActorRef).id;
+    const child: Child = { id: childId, name, src: sourceOf(machine, 'actors', params.src, logic), systemId };
+    const running = this.#runningOf(id);
+    if (!isMachine(logic)) {
+      running.effects.push({
+        ...child,
+        kind: 'actor',
+        input: input === undefined ? undefined : storeExactly(input, actors),
+      });
+      return;
+    }
+    this.#create(child, id, input);
+    const start = (): void => this.#start(childId);
+    if (running.phase === 'created' && actors.snapshotOf(childId).status === 'active') running.starts.push(start);
+    running.deferred.push(start);
+  }
+
+  #stopChild(id: string, { params, info, exec }: ExecutableActionObject): void {
+    const childId = params && this.#actors.idOf(params as object);
+    if (typeof childId !== 'string') return;
+    const isNew = childId !== Object(params).sessionId;
+    if (isNew) exec?.(info, params); // This frees its system id, in case the same transition starts it again.
+    const stop = (): void => this.#stop(id, childId);
+    // A running machine first gets the events that were sent to it before.
+    if (isNew || !this.#actors.has(childId)) stop();
+    else this.#runningOf(id).deferred.push(stop);
+  }
+
+  #addAction(id: string, effectId: string, { type, info, params, exec }: ExecutableActionObject): void {
+    const actors = this.#actors;
+    const running = this.#runningOf(id);
+    const context = storeExactly(info.context, actors);
+    const action: ActionTask = {
+      id: effectId,
+      kind: 'action',
+      name: type,
+      src: sourceOf(actors.machineOf(id), 'actions', type, exec),
+      event: storeExactly(info.event, actors),
+      params: params === undefined ? undefined : storeExactly(params, actors),
+    };
+    const add = (): void => {
+      running.effects.push(action);
+      running.contexts.set(effectId, context);
+    };
+    if (running.phase === 'created') running.deferred.push(add);
+    else add();
+  }
+
+  // --------------------------------------------------------------------------------------------------------- saving
+
+  #save(id: string, { effects, contexts }: Running): void {
+    const actors = this.#actors;
+    if (!actors.isRestored(id)) return;
+    const before = actors.get(id);
+    const { value: state, historyValue, output, context: live } = actors.snapshotOf(id);
+    const context = storeExactly(live, actors);
+    const remembered = Object.entries(historyValue).map(([key, nodes]) => [key, nodes.map((node) => node.id)]);
+    const invoked = new Set(
+      activeStatesOf(actors.machineOf(id).root, state).flatMap((node) => node.invoke.map((each) => each.id)),
+    );
+    const isNewInvocation = (child: Child): boolean =>
+      child.id.startsWith(`${this.#count}.`) && invoked.has(child.name);
+    const saved = (effect: Effect): Effect => {
+      if (effect.kind === 'actor')
+        return invoked.size > 0 && isNewInvocation(effect) ? { ...effect, isInvoked: true } : effect;
+      if (effect.kind === 'timer') return effect;
+      return {
+        ...effect,
+        context: patchBetween(context, contexts.get(effect.id) ?? patched(before.context, effect.context)),
+      };
+    };
+    actors.update(id, {
+      state,
+      context,
+      output: output === undefined ? undefined : storeExactly(output, actors),
+      history: remembered.length > 0 ? Object.fromEntries(remembered) : undefined,
+      effects: effects.map(saved),
+    });
+    if (invoked.size === 0) return;
+    for (const child of actors.all)
+      if (child.parent === id && isNewInvocation(child)) actors.update(child.id, { isInvoked: true });
+  }
+}
+
+const patchBetween = (from: Stored, to: Stored): Patch | undefined =>
+  isUnstored(from) || isUnstored(to) ? { set: to } : diff(from, to);

@@ -1,0 +1,211 @@
+/**
+ * The handler of the group `NAME.tasks`. It runs a task, if the instance still wants it, and decides the step that follows.
+ *
+ * The outcome goes with the acknowledgement, and so is written once. If the instance has moved on meanwhile, the outcome is appended
+ * without its step, and the group `NAME` decides that. The task does not run again.
+ */
+
+import { acceptedWait, isRetryLater } from '../errors.ts';
+import { maxMessageBytes } from '../limits.ts';
+import { byteLength } from '../messages/write.ts';
+import { repeat } from '../runtime/waiting.ts';
+import type { Append, Delivery } from '../types.ts';
+import { isSuspect, withFallback } from '../workers/internals.ts';
+import { reasonOf } from '../workers/reasons.ts';
+import { Actors } from './actors.ts';
+import type { History } from './history.ts';
+import {
+  causeOf,
+  type Found,
+  find,
+  type Instance,
+  inProgress,
+  isTask,
+  rootId,
+  runMark,
+  type TaskEffect,
+} from './instance.ts';
+import { type Message, messageOf, outcomeTypeOf, type Setback } from './messages.ts';
+import type { RecentInstances } from './recentInstances.ts';
+import { reportThrow } from './recorder.ts';
+import { runnerOf } from './runner.ts';
+import type { Workflow } from './worker.ts';
+
+/** A task learns within about this time that it is no longer wanted. */
+const checkEveryMs = 1_000;
+/** With more tasks in progress than this, a step would probably conflict. The group then decides many at once. */
+const maxRivals = 8;
+
+/** A task in progress, as the instance wanted it at the last read. */
+interface Wanted extends Found<TaskEffect> {
+  readonly instance: Instance;
+}
+
+function wantedIn(instance: Instance | null, key: string): Wanted | undefined {
+  const prefix = `${instance?.run.replace(runMark, '')}.`;
+  const found = instance && key.startsWith(prefix) ? find(instance, key.slice(prefix.length)) : undefined;
+  return found && isTask(found.effect) && found.effect.since !== undefined
+    ? ({ ...found, instance } as Wanted)
+    : undefined;
+}
+
+export class Tasks {
+  readonly #workflow: Workflow;
+  readonly #recent: RecentInstances;
+  readonly #maxCrashes: number;
+
+  constructor(workflow: Workflow, recent: RecentInstances, maxCrashes: number) {
+    this.#workflow = workflow;
+    this.#recent = recent;
+    this.#maxCrashes = maxCrashes;
+  }
+
+  async handle(delivery: Delivery<unknown>): Promise<readonly Append[]> {
+    const { instances } = this.#workflow;
+    const { stream: own, signal } = delivery;
+    const stream = own.slice('tasks/'.length, own.lastIndexOf('/'));
+    const key = own.slice(own.lastIndexOf('/') + 1);
+    const bounds = instances.boundsOf({ signal });
+    let history = await this.#recent.read(stream, bounds);
+    if (!wantedIn(history.latest, key)) return [];
+    // The lease's own count of failures includes those of workers that lack the machine, so crashes are counted in the instance.
+    if (isSuspect(delivery)) {
+      this.#workflow.machineOf((history.latest as Instance).version);
+      await this.#noteSetback(stream, key, 'crash', 'the task has crashed its worker');
+      history = await this.#recent.read(stream, bounds);
+    }
+    const wanted = wantedIn(history.current, key);
+    if (!wanted || signal.aborted) return [];
+
+    const { crashes = 0, timeouts = 0 } = wanted.effect.setbacks ?? {};
+    if (crashes + timeouts < this.#maxCrashes) return this.#perform(delivery, stream, key, history, wanted);
+    const error = new Error(
+      `the task ${wanted.effect.name} has crashed its worker or timed out ${crashes + timeouts} times`,
+    );
+    return this.#stepOf(stream, history, [outcomeOf(wanted, 'error', Object.assign(error, { name: 'TaskCrashed' }))]);
+  }
+
+  async #perform(
+    delivery: Delivery<unknown>,
+    stream: string,
+    key: string,
+    history: History,
+    wanted: Wanted,
+  ): Promise<readonly Append[]> {
+    const { instances, machineOf } = this.#workflow;
+    const { runtime } = instances.source;
+    const { stream: own, signal } = delivery;
+    const cancel = new AbortController();
+
+    // What the task sends goes with its outcome. If it runs for long, or sends after it has ended, that cannot wait.
+    const sent: Message[] = [];
+    let hasEnded = false;
+    const flush = (): void => {
+      if (sent.length > 0 && !cancel.signal.aborted) this.#append(stream, wanted.instance.run, sent.splice(0));
+    };
+    const actors: Actors = new Actors(machineOf(wanted.instance.version), wanted.instance, (to, event) => {
+      sent.push({ ...messageOf(event, actors), ...(to !== rootId && { $to: to }) });
+      if (hasEnded) flush();
+    });
+    // A message of 0.9.0 counts its own retries.
+    const retries = (wanted.effect.setbacks?.retries ?? 0) + (Object(delivery.value).retries ?? 0);
+    const run = runnerOf(actors, wanted, { key, signal: cancel.signal, retries });
+
+    const interrupt = (): void => {
+      cancel.abort(signal.reason);
+      stopWatching();
+      if (Object(signal.reason).code === 'TIMEOUT')
+        this.#noteSetback(stream, key, 'timeout', reasonOf(signal.reason)).catch(() => {});
+    };
+    signal.addEventListener('abort', interrupt);
+    let latest = history;
+    const stopWatching = repeat(runtime, checkEveryMs, async () => {
+      flush();
+      try {
+        latest = await this.#recent.read(stream, instances.boundsOf({ signal }));
+        if (!wantedIn(latest.latest, key)) cancel.abort();
+      } catch {
+        // The next check may succeed.
+      }
+    });
+    try {
+      const output = await run();
+      return cancel.signal.aborted
+        ? []
+        : this.#stepOf(stream, latest, [...sent.splice(0), outcomeOf(wanted, 'done', output, actors)]);
+    } catch (error) {
+      if (cancel.signal.aborted) return [];
+      if (!isRetryLater(error)) {
+        runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
+        return this.#stepOf(stream, latest, [...sent.splice(0), outcomeOf(wanted, 'error', error, actors)]);
+      }
+      const $setback: Setback = {
+        cause: causeOf(wanted.instance, wanted.effect),
+        kind: 'retry',
+        error: reasonOf(error),
+      };
+      const again = { stream: own, timers: { retry: { afterMs: acceptedWait(error.afterMs), value: null } } };
+      return this.#stepOf(stream, latest, [...sent.splice(0), { $setback }], again);
+    } finally {
+      hasEnded = true;
+      stopWatching();
+      signal.removeEventListener('abort', interrupt);
+    }
+  }
+
+  /** The results of the lease: these messages with their step, or else alone. */
+  #stepOf(stream: string, history: History, messages: readonly Message[], ...more: Append[]): readonly Append[] {
+    const { instances } = this.#workflow;
+    const unrecorded = [{ stream, values: messages, keep: true }, ...more];
+    try {
+      if (inProgress(history.latest).filter(isTask).length > maxRivals) return unrecorded;
+      const decision = instances.decide(history, messages);
+      if (!decision.instance) return [];
+      reportThrow(this.#workflow, stream, decision.instance);
+      const appends = [...instances.appendsOf(stream, history, decision), ...more];
+      return withFallback(appends, ({ code }) => (code === 'STREAM_NOT_FOUND' ? [] : unrecorded));
+    } catch {
+      // The group `NAME` will meet the same error, and report it. The outcome must not be lost.
+      return unrecorded;
+    }
+  }
+
+  async #noteSetback(stream: string, key: string, kind: Setback['kind'], error: string): Promise<void> {
+    const { instances } = this.#workflow;
+    const bounds = instances.boundsOf();
+    await instances.update(stream, await this.#recent.read(stream, bounds), bounds, (history) => {
+      const wanted = wantedIn(history.latest, key);
+      return (
+        wanted &&
+        instances.decide(history, [{ $setback: { cause: causeOf(wanted.instance, wanted.effect), kind, error } }])
+      );
+    });
+  }
+
+  #append(stream: string, run: string, messages: readonly Message[]): void {
+    const { instances } = this.#workflow;
+    const append = async (): Promise<unknown> => {
+      const bounds = instances.boundsOf({ timeoutMs: Infinity });
+      return instances.update(stream, await this.#recent.read(stream, bounds), bounds, (history) =>
+        history.latest?.run === run ? instances.decide(history, messages) : undefined,
+      );
+    };
+    append().catch((error) =>
+      instances.source.nodes.notice(`an event that a task sent to ${stream} is lost: ${error.message}`, error),
+    );
+  }
+}
+
+/** If the outcome is too large to store, the machine must hear of that. */
+function outcomeOf(wanted: Wanted, how: 'done' | 'error', value: unknown, actors?: Actors): Message {
+  const { instance, effect } = wanted;
+  const field = how === 'done' ? 'output' : 'error';
+  const message = messageOf(
+    { type: outcomeTypeOf(effect, how), cause: causeOf(instance, effect), [field]: value },
+    actors,
+  );
+  const bytes = byteLength(JSON.stringify(message));
+  if (bytes <= maxMessageBytes) return message;
+  const reason = `the ${field} of the task ${effect.name} has ${bytes} bytes as JSON, but the limit is ${maxMessageBytes}`;
+  return outcomeOf(wanted, 'error', new RangeError(how === 'done' ? reason : `${reason}: ${reasonOf(value)}`));
+}
