@@ -287,6 +287,11 @@ export const errors = {
     error: 'Group differs',
     hint: "A group's streams cannot be changed. Use another name, or delete the group first.",
   },
+  GROUP_RUNNING: {
+    status: 409,
+    error: 'Group is running',
+    hint: 'A position can be restored only while its group is paused, and no worker holds its stream.',
+  },
   GROUP_LIMIT: {
     status: 403,
     error: 'Group limit reached',

@@ -44,7 +44,7 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   // The handlers of these routes check the rights to each stream that a call names.
   ...['GET', 'PUT', 'DELETE'].flatMap((method) => each(method, ['/v1/stream/*name', '/v1/groups/:name'], [])),
   ...each('GET', ['/v1/streams', '/v1/timers/*name', '/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
-  ...each('POST', ['/v1/stream/*name', '/v1/append', '/v1/truncate', '/v1/delete', ...groupCalls], []),
+  ...each('POST', ['/v1/stream/*name', '/v1/append', '/v1/truncate', '/v1/delete', '/v1/restore', ...groupCalls], []),
   ...each('PATCH', ['/v1/stream/*name'], []),
 ]);
 

@@ -3,6 +3,7 @@ import type {
   ClaimRequest,
   ControlRequest,
   Failure,
+  PlaceRequest,
   PutGroupRequest,
   ReceiptRequest,
 } from '../../actors/protocol/groups/requests.ts';
@@ -15,7 +16,8 @@ import { appendsOf } from '../request/appends.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
 import { nameIn } from '../request/query.ts';
-import type { Choice } from './letters.ts';
+import { aTime, parseTime } from '../request/times.ts';
+import { type Choice, lettersInWrite } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
 
 /** The requests that a worker can make with a receipt. */
@@ -57,6 +59,12 @@ class Fields {
   boolean(name: string): boolean {
     const value = parsed(this.raw(name)) ?? false;
     return (typeof value === 'boolean' ? value : this.fail(`"${name}" must be true or false`)) ?? false;
+  }
+  /** Returns the JSON text of each element. */
+  list(name: string, max: number): readonly string[] {
+    const elements = elementsOf(this.raw(name) ?? '[]');
+    if (elements && elements.length <= max) return elements;
+    return this.fail(`"${name}" must be a list of at most ${max} elements`) ?? [];
   }
   /** Here `null` is an error. A stream's name that came out as null must not turn a call into one for all streams. */
   stream(): string | null {
@@ -114,11 +122,78 @@ export function controlledStreamIn(action: ControlRequest['action'], body: Buffe
 }
 
 export function choiceIn(body: Buffer): Choice | HttpError {
-  const fields = new Fields(body, ['stream', 'letter']);
-  const letter = fields.has('letter') ? parseOffset(fields.text('letter') ?? '') : null;
-  if (letter === undefined) fields.fail('"letter" must be the offset of a dead letter');
+  const fields = new Fields(body, ['stream', 'letter', 'letters']);
+  const offsetIn = (text: unknown, error: string): number =>
+    (typeof text === 'string' ? parseOffset(text) : undefined) ?? fields.fail(error) ?? 0;
+  const invalidList = '"letters" must list the offsets of one or more dead letters';
+  const letters = fields.list('letters', lettersInWrite).map((json) => offsetIn(parsed(json), invalidList));
+  if (fields.has('letters') && letters.length === 0) fields.fail(invalidList);
+  if (fields.has('letter'))
+    letters.push(offsetIn(fields.text('letter'), '"letter" must be the offset of a dead letter'));
   const stream = fields.stream();
-  return fields.error ?? { stream, letter: letter ?? null };
+  return fields.error ?? { stream, letters: letters.length > 0 ? letters : null };
+}
+
+export const positionsInWrite = 1_000;
+
+/** `acknowledged` leaves out truncated messages, as a listing does. */
+interface NamedPosition extends Omit<PlaceRequest, 'kind' | 'group' | 'stream' | 'count'> {
+  readonly group: string;
+  readonly stream: string;
+  readonly acknowledged: number;
+}
+export interface Restoration {
+  readonly positions: readonly NamedPosition[];
+  readonly resume: readonly string[];
+}
+
+export function restorationIn(body: Buffer): Restoration | HttpError {
+  const fields = new Fields(body, ['positions', 'resume']);
+  const positions: NamedPosition[] = [];
+  for (const json of fields.list('positions', positionsInWrite)) {
+    const position = positionIn(json);
+    if (position instanceof HttpError) return position;
+    positions.push(position);
+  }
+  const places = new Set(positions.map(({ group, stream }) => `${group} ${stream}`));
+  if (places.size < positions.length) fields.fail('"positions" must not have two for the same group and stream');
+  const names = fields.list('resume', groupLimits.groups).map(parsed);
+  const resume = names.filter((name) => typeof name === 'string');
+  if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
+  return fields.error ?? { positions, resume };
+}
+
+const positionFields = [
+  'group',
+  'stream',
+  'offset',
+  'acknowledged',
+  'paused',
+  'failures',
+  'error',
+  'permanent',
+  'retry_at',
+];
+const maxRestoredCount = 2 ** 48;
+
+function positionIn(json: string): NamedPosition | HttpError {
+  const fields = new Fields(Buffer.from(json), positionFields);
+  const group = fields.text('group');
+  const stream = fields.stream();
+  const offset = parseOffset(fields.text('offset') ?? '');
+  const acknowledged = fields.integer('acknowledged', 0, maxRestoredCount);
+  if (group === null || stream === null || offset === undefined || acknowledged === null)
+    return fields.error ?? invalid('a position needs a "group", a "stream", a valid "offset" and "acknowledged"');
+  const isPaused = fields.boolean('paused');
+  const failures = fields.integer('failures', 0, maxRestoredCount) ?? 0;
+  const text = fields.text('error');
+  const error = text && shortened(text);
+  const isDead = fields.boolean('permanent');
+  const time = fields.text('retry_at');
+  const retryAt = time === null ? 0 : (parseTime(time) ?? fields.fail(`"retry_at" must be ${aTime}`) ?? 0);
+  if (failures === 0 && (error !== null || isDead || time !== null))
+    fields.fail('"error", "permanent" and "retry_at" need "failures"');
+  return fields.error ?? { group, stream, offset, acknowledged, isPaused, failures, error, isDead, retryAt };
 }
 
 export interface ReceiptCall extends Required<Failure> {

@@ -47,7 +47,7 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const denial = denialToLook(edge, ctx, group.row) ?? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]);
   if (denial) return refuse(ctx, denial);
   const streams = streamsWithArchiveWait(edge);
-  const choice = { stream: query.get('stream') ?? null, letter: null, withReplaying };
+  const choice = { stream: query.get('stream') ?? null, letters: null, withReplaying };
   const open = new OpenLetters(streams, view, group, choice, after);
   const text = query.get('contains')?.toLowerCase() ?? '';
   // Inside a JSON string, quotes and backslashes are escaped.

@@ -12,10 +12,10 @@ import { checkedJson, membersOf, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
 import { type Reading, StreamReader } from '../streams/reader.ts';
 
-/** Which letters a call is about. `letter` is an offset in `dead/GROUP`. Without either, it is about all. */
+/** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */
 export interface Choice {
   readonly stream: string | null;
-  readonly letter: Lamport | null;
+  readonly letters: readonly Lamport[] | null;
   /** Includes the letters that wait for their replay, which are no longer open. */
   readonly withReplaying?: boolean;
 }
@@ -67,13 +67,10 @@ export class OpenLetters {
     this.#choice = choice;
     const dead = deadRowOf(view, group);
     if (!dead) return;
-    const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset, (choice.letter ?? 1) - 1);
-    this.#reader = new StreamReader(
-      streams,
-      view,
-      { ...dead, tail: Math.min(dead.tail, choice.letter ?? dead.tail) },
-      from,
-    );
+    const first = choice.letters ? Math.min(...choice.letters) : 1;
+    const last = choice.letters ? Math.max(...choice.letters) : dead.tail;
+    const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset, first - 1);
+    this.#reader = new StreamReader(streams, view, { ...dead, tail: Math.min(dead.tail, last) }, from);
   }
 
   get isDone(): boolean {
@@ -85,12 +82,15 @@ export class OpenLetters {
     if (messages instanceof HttpError) return messages;
     const { stream, withReplaying } = this.#choice;
     const { letters } = this.#group;
-    const chosen = messages.filter(({ count }) => (withReplaying ? !letters.isFinished(count) : letters.isOpen(count)));
+    const offsets = this.#choice.letters && new Set(this.#choice.letters);
+    const chosen = messages
+      .filter(({ offset }) => offsets?.has(offset) ?? true)
+      .filter(({ count }) => (withReplaying ? !letters.isFinished(count) : letters.isOpen(count)));
     return chosen.map(letterOf).filter((letter) => stream === null || letter.stream === stream);
   }
 }
 
-const lettersInWrite = 1_000;
+export const lettersInWrite = 1_000;
 
 /** Letters outlive their group, and a later one of that name may have no right to read them. So it replays only those of its streams. */
 export function requestsFor({ row }: Group, letters: readonly Letter[], replays: boolean): LettersRequest[] {

@@ -9,6 +9,7 @@ import { postClaim } from './claimRoute.ts';
 import { listLetters, postLetters } from './letterRoutes.ts';
 import { getGroup, listGroups } from './listing.ts';
 import { postReceipt } from './receiptRoutes.ts';
+import { postRestore } from './restoreRoute.ts';
 import { deleteGroup, postControl, putGroup } from './writes.ts';
 
 type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
@@ -37,6 +38,7 @@ export function inGroup(edge: Edge, ctx: LiveExchange, name: string, handle: Han
 
 export function addGroupRoutes(add: AddRoute, edge: Edge): void {
   add('GET', '/v1/groups', (ctx) => listGroups(edge, ctx));
+  add('POST', '/v1/restore', (ctx) => postRestore(edge, ctx));
   for (const [method, pattern, handle] of groupCalls)
     add(method, pattern, (ctx) => inGroup(edge, ctx, ctx.params.name ?? '', handle));
 }

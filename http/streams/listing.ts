@@ -1,6 +1,8 @@
 /** `GET /v1/streams`: lists the streams by name, a page at a time. A page shows the table at one commit, however long it is. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
+import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
+import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
@@ -9,6 +11,7 @@ import { HttpError, invalid } from '../answer/errors.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
+import { groupsLineOf, type ListedPosition, positionsIn } from '../groups/progress.ts';
 import { offsetText } from '../request/offsets.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
@@ -20,7 +23,7 @@ import { viewFor } from './views.ts';
 const pageRows = 1_000;
 export const maxListedStreams = 1_000_000_000;
 const turnMs = 5;
-const parameters = ['prefix', 'contains', 'delimiter', 'after', 'limit', 'timers', 'consistency', 'timeout'];
+const parameters = ['prefix', 'contains', 'delimiter', 'after', 'limit', 'timers', 'groups', 'consistency', 'timeout'];
 const ndjson = 'application/x-ndjson';
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'access'>;
@@ -36,32 +39,40 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
   if (contains !== undefined && delimiter !== undefined) return refuse(ctx, invalid('contains excludes delimiter'));
   const withTimers = booleanOf(query, 'timers', false);
   if (withTimers instanceof HttpError) return refuse(ctx, withTimers);
+  const withGroups = booleanOf(query, 'groups', false);
+  if (withGroups instanceof HttpError) return refuse(ctx, withGroups);
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
-  const view = requireRights(edge, ctx, [`read:${prefix}`]) ?? (await viewFor(edge.node, ctx, query));
+  // All groups are listed, whichever streams they read.
+  const denial = requireRights(edge, ctx, [withGroups ? 'read' : `read:${prefix}`]);
+  const view = denial ?? (await viewFor(edge.node, ctx, query));
   if (view instanceof HttpError) return refuse(ctx, view);
   const snapshot = view.table.snapshot();
+  const groups = withGroups ? view.table.groups.snapshot() : undefined;
   const sourceOf = (fork: StreamRow): StreamRow | undefined => {
     const source = view.table.sourceOf(fork);
     return source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
   };
   const request = { prefix, after, limit, hasFolders: delimiter === '/' };
   const entries = contains ? matchesOf(snapshot.streams, request, contains) : pageOf(snapshot.streams, request);
-  await sendLines(edge, ctx, linesOf(snapshot, entries, withTimers, sourceOf)).finally(snapshot.release);
+  await sendLines(edge, ctx, linesOf(snapshot, groups, entries, withTimers, sourceOf)).finally(snapshot.release);
 }
 
 /** An empty text stands for work that has found nothing. */
 function* linesOf(
-  { timers }: TableSnapshot,
+  { streams, timers }: TableSnapshot,
+  groups: GroupsSnapshot | undefined,
   entries: Iterable<StreamRow | Folder | null>,
   withTimers: boolean,
   sourceOf: (fork: StreamRow) => StreamRow | undefined,
 ): Iterable<string> {
+  if (groups) yield groupsLineOf(groups);
   for (const entry of entries) {
     if (!entry || !('id' in entry)) {
       yield entry ? folderLineOf(entry) : '';
       continue;
     }
-    yield lineOf(entry, sourceOf(entry), timerCountOf(timers, entry.id));
+    const positions = groups && positionsIn(groups, streams.named(entry.name) as Stream);
+    yield lineOf(entry, sourceOf(entry), timerCountOf(timers, entry.id), positions);
     for (const timer of withTimers ? timersOf(timers, entry.id) : []) yield timerLineOf(entry.name, timer);
   }
 }
@@ -95,6 +106,7 @@ const lineOf = (
   { name, id, settings, tail, count, cut, bytes, isClosed, time }: StreamRow,
   source: StreamRow | undefined,
   timers: number,
+  positions: readonly ListedPosition[] | undefined,
 ): string =>
   `${JSON.stringify({
     stream: name,
@@ -111,4 +123,5 @@ const lineOf = (
     timers: timers || undefined,
     truncated_to: cut.count > 0 ? offsetText(cut.offset) : undefined,
     written_at: time > 0 ? timeText(time) : undefined,
+    positions,
   })}\n`;

@@ -216,6 +216,17 @@ const requests: Draws<StreamRequest> = {
     action: fc.constantFrom(...controlActions),
     stream: maybe(text),
   }),
+  place: record({
+    kind: kind('place'),
+    group: number,
+    stream: number,
+    ...point,
+    isPaused: flag,
+    failures: number,
+    isDead: flag,
+    retryAt: number,
+    error: maybe(text),
+  }),
   takeLetters: record({
     kind: kind('takeLetters'),
     group: number,

@@ -15,7 +15,9 @@ export const groupInvariants = {
 /** What the log says about messages that a group is done with. When a loss was noted, the messages before `start` could be gone. */
 export type Trace =
   | { readonly kind: 'result' | 'dead'; readonly offset: number }
-  | { readonly kind: 'lost'; readonly count: number; readonly start: number };
+  | { readonly kind: 'lost'; readonly count: number; readonly start: number }
+  /** A restore has moved the position past so many messages. */
+  | { readonly kind: 'restored'; readonly count: number };
 
 /** What one group did with one stream. */
 export interface Consumption {
@@ -69,7 +71,7 @@ export function judgeGroups({ consumptions, keyedCalls = [], poison }: GroupHist
   ];
 }
 
-const sizeOf = (trace: Trace): number => (trace.kind === 'lost' ? trace.count : 1);
+const sizeOf = (trace: Trace): number => ('count' in trace ? trace.count : 1);
 const acknowledgedIn = ({ offsets, position }: Consumption): number =>
   offsets.filter((offset) => offset <= position).length;
 
@@ -77,7 +79,7 @@ function wrongCover(consumption: Consumption): string[] {
   const { offsets, traces } = consumption;
   let covered = 0;
   for (const trace of traces) {
-    if (trace.kind !== 'lost' && trace.offset !== offsets[covered]) {
+    if ('offset' in trace && trace.offset !== offsets[covered]) {
       const what = trace.kind === 'dead' ? 'dead letter' : 'result';
       return [`the ${what} of ${trace.offset} stands where ${offsets[covered] ?? 'nothing'} is due`];
     }

@@ -68,6 +68,8 @@ export interface GroupsPlan {
   readonly churn: number;
   /** Whether there are timers, pauses, replays and failures that choose their fate (controller.ts). */
   readonly hasControl: boolean;
+  /** Whether the operator, if there is control, also moves groups forward as a restore does. */
+  readonly hasRestores?: boolean;
 }
 
 export interface Plan {
@@ -193,6 +195,7 @@ const drawGroups = (random: SeededRandom): GroupsPlan => ({
   poison: random.pick([0, 0.01, 0.1]),
   churn: random.pick([0, 0, 0.2]),
   hasControl: random.fork('control').chance(0.7),
+  hasRestores: random.fork('restores').chance(0.4),
 });
 
 function trimChance({ archive }: PlanOptions, hasStreams: boolean): number {

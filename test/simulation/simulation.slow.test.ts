@@ -4,7 +4,7 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
-import { smallControlledRun, smallGroupRun } from './groups/smallRun.ts';
+import { smallControlledRun, smallGroupRun, smallRestoredRun } from './groups/smallRun.ts';
 import { diskLosses, drawPlan } from './plan.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -83,6 +83,10 @@ Simulation(
     assertRepeats(options, ['timersFired', 'timersCancelled', 'lettersReplayed', 'lettersDiscarded']);
   },
 );
+
+Simulation('restores the positions of groups across failovers, and repeats such a run exactly', () => {
+  assertRepeats({ seed: 1, faults: ['stop'], ...smallRestoredRun }, ['positionsRestored', 'results']);
+});
 
 Simulation('archives the log, reads from the bucket and restores it, and repeats such a run exactly', () => {
   const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], groups: false, archive: true } as const;

@@ -62,7 +62,7 @@ export class Totals {
       `images       ${n('images')} written, ${n('imagesLoaded')} loaded at a start, ${n('imagesDropped')} dropped`,
       `lifetime     ${n('truncations')} truncations, ${n('madeKept')} streams made kept, ${n('idleDeletions')} deleted as idle`,
       `groups       ${n('leases')} leases (${n('leasesRunOut')} ran out, ${n('leasesPostponed')} postponed), ${n('results')} results, ` +
-        `${n('deadLetters')} dead letters, ${n('lossNotes')} loss notes`,
+        `${n('deadLetters')} dead letters, ${n('lossNotes')} loss notes, ${n('positionsRestored')} positions restored`,
       `control      ${n('timersFired')} timers fired, ${n('timersCancelled')} cancelled; ${n('lettersReplayed')} letters replayed, ${n('lettersDiscarded')} discarded`,
       `archive      ${n('timelines')} timelines, ${n('chunks')} chunks (${n('expiredChunks')} expired), ${n('deltas')} deltas, ` +
         `${n('bucketFaults')} faults, ${n('downloads')} downloads, ${n('historyReads')} reads at random places ` +

@@ -1,10 +1,11 @@
-/** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74). */
+/** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74, R82). */
 import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
 import { grant, type Moment, settle } from './leases.ts';
 import { noStream } from './letters.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
+import { place } from './placement.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
 import { covers, defaultSettings, groupLimits } from './rows.ts';
 import type { GroupTable } from './table.ts';
@@ -22,6 +23,8 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
       return control(table, group, request, moment.now);
     case 'takeLetters':
       return takeLetters(table, group, request, moment.now);
+    case 'place':
+      return place(table, group, request, moment.now);
     case 'claim':
       return grant(group, request, moment.at);
     default:

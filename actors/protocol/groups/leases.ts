@@ -96,7 +96,7 @@ function isWithdrawn(
 
 const isSame = (a: Point, b: Point): boolean => a.offset === b.offset && a.count === b.count;
 /** Each message has an offset of its own, so the count cannot grow faster than the offset. The tail is a message's offset. */
-const isBetween = (position: Point, point: Point, tail: Point): boolean =>
+export const isBetween = (position: Point, point: Point, tail: Point): boolean =>
   follows(position, point) && follows(point, tail) && (point.count < tail.count || point.offset === tail.offset);
 const follows = (first: Point, second: Point): boolean =>
   second.count >= first.count && second.offset - first.offset >= second.count - first.count;

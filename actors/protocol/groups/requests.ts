@@ -1,6 +1,6 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { formatOfSharedLeases, formatOfStreams, formatOfTimers } from '../streams/limits.ts';
+import { formatOfRestoredGroups, formatOfSharedLeases, formatOfStreams, formatOfTimers } from '../streams/limits.ts';
 import {
   given,
   readList,
@@ -19,6 +19,7 @@ import {
   type GroupSettings,
   groupLimits,
   type Point,
+  type Position,
   type Receipt,
   readPoint,
   readReceipt,
@@ -73,6 +74,14 @@ export interface LettersRequest {
   readonly letters: readonly (Point & { readonly origin: string | null })[];
 }
 
+/** Moves a paused group forward to a position from a backup (R82). */
+export interface PlaceRequest
+  extends Pick<Position, 'group' | 'stream' | 'offset' | 'count' | 'isPaused' | 'failures' | 'error' | 'isDead'> {
+  readonly kind: 'place';
+  /** The wall time at which the back-off ends, or 0. Like `error` and `isDead`, it counts only if there are failures. */
+  readonly retryAt: number;
+}
+
 export type ReceiptRequest =
   /** With `keepsPlace`, it gives the lease back, and the stream returns to its place in the ready queue (R72). */
   | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
@@ -89,10 +98,12 @@ export type GroupRequest =
   | ClaimRequest
   | ControlRequest
   | LettersRequest
+  | PlaceRequest
   | ReceiptRequest;
 
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
+  if (request.kind === 'place') return formatOfRestoredGroups;
   if (needsFormat7(request)) return formatOfSharedLeases;
   return needsFormat6(request) ? formatOfTimers : formatOfStreams;
 }
@@ -227,6 +238,25 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       group: from.varint(),
       stream: from.varint(),
       letters: readList(from, () => ({ ...readPoint(from), origin: readOptional(from, readText) })),
+    }),
+  },
+  place: {
+    code: 114,
+    write: (out, request) => {
+      writePoint(out.varint(request.group).varint(request.stream), request);
+      out.bool(request.isPaused).varint(request.failures).bool(request.isDead).varint(request.retryAt);
+      writeOptional(out, request.error, writeText);
+    },
+    read: (from) => ({
+      kind: 'place',
+      group: from.varint(),
+      stream: from.varint(),
+      ...readPoint(from),
+      isPaused: from.bool(),
+      failures: from.varint(),
+      isDead: from.bool(),
+      retryAt: from.varint(),
+      error: readOptional(from, readText),
     }),
   },
 };

@@ -18,6 +18,9 @@ function addUnder(groups: Map<string, readonly Group[]>, key: string, group: Gro
   groups.set(key, [...(groups.get(key) ?? noGroups), group]);
 }
 
+/** It has the settings and letters of the groups, and finds their positions in the rows of a snapshot. It counts no lag. */
+export type GroupsSnapshot = Pick<GroupTable, 'all' | 'covering'>;
+
 export class GroupTable {
   readonly #streams: StreamMap;
   readonly #sizes: StreamSizes;
@@ -53,6 +56,17 @@ export class GroupTable {
       fromNow: this.all.flatMap(({ row, isFromNow }) => (isFromNow ? row.id : [])),
       letters: this.all.flatMap(({ row, letters }) => (letters.stream > 0 ? { ...letters.row, group: row.id } : [])),
     };
+  }
+
+  /** The groups as they are now, for a read that takes several turns. */
+  snapshot(): GroupsSnapshot {
+    const copy = new GroupTable(this.#streams, this.#sizes);
+    for (const { row, isFromNow, letters } of this.all) {
+      const group = copy.#add(row);
+      group.isFromNow = isFromNow;
+      group.letters.take(letters.row);
+    }
+    return copy;
   }
 
   /** The groups that read the stream with this name. A group also reads its own dead letters, but only to replay them. */

@@ -18,7 +18,10 @@ import { noTimers, type Timer, type TimerChange } from './timers.ts';
 
 const binary = 'application/octet-stream';
 
-/** The requests must name different streams, and at most one may go to a group. The moment is that of the write's first content. */
+/**
+ * Every request is decided against the table before the write, so no two may change the same stream, group or position. The moment is
+ * that of the write's first content.
+ */
 export function decide(
   table: StreamTable,
   requests: readonly Step<StreamRequest>[],

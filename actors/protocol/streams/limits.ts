@@ -8,6 +8,8 @@ export const formatOfTimers = 6;
 export const formatOfSharedLeases = 7;
 /** The first log format whose leaders know claims for several leases, and claims that wait (R80). */
 export const formatOfHeldClaims = 7;
+/** The first log format whose leaders can restore the positions of a group (R82). */
+export const formatOfRestoredGroups = 7;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

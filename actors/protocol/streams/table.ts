@@ -37,7 +37,7 @@ import { type Timer, type TimersImage, TimerTable } from './timers.ts';
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
 
 export interface TableSnapshot {
-  readonly streams: Pick<StreamMap, 'within' | 'totalsOf'>;
+  readonly streams: Pick<StreamMap, 'named' | 'within' | 'totalsOf'>;
   readonly timers: SortedMap<string, Timer>;
   release(): void;
 }

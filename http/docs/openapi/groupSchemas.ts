@@ -2,7 +2,8 @@
 import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
 import { namePattern } from '../../auth/tokenFile.ts';
-import { defaultLeaseMessages } from '../../groups/bodies.ts';
+import { defaultLeaseMessages, positionsInWrite } from '../../groups/bodies.ts';
+import { lettersInWrite } from '../../groups/letters.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 import { envelopeContent, envelopePlace, notKept, streamName, time } from './streamSchemas.ts';
@@ -86,6 +87,14 @@ const positions = (maxItems: number, description: string): Schema => ({
 });
 
 const letter: Schema = { ...ref('Offset'), description: 'The offset of a dead letter in `dead/GROUP`.' };
+const letters = (description: string): Schema => ({ type: 'array', items: ref('Offset'), description });
+const positionState = {
+  paused: flag('The stream is paused.'),
+  failures,
+  error: cutText('The error of the last failure.'),
+  permanent: flag('The message becomes a dead letter without another try.'),
+  retry_at: time('When the back-off ends.'),
+};
 
 export const groupSchemas = {
   NewGroup: object(
@@ -217,7 +226,59 @@ export const groupSchemas = {
   LetterChoice: object(
     'Which dead letters the call is about. Without a field, it is about all.',
     {},
-    { stream: envelopePlace.stream, letter },
+    {
+      stream: envelopePlace.stream,
+      letter,
+      letters: { ...letters('The offsets of several dead letters.'), minItems: 1, maxItems: lettersInWrite },
+    },
+  ),
+  ListedGroups: object('All consumer groups, at the commit of the listing.', {
+    groups: {
+      type: 'array',
+      description: 'Their settings, and the dead letters that are no longer open.',
+      items: object('A consumer group.', {
+        ...settings,
+        letters: object('Offsets in `dead/GROUP`.', {
+          finished_to: { ...ref('Offset'), description: 'All letters up to this one are finished.' },
+          finished: letters('The later letters that are finished.'),
+          replaying: letters('The letters that wait for their replay.'),
+        }),
+      }),
+    },
+  }),
+  ListedPosition: object(
+    "A group's position in a listed stream.",
+    {
+      group: settings.group,
+      unacknowledged: whole('The number of messages after the position, including trimmed and truncated ones.'),
+    },
+    positionState,
+  ),
+  RestoredPosition: object(
+    'The position that a group is to have in a stream.',
+    {
+      group: settings.group,
+      stream: envelopePlace.stream,
+      offset: {
+        ...ref('Offset'),
+        description: "The last acknowledged message. Without one, it is the stream's `truncated_to`, or else its id.",
+      },
+      acknowledged: whole('The number of messages up to that offset, without truncated ones.'),
+    },
+    positionState,
+  ),
+  Restoration: object(
+    'A step of a restore.',
+    {},
+    {
+      positions: {
+        type: 'array',
+        items: ref('RestoredPosition'),
+        maxItems: positionsInWrite,
+        description: 'At most one for each group and stream.',
+      },
+      resume: { type: 'array', items: groupName, maxItems: groupLimits.groups, description: 'The groups to resume.' },
+    },
   ),
   LetterCount: object('The result of a replay or a discard.', {
     letters: whole('The number of dead letters that this call took.'),

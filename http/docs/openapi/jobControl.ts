@@ -54,6 +54,24 @@ const listLetters: Operation = {
   examples: [{ path: '/v1/groups/audit/dead', status: 200, type: ndjson, answer: '' }],
 };
 
+const restore: Operation = {
+  ...writing,
+  id: 'restoreGroups',
+  method: 'POST',
+  path: '/v1/restore',
+  summary: { en: 'Restore the positions of groups', es: 'Restaurar las posiciones de los grupos' },
+  description:
+    'Moves paused groups forward to the positions of a backup, and resumes groups, in one write. A position that its group has ' +
+    'already reached stays as it is. `distributed-log restore` makes this call. It needs log format 7, and for each group the ' +
+    'right to read its streams and to write `dead/GROUP`.',
+  parameters: writeParameters,
+  body: jsonContent(schema('Restoration')),
+  bodyOptional: true,
+  answers: [{ status: 204, description: 'The change is committed.', headers: ['Lamport-Time'] }],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'GROUP_RUNNING'],
+  examples: [example('/v1/restore', { resume: ['audit'] }, 204, undefined)],
+};
+
 export const controlOperations: readonly Operation[] = [
   control('pause', {
     id: 'pauseGroup',
@@ -84,4 +102,5 @@ export const controlOperations: readonly Operation[] = [
     summary: { en: 'Discard dead letters', es: 'Descartar los mensajes muertos' },
     description: 'Gives up on dead letters, so that they no longer count and cannot be replayed.',
   }),
+  restore,
 ];

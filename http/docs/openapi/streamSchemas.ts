@@ -103,6 +103,7 @@ export const streamSchemas = {
       timers: whole('The number of its pending timers, if it has any.'),
       truncated_to: { ...ref('Offset'), description: 'The offset of the last truncated message.' },
       written_at: time('Its last write, unless that was before log format 6.'),
+      positions: list(ref('ListedPosition'), 'With `groups=true`, the positions of the groups that read it.'),
     },
   ),
   StreamChange: object(

@@ -280,12 +280,19 @@ const list: Operation = {
       'Group the names that have a `/` after the prefix into folders.',
     ),
     query('timers', boolean, 'Follow each stream with a line for each of its timers.'),
+    query(
+      'groups',
+      boolean,
+      'Begin with a line that has all consumer groups, and add their positions to each stream. It needs `read` for all streams.',
+    ),
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
     lineLimit(maxListedStreams, 1_000),
     ...readParameters,
   ],
   answers: [
-    linesAnswer('One line per stream or folder.', { oneOf: [schema('Stream'), schema('Folder'), schema('Timer')] }),
+    linesAnswer('One line per stream or folder.', {
+      oneOf: [schema('Stream'), schema('Folder'), schema('Timer'), schema('ListedGroups')],
+    }),
   ],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],
   examples: [

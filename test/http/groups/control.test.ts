@@ -80,6 +80,9 @@ test('bad input to these calls is refused with its cause', async ([node]) => {
     ['pause', { stream: null }, /^400 "stream" is invalid/],
     ['pause', { stream: 'none' }, /^404 .*does not read this stream/],
     ['discard', { letter: null }, /^400 "letter" must be/],
+    ['discard', { letters: null }, /^400 "letters" must list/],
+    ['discard', { letters: [] }, /^400 "letters" must list/],
+    ['replay', { letters: [7] }, /^400 "letters" must list/],
     ['discard', { streams: 'strict' }, /^400 .*not a field/],
   ] as const) {
     const { status, json } = await group.call(kind, body);
@@ -173,6 +176,24 @@ test(
     assert.is(await statusesOf(worker), '200 404 404 404 200 200 403 403');
     assert.is(await statusesOf(viewer), '403 403 403 403 403 403 200 200');
     assert.match(String((await callAt(node, '/v1/groups/g/dead', { headers: bearer(worker) })).json.detail), 'dead/g');
+  },
+  guarded,
+);
+
+test(
+  'restoring needs the rights of a worker and valid positions, and listing positions needs read for all streams',
+  async ([node]) => {
+    await put(node, 'groups/g', { streams: 'in/*' }, bearer(worker));
+    await post(node, 'append', { appends: [{ stream: 'out', values: [1] }] }, bearer(worker));
+    const restore = async (body: object, token = worker) => errorOf(await post(node, 'restore', body, bearer(token)));
+    const position = { group: 'g', stream: 'out', offset: '0000000000000001_0000000000000000', acknowledged: 0 };
+    assert.is(await restore({ resume: ['g'] }, viewer), '403 RIGHT_MISSING');
+    assert.is(await restore({ resume: ['g', 'missing'] }), '404 GROUP_NOT_FOUND');
+    assert.is(await restore({ positions: [position] }), '404 STREAM_NOT_FOUND');
+    const lists = [[7], [position, position], [{ ...position, offset: 1 }], [{ ...position, error: 'no' }]];
+    for (const positions of lists) assert.is(await restore({ positions }), '400 PARAMETER_INVALID');
+    const listing = await callAt(node, '/v1/streams?prefix=in/&groups=true', { headers: bearer(viewer) });
+    assert.is(errorOf(listing), '403 RIGHT_MISSING');
   },
   guarded,
 );

@@ -106,7 +106,7 @@ export class GroupCalls {
         answers.push({ at, isRefused: head?.kind === 'refused' });
         const heads = answer.steps?.map((step) => step.head) ?? [];
         for (const [i, { kind }] of heads.entries())
-          if (kind === 'position' && first.kind !== 'control')
+          if (kind === 'position' && first.kind !== 'control' && first.kind !== 'place')
             this.#streams.ledger.committed.groups.checkAnswer(lease ?? at + i, at + i);
         cluster.clock.setTimeout(() => then(head, heads), 0); // A node's callbacks must not call into it.
       };

@@ -1,14 +1,14 @@
 /**
  * A simulated operator who pauses and resumes groups and streams, ends back-offs, and replays, discards and truncates dead letters, and
- * a user who sets and cancels timers. After healing, the operator resumes whatever is still paused.
+ * a user who sets and cancels timers. The operator may also restore positions. After healing, the operator resumes whatever is still paused.
  */
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Group } from '../../../actors/protocol/groups/group.ts';
 import { controlActions } from '../../../actors/protocol/groups/requests.ts';
-import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { covers, deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
-import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
+import { formatOfRestoredGroups, formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
@@ -69,6 +69,24 @@ export class Controller {
       this.#send(node, toGroup({ kind: 'control', group: group.row.id, action, stream: stream ?? null }));
   }
 
+  /** Moves some groups to the tails that this node sees, in one write. The groups may be running, or further ahead by then. */
+  restore(node: NodeId): void {
+    const random = this.#random;
+    const view = this.#calls.view(node);
+    if (!view || this.isHealed || view.format < formatOfRestoredGroups) return;
+    const steps: Step<StreamRequest>[] = [];
+    for (const { row: group } of view.table.groups.all) {
+      if (!group.isPaused && random.chance(0.8)) continue;
+      for (const { id, name, tail, count } of rowsOf(view.table)) {
+        if (!covers(group.streams, name) || random.chance(0.5)) continue;
+        const position = { group: group.id, stream: id, offset: tail, count, isPaused: random.chance(0.1) };
+        this.#streams.ledger.committed.groups.expectRestored(position);
+        steps.push(toGroup({ kind: 'place', ...position, failures: 0, error: null, isDead: false, retryAt: 0 }));
+      }
+    }
+    if (steps.length > 0) this.#calls.write(steps)(node, () => undefined);
+  }
+
   /** Sets, replaces or cancels some timers. Every value is unique. */
   timerStep(): Step<StreamRequest> {
     const random = this.#random;
@@ -108,7 +126,7 @@ export class Controller {
     const random = this.#random;
     const reading = new OpenLetters(this.#cluster.node(node).facade.streams, view, group, {
       stream,
-      letter: null,
+      letters: null,
     }).next();
     const advance = (step: ReturnType<typeof reading.next>): void => {
       if (!step.done)

@@ -44,6 +44,9 @@ interface Progress {
   ending?: 'deleted' | 'expired';
 }
 
+type Place = Pick<Position, 'group' | 'stream' | 'offset' | 'count'>;
+const keyOf = ({ group, stream, offset, count }: Place): string => `${group} ${stream} ${offset} ${count}`;
+
 /** The leader measures a lease by its own clock, which may run this much too fast (plan.ts). */
 export const maxClockRate = 1.05;
 
@@ -54,7 +57,17 @@ export class GroupLedger {
   readonly #fromNow = new Set<GroupId>();
   /** For the time of each `position` operation, the lease that it granted, renewed or ended. */
   readonly #leases = new Map<Lamport, Lamport | undefined>();
-  readonly counts = { leases: 0, leasesRunOut: 0, leasesPostponed: 0, results: 0, deadLetters: 0, lossNotes: 0 };
+  /** The positions that the operator has asked to restore. */
+  readonly #restored = new Set<string>();
+  readonly counts = {
+    leases: 0,
+    leasesRunOut: 0,
+    leasesPostponed: 0,
+    positionsRestored: 0,
+    results: 0,
+    deadLetters: 0,
+    lossNotes: 0,
+  };
 
   constructor(table: StreamTable, invariants: Pick<Invariants, 'report' | 'historyStart'>) {
     this.#table = table;
@@ -74,6 +87,10 @@ export class GroupLedger {
     if (deleted)
       for (const { row } of groups.covering(deleted.name))
         this.#progressOf(row, deleted).ending = logging.isOwn ? 'expired' : 'deleted';
+  }
+
+  expectRestored(place: Place): void {
+    this.#restored.add(keyOf(place));
   }
 
   /** I28. A worker was told that its claim, or its call with a receipt of this lease, was done at the time `at`. */
@@ -108,7 +125,11 @@ export class GroupLedger {
     const progress = this.#progressOf(group.row, stream);
     if (next.lease && next.lease.number !== (lease?.number ?? at))
       wrong('I28', `lease ${next.lease.number} is valid, although the current one was ${lease?.number ?? 'over'}`);
-    if (next.count !== count && (next.count < count || !lease || next.lease || isOwn))
+    const mayBeRestored = group.row.isPaused && !lease && !next.lease && !isOwn && this.#restored.has(keyOf(next));
+    if (next.count > count && mayBeRestored) {
+      this.counts.positionsRestored++;
+      progress.traces.push({ kind: 'restored', count: next.count - count });
+    } else if (next.count !== count && (next.count < count || !lease || next.lease || isOwn))
       wrong('I28', `the position moves from ${count} to ${next.count} messages, but not by an acknowledgement`);
     if (next.lease && !lease && (isPaused || group.row.isPaused)) wrong('I28', 'a lease is granted during a pause');
     if (next.lease?.sharing === 'alone' && lease?.sharing !== 'alone' && (isPaused || group.row.isPaused))

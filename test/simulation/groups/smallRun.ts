@@ -47,3 +47,12 @@ export const smallControlledRun: PlanOptions = {
     return { ...small, groups: small.groups && { ...small.groups, hasControl: true } };
   },
 };
+
+/** The same with an operator who also restores positions. */
+export const smallRestoredRun: PlanOptions = {
+  ...smallGroupRun,
+  adjust: (plan) => {
+    const small = smallControlledRun.adjust?.(plan) ?? plan;
+    return { ...small, groups: small.groups && { ...small.groups, hasRestores: true } };
+  },
+};

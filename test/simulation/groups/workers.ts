@@ -29,6 +29,7 @@ export const noGroupCounts = {
   leases: 0,
   leasesRunOut: 0,
   leasesPostponed: 0,
+  positionsRestored: 0,
   results: 0,
   deadLetters: 0,
   lossNotes: 0,
@@ -131,7 +132,8 @@ export class Workers {
   #control(): void {
     this.#later(0, this.#healthy ? 1000 : 150, () => {
       if (this.#isStopping) return;
-      this.#controller.act(this.#anyNode());
+      if (this.#plan.hasRestores && this.#random.chance(0.15)) this.#controller.restore(this.#anyNode());
+      else this.#controller.act(this.#anyNode());
       this.#control();
     });
   }

@@ -1,0 +1,39 @@
+/** Decides a request that restores a group's position in a stream from a backup (R82). Pure. */
+import type { StreamTable } from '../streams/table.ts';
+import type { Group } from './group.ts';
+import { isBetween } from './leases.ts';
+import type { GroupRefusalReason, PositionOperation } from './operations.ts';
+import type { PlaceRequest } from './requests.ts';
+import { covers, groupLimits, type Position, startOf } from './rows.ts';
+
+/** A position never moves back, so the request can be repeated at any time. It moves only while no worker can be using it. */
+export function place(
+  table: StreamTable,
+  group: Group,
+  request: PlaceRequest,
+  now: number,
+): PositionOperation | GroupRefusalReason {
+  const row = table.get(request.stream);
+  if (!row || row.isDeleted || !table.groups.covering(row.name).includes(group)) return 'streamNotInGroup';
+  const { offset, count, failures, error, isDead, retryAt } = request;
+  const hasNextMessage = count < row.count && covers(group.row.streams, row.name);
+  const isInStream = isBetween({ offset: row.id, count: 0 }, request, { offset: row.tail, count: row.count });
+  if (!isInStream || (failures > 0 && !hasNextMessage)) return 'receiptInvalid';
+
+  const current = group.positionIn(row.id);
+  if (hasReached(current, request)) return { kind: 'position', position: current };
+  if (!group.row.isPaused || current.lease) return 'groupDiffers';
+
+  const isPaused = request.isPaused || current.isPaused;
+  const position = { ...startOf(group.row.id, row.id, offset, count), isPaused };
+  if (failures === 0) return { kind: 'position', position };
+  const waitMs = Math.min(Math.max(0, retryAt - now), groupLimits.maxBackoffMs);
+  const backoff = { ms: waitMs, until: now + waitMs };
+  const failure = { failures, error, isDead, singleTo: count + 1, isBackingOff: waitMs > 0, backoff };
+  return { kind: 'position', position: { ...position, ...failure } };
+}
+
+function hasReached(current: Position, wanted: PlaceRequest): boolean {
+  if (current.count !== wanted.count) return current.count > wanted.count;
+  return current.failures >= wanted.failures && (current.isPaused || !wanted.isPaused);
+}

@@ -1,0 +1,78 @@
+/** The progress of consumer groups, as `GET /v1/streams?groups=true` lists it for a backup. Pure. */
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { noStream } from '../../actors/protocol/groups/letters.ts';
+import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
+import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
+import type { Stream } from '../../actors/protocol/streams/packing.ts';
+import { offsetText } from '../request/offsets.ts';
+import { timeText } from '../request/times.ts';
+import { settingsOf } from './listing.ts';
+
+/** The offsets in `dead/GROUP` of the letters that are no longer open. All letters up to `finished_to` are finished. */
+export interface TakenLetters {
+  readonly finished_to: string;
+  readonly finished: readonly string[];
+  readonly replaying: readonly string[];
+}
+
+/** All its other fields are settings, which `PUT /v1/groups/NAME` takes as they are. */
+export interface ListedGroup {
+  readonly group: string;
+  readonly streams: string;
+  readonly paused: boolean;
+  readonly letters: TakenLetters;
+}
+
+/** It counts from the end of the stream, so it is valid without offsets, and whatever is missing at the beginning. */
+export interface ListedPosition {
+  readonly group: string;
+  readonly unacknowledged: number;
+  readonly paused?: true;
+  /** These four are about the first unacknowledged message. */
+  readonly failures?: number;
+  readonly error?: string;
+  readonly permanent?: true;
+  readonly retry_at?: string;
+}
+
+export function groupsLineOf({ all }: GroupsSnapshot): string {
+  const groups = all.map((group) => ({ ...settingsOf(group.row), letters: takenLettersOf(group) }));
+  return `${JSON.stringify({ groups })}\n`;
+}
+
+function takenLettersOf({ letters }: Group): TakenLetters {
+  const finished: string[] = [];
+  const replaying: string[] = [];
+  for (const { offset, waitsIn } of letters.taken.values())
+    (waitsIn === noStream ? finished : replaying).push(offsetText(offset));
+  return { finished_to: offsetText(letters.passed.offset), finished, replaying };
+}
+
+/** Returns undefined if no group reads the stream. In its own dead letters, a group has nothing to list but a pause. */
+export function positionsIn(groups: GroupsSnapshot, stream: Stream): ListedPosition[] | undefined {
+  const { name, count } = stream.row;
+  const positions: ListedPosition[] = [];
+  for (const group of groups.covering(name)) {
+    const position = group.positionOf(stream);
+    const isOwnLetters = !covers(group.row.streams, name);
+    if (isOwnLetters && !position?.isPaused) continue;
+    positions.push({
+      group: group.row.name,
+      unacknowledged: isOwnLetters ? 0 : count - (position?.count ?? 0),
+      ...(position?.isPaused && { paused: true }),
+      ...(position && failureOf(position)),
+    });
+  }
+  return positions.length > 0 ? positions : undefined;
+}
+
+/** The failures of a replayed letter are left out, because they must not count against the stream's next message. */
+function failureOf({ failures, error, isDead, backoff, letter }: Position): Partial<ListedPosition> {
+  if (failures === 0 || letter) return {};
+  return {
+    failures,
+    ...(error !== null && { error }),
+    ...(isDead && { permanent: true }),
+    ...(backoff && { retry_at: timeText(backoff.until) }),
+  };
+}
