@@ -61,6 +61,21 @@ for (const release of ['0.1.0', '0.7.1'])
     }),
   );
 
+Releases('backs up the streams of a node of release 0.9.0, and says that its groups are missing', () =>
+  withRunningCluster({ nodes: 1, release: '0.9.0' }, async (cluster) => {
+    const url = urlOf(cluster.node(1));
+    const file = join(cluster.folder, 'backup');
+    await fetch(`${url}/v1/stream/jobs`, { method: 'PUT', body: 'one' });
+    assert.is((await run([url], ['backup', file])).code, 0);
+    await run([url], ['group', 'old', '--streams', 'jobs']);
+    const saved = await run([url], ['backup', file]);
+    assert.match(saved.out, '1 stream with 1 message');
+    assert.match(`${saved.code} ${saved.err}`, /^4 .* but not these consumer groups: old\nNodes before 0.10.0/);
+    const restored = await run([url], ['restore', file]);
+    assert.match(`${restored.code} ${restored.err}`, /^0 This backup does not hold consumer groups.* again: old\n/);
+  }),
+);
+
 Releases('says that a node of release 0.8.0 lacks the newer calls, and still uses it for snapshots and backups', () =>
   withRunningCluster({ nodes: 1, release: '0.8.0' }, async (cluster) => {
     const url = urlOf(cluster.node(1));

@@ -23,8 +23,8 @@ export const backup = clientCommand({
   word: 'backup',
   summary: 'save all messages to a file, or add the new ones to an earlier backup',
   usage: 'FILE [--stale]',
-  help: `The first run saves all messages, and later runs add the new ones. Named streams are saved to FILE.streams, which
-every run writes anew. restore reads both files. Consumer groups are not saved.
+  help: `The first run saves all messages, and later runs add the new ones. Named streams and consumer groups are saved to
+FILE.streams, which every run writes anew. restore reads both files.
 
   --stale               work without a majority by reading the most up-to-date node; the newest messages may be missing
   --json                print JSON: {"count":1000,"new":10,"bytes":130000}`,
@@ -41,10 +41,12 @@ every run writes anew. restore reads both files. Consumer groups are not saved.
       await checkStreamsFile(job);
       const { count, added, bytes } = await saveLog(job);
       if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
-      const streams = await saveStreams(job);
+      const saved = await saveStreams(job);
+      const streams = saved?.totals;
       if (isJson)
         await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
       else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);
+      if (saved?.unsavedGroups.length) throw withoutGroups(saved.unsavedGroups);
     } catch (error) {
       if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(context);
       throw withResumeHint(fileError(path, error), signal);
@@ -53,6 +55,13 @@ every run writes anew. restore reads both files. Consumer groups are not saved.
     }
   },
 });
+
+const withoutGroups = (names: readonly string[]): ExitError =>
+  new ExitError(
+    'partly',
+    `The messages and streams are saved, but not these consumer groups: ${names.join(', ')}\n` +
+      'Nodes before 0.10.0 cannot list their positions. Restart all nodes with the new release, then run backup again.',
+  );
 
 export async function saveLog(job: BackupJob): Promise<{ count: number; added: number; bytes: number }> {
   const { log, path, isStale, warn } = job;

@@ -1,7 +1,8 @@
 /**
  * The part of `backup` that writes `FILE.streams`.
  *
- * All streams are saved up to one offset, the commit when they were listed, so a write to several streams is whole or absent.
+ * All streams are saved up to one offset, the commit when they were listed, so a write to several streams is whole or absent. The
+ * same listing has the consumer groups and their positions, so an acknowledgement is in the backup exactly if its results are.
  * A stream that is deleted or truncated before it has been read cannot be left out: the file would show a state that the log never
  * had. The backup then moves on to a later offset. That draft copies what the previous one has, and reads only the messages since.
  * It fetches them just before and just after it lists the streams, so that later deletions no longer matter.
@@ -43,7 +44,7 @@ import {
   streamsPathOf,
   type Totals,
   timerLines,
-  wordsOfUnsavedGroups,
+  unsavedGroupsIn,
 } from './streamsFile.ts';
 import { downloadListing, type Entry, entriesIn, type Listing } from './streamsListing.ts';
 
@@ -52,6 +53,12 @@ interface Source {
   readonly calls: StreamCalls;
   readonly rescue: Header['rescue'];
   readonly groups: readonly string[];
+}
+
+export interface SavedStreams {
+  readonly totals: Totals & { readonly bytes: number };
+  /** The groups that the file lacks, because the node was too old to list their positions. */
+  readonly unsavedGroups: readonly string[];
 }
 
 const maxDrafts = 10;
@@ -73,7 +80,7 @@ const irreplaceable = (path: string, why: string): ExitError =>
   new ExitError('failed', `${path} cannot be replaced: ${why}. It was left unchanged; back up to a new file.`);
 
 /** Returns undefined, and writes nothing, if the log has neither streams nor groups, and there is no earlier file. */
-export async function saveStreams(job: BackupJob): Promise<(Totals & { readonly bytes: number }) | undefined> {
+export async function saveStreams(job: BackupJob): Promise<SavedStreams | undefined> {
   const path = streamsPathOf(job.path);
   const source = await findStreams(job);
   const previous = existsSync(path) ? await headerOf(path, job) : undefined;
@@ -85,19 +92,21 @@ export async function saveStreams(job: BackupJob): Promise<(Totals & { readonly 
   if (!previous && source.groups.length === 0 && (await source.calls.listPage({ limit: 1 })).length === 0)
     return undefined;
   try {
-    const { trimmed, offset, totals } = await replaceFile(path, source, job);
+    const { trimmed, offset, totals, header } = await replaceFile(path, previous, source, job);
     if (trimmed > 0)
       job.warn(`Older messages of ${counted(trimmed, 'stream')} have been trimmed. The backup has the rest.\n`);
     if (job.isStale) job.warn(`Writes to streams after the offset ${offset} may be missing.\n`);
-    if (source.groups.length > 0) job.warn(wordsOfUnsavedGroups(source.groups));
-    return { ...totals, bytes: statSync(path).size };
+    return {
+      totals: { ...totals, groups: header.saved_groups?.length, bytes: statSync(path).size },
+      unsavedGroups: unsavedGroupsIn(header),
+    };
   } catch (error) {
     throw fileError(path, error);
   }
 }
 
 /** Writes drafts until one is complete, and renames that one to `path`. */
-async function replaceFile(path: string, source: Source, job: BackupJob): Promise<Draft> {
+async function replaceFile(path: string, replaced: Header | undefined, source: Source, job: BackupJob): Promise<Draft> {
   const drafts: Draft[] = [];
   const recentFile = new ScratchFile(job.path);
   const recent = new RecentMessages(recentFile, source.calls);
@@ -114,6 +123,8 @@ async function replaceFile(path: string, source: Source, job: BackupJob): Promis
           );
         const draft = new Draft(source, listing, job);
         drafts.unshift(draft);
+        if (replaced?.saved_groups && unsavedGroupsIn(draft.header).length > 0)
+          throw irreplaceable(path, 'it holds consumer groups, but the node that answered is too old to list them');
         if (!(await draft.write(previous, recent))) continue;
         await rename(draft.file.path, path);
         syncNames(dirname(path));
@@ -181,10 +192,22 @@ function unlessOvertaken(error: unknown): undefined {
   if (!isMissing(error) && !hasCode(error, 'OFFSET_GONE')) throw error;
 }
 
+function headerFor(source: Source, { offset, groups }: Listing, { isStale }: BackupJob): Header {
+  const names = groups?.map(({ group }) => group) ?? source.groups;
+  return {
+    log_id: source.calls.logId,
+    up_to: offset,
+    rescue: source.rescue,
+    ...(isStale && { stale: true }),
+    ...(names.length > 0 && { groups: names, saved_groups: groups }),
+  };
+}
+
 /** One attempt to write the file. */
 class Draft {
   readonly file: ScratchFile;
   readonly offset: string;
+  readonly header: Header;
   totals: Totals = { streams: 0, messages: 0 };
   trimmed = 0;
   /** A line for each `Saved`, by name. */
@@ -196,6 +219,7 @@ class Draft {
   constructor(source: Source, listing: Listing, job: BackupJob) {
     this.file = new ScratchFile(job.path);
     this.offset = listing.offset;
+    this.header = headerFor(source, listing, job);
     this.#index = new ScratchFile(job.path);
     this.#source = source;
     this.#listing = listing;
@@ -204,9 +228,9 @@ class Draft {
 
   /** Returns false if messages were gone before they could be read. The draft then has all other streams, but no trailer. */
   async write(earlier: Draft | undefined, recent: RecentMessages): Promise<boolean> {
-    const [{ calls, rescue, groups }, { isStale, progress }] = [this.#source, this.#job];
-    const header = { log_id: calls.logId, up_to: this.offset, rescue, ...(groups.length > 0 && { groups }) };
-    this.file.append(jsonLine({ ...header, ...(isStale && { stale: true }) }));
+    const { calls } = this.#source;
+    const { progress } = this.#job;
+    this.file.append(jsonLine(this.header));
     for await (const tasks of this.#tasks(earlier)) {
       const begin = (task: Task) => beginningOf(task, calls, recent, earlier?.offset ?? '').catch(unlessOvertaken);
       for (const beginning of await Promise.all(tasks.map(begin)))
@@ -249,7 +273,7 @@ class Draft {
 
   async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
     const { file, totals } = this;
-    file.append(jsonLine(settingsOf(row)));
+    file.append(jsonLine({ ...settingsOf(row), positions: row.positions }));
     const start = file.size;
     if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
     let count = known?.count ?? 0;

@@ -1,5 +1,5 @@
 /**
- * The format of `FILE.streams`, the part of a backup that holds named streams. Each line is a JSON object:
+ * The format of `FILE.streams`, the part of a backup that holds named streams and consumer groups. Each line is a JSON object:
  *
  *   {"log_id":"…","up_to":"<offset>"}                                           the header
  *   {"stream":"chat/7","content_type":"application/json","keep":false,"closed":false}
@@ -8,11 +8,12 @@
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
- * whose oldest messages were truncated has `"truncated":true`.
+ * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams.
  */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
+import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.ts';
 import { timersIn } from '../../../http/request/timers.ts';
 import { isJson } from '../../../http/streams/values.ts';
 import { counted } from '../shared/counted.ts';
@@ -21,6 +22,7 @@ import { InputFault, type Line } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
 import type { RawMessage, SavedTimer, StreamSettings } from '../shared/streamCalls.ts';
 import type { NameSet } from './nameSet.ts';
+import { areGroups, arePositions, type SavedPosition, savedPositionOf } from './savedGroups.ts';
 
 export const streamsPathOf = (path: string): string => `${path}.streams`;
 
@@ -31,23 +33,34 @@ export interface Header {
   readonly rescue?: number | undefined;
   /** No majority confirmed `up_to`. */
   readonly stale?: true;
-  /** The names of the log's consumer groups. They are not saved, and a restore says so. */
+  /** The names of the log's consumer groups. A restore that cannot bring them back says so, also that of an older release. */
   readonly groups?: readonly string[];
+  /** Missing if the command or the node was from before 0.10.0. */
+  readonly saved_groups?: readonly ListedGroup[] | undefined;
+}
+interface StreamLine extends StreamSettings {
+  readonly positions?: readonly ListedPosition[] | undefined;
 }
 export interface Totals {
   readonly streams: number;
   readonly messages: number;
   readonly timers?: number | undefined;
+  /** The trailer leaves this out, because the groups are all in one line. */
+  readonly groups?: number | undefined;
 }
 
-export const wordsOfTotals = ({ streams, messages, timers }: Totals): string =>
+export const wordsOfTotals = ({ streams, messages, timers, groups }: Totals): string =>
+  (groups ? `${counted(groups, 'group')} and ` : '') +
   `${counted(streams, 'stream')} with ${counted(messages, 'message')}${timers ? ` and ${counted(timers, 'timer')}` : ''}`;
 
+export const unsavedGroupsIn = ({ groups, saved_groups }: Header): readonly string[] =>
+  Array.isArray(groups) && !saved_groups ? groups : [];
+
 export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
-  `A backup does not hold consumer groups or their positions. After a restore, create these again: ${names.join(', ')}\n` +
+  `This backup does not hold consumer groups, because it was made with a release before 0.10.0. Create these again: ${names.join(', ')}\n` +
   'They will get every message again, unless you create them with --from now.\n';
 
-export const jsonLine = (fields: Header | StreamSettings | Totals): string => `${JSON.stringify(fields)}\n`;
+export const jsonLine = (fields: Header | StreamLine | Totals): string => `${JSON.stringify(fields)}\n`;
 
 /** Leaves out the fields of a listing that a restore does not keep. */
 export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {
@@ -77,7 +90,9 @@ export async function headerOf(path: string, reading: Reading): Promise<Header |
   for await (const [line] of linesOf(path, reading)) {
     if (line === undefined) continue;
     const header: Partial<Header> = objectIn(line.text);
-    return typeof header.up_to === 'string' ? (header as Header) : undefined;
+    if (typeof header.up_to !== 'string') return undefined;
+    if (areGroups(header.saved_groups ?? [])) return header as Header;
+    throw new InputFault(path, line.number, 'the consumer groups in this line are damaged');
   }
   return undefined;
 }
@@ -86,9 +101,12 @@ export async function headerOf(path: string, reading: Reading): Promise<Header |
 export interface StreamPiece {
   readonly settings: StreamSettings;
   readonly values: readonly Buffer[];
+  /** The offsets that the values had in the old log. */
+  readonly offsets: readonly string[];
   readonly isLast: boolean;
-  /** The last piece has the stream's timers. */
+  /** The last piece has the stream's timers, and the positions of groups in it. */
   readonly timers: readonly SavedTimer[];
+  readonly positions: readonly SavedPosition[];
 }
 
 /** These keep a write below a node's limits for messages, bytes and JSON values. A larger message is a piece of its own. */
@@ -98,29 +116,38 @@ export const pieceBytes = 512 * 1024;
 /** Reads and checks the file. Throws an `InputFault` if it is damaged, which may only show at its end. It fills `names`. */
 export async function* piecesIn(path: string, reading: Reading, names?: NameSet): AsyncGenerator<StreamPiece> {
   const parser = new StreamsParser(path, names);
-  let settings: StreamSettings | undefined;
+  let stream: StreamLine | undefined;
+  let count = 0;
   let values: Buffer[] = [];
+  let offsets: string[] = [];
   let timers: SavedTimer[] = [];
   let bytes = 0;
   function* endPiece(isLast: boolean): Generator<StreamPiece> {
-    if (settings) yield { settings, values, isLast, timers: isLast ? timers : [] };
+    const positions = (isLast && stream?.positions?.map((position) => savedPositionOf(position, count))) || [];
+    if (stream)
+      yield { settings: settingsOf(stream), values, offsets, isLast, timers: isLast ? timers : [], positions };
     if (isLast) timers = [];
-    [values, bytes] = [[], 0];
+    values = [];
+    offsets = [];
+    bytes = 0;
   }
   for await (const lines of linesOf(path, reading)) {
     for (const entry of lines.flatMap((line) => parser.parse(line) ?? [])) {
       if ('stream' in entry) {
         yield* endPiece(true);
-        settings = entry;
+        stream = entry;
+        count = 0;
         continue;
       }
       if ('timer' in entry) {
         timers.push(entry);
         continue;
       }
-      const { value } = entry;
+      const { offset, value } = entry;
       if (values.length === pieceMessages || (bytes > 0 && bytes + value.length > pieceBytes)) yield* endPiece(false);
       values.push(value);
+      offsets.push(offset);
+      count++;
       bytes += value.length;
     }
   }
@@ -131,6 +158,7 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
 class StreamsParser {
   readonly #path: string;
   readonly #names: NameSet | undefined;
+  #groups: ReadonlySet<string> = new Set();
   #streams = 0;
   #lineNumber = 0;
   #messages = 0;
@@ -144,16 +172,19 @@ class StreamsParser {
   }
 
   /** Returns undefined for the header, the trailer and a blank line. */
-  parse({ number, text }: Line): StreamSettings | RawMessage | SavedTimer | undefined {
+  parse({ number, text }: Line): StreamLine | RawMessage | SavedTimer | undefined {
     this.#lineNumber = number;
+    if (number === 1) this.#groups = new Set((objectIn(text) as Header).saved_groups?.map(({ group }) => group));
     if (number === 1 || text.trim() === '') return undefined;
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
-    const fields: Partial<StreamSettings & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
+    const fields: Partial<StreamLine & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
     if (isSettings(fields)) {
       if (this.#names?.add(fields.stream) === false) throw this.#fault('this stream is in the file twice');
+      if (!arePositions(fields.positions ?? [], this.#groups))
+        throw this.#fault('the positions of groups in this line are damaged');
       this.#streams++;
       this.#lastOffset = '';
-      return settingsOf(fields);
+      return fields;
     }
     if (fields.streams !== undefined) {
       const found = { streams: this.#streams, messages: this.#messages, timers: this.#timers };
@@ -192,7 +223,7 @@ class StreamsParser {
   }
 }
 
-const isSettings = (fields: Partial<StreamSettings>): fields is StreamSettings =>
+const isSettings = (fields: Partial<StreamLine>): fields is StreamLine =>
   typeof fields.stream === 'string' &&
   nameError(fields.stream) === null &&
   typeof fields.content_type === 'string' &&

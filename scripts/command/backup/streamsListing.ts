@@ -1,21 +1,25 @@
-/** The listing that a backup works from: all streams and their timers at one commit. It can take a gigabyte, so it stays on disk. */
+/** The listing that a backup works from: all streams, timers and groups at one commit. It can take a gigabyte, so it stays on disk. */
 import { objectIn } from '../../../client/connection/failure.ts';
 import { type ListedStream, LogError } from '../../../client/node.ts';
+import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.ts';
 import { offsetText } from '../../../http/request/offsets.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
 import { byDueTime, listedAtOnce, type SavedTimer, type StreamCalls } from '../shared/streamCalls.ts';
 import type { BackupJob } from './jobs.ts';
+import { areGroups } from './savedGroups.ts';
 import { ScratchFile } from './scratchFile.ts';
 
 export interface Listing {
   readonly file: ScratchFile;
   readonly offset: string;
   readonly count: number;
+  /** Undefined if the node is too old to list them. */
+  readonly groups: readonly ListedGroup[] | undefined;
 }
 export interface Entry {
-  readonly row: ListedStream;
+  readonly row: ListedStream & { readonly positions?: readonly ListedPosition[] };
   /** The next to fire comes first. */
   readonly timers: SavedTimer[];
 }
@@ -34,7 +38,8 @@ export async function downloadListing(
     try {
       const offset = await calls.downloadAll((bytes) => file.append(bytes), onBegun);
       count = offset === undefined ? undefined : await countIfWhole(file, offset, calls, job);
-      if (offset !== undefined && count !== undefined) return { file, offset, count };
+      if (offset !== undefined && count !== undefined)
+        return { file, offset, count, groups: await groupsIn(file, job) };
     } finally {
       if (count === undefined) file.remove();
     }
@@ -63,12 +68,18 @@ async function countIfWhole(file: ScratchFile, offset: string, calls: StreamCall
   return count;
 }
 
+async function groupsIn({ path }: ScratchFile, reading: Reading): Promise<ListedGroup[] | undefined> {
+  for await (const [line] of linesOf(path, reading)) if (line) return objectIn(line.text).groups;
+  return undefined;
+}
+
 export async function* entriesIn({ path }: ScratchFile, reading: Reading): AsyncGenerator<Entry, undefined> {
   let entry: Entry | undefined;
   const ended = ({ row, timers }: Entry): Entry => ({ row, timers: timers.sort(byDueTime) });
   for await (const lines of linesOf(path, reading))
     for (const { number, text } of lines) {
       const fields = objectIn(text);
+      if (number === 1 && areGroups(fields.groups)) continue;
       if (typeof fields.stream !== 'string') throw new InputFault(path, number, 'this is not a line of a listing');
       if ('timer' in fields) entry?.timers.push({ ...fields, value: storedIn(text) });
       else {

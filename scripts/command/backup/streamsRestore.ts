@@ -10,6 +10,8 @@
  * its pending timers and its extra messages together tell how many an earlier run has set.
  *
  * The file is read three times, to check, write and verify. Only a hash of each name stays in memory.
+ *
+ * Consumer groups are paused meanwhile (groupsRestore.ts). Their positions are set as the streams are read back, which shows the new offsets.
  */
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -29,12 +31,15 @@ import {
   isMissing,
   offsetsPerRequest,
   parallelStreams,
+  type RawMessage,
   StreamCalls,
   type StreamSettings,
   withUpgradeHint,
 } from '../shared/streamCalls.ts';
+import { GroupsRestore, type Placement } from './groupsRestore.ts';
 import type { RestoreJob } from './jobs.ts';
 import { NameSet } from './nameSet.ts';
+import type { SavedPosition } from './savedGroups.ts';
 import {
   headerOf,
   jsonLine,
@@ -46,12 +51,14 @@ import {
   streamsPathOf,
   type Totals,
   timersJson,
+  unsavedGroupsIn,
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
 
 export interface StreamsPlan {
   readonly calls: StreamCalls;
   readonly names: NameSet;
+  readonly groups: GroupsRestore;
   /** The streams that are restored without their expiry time. */
   readonly overdue: ReadonlySet<string>;
   readonly isStale: boolean;
@@ -97,34 +104,44 @@ class RowFinder {
   }
 }
 
-/** Checks the file and the cluster before anything is written. Returns undefined if the backup has no streams. */
+/** Checks the file and the cluster before anything is written. Returns undefined if the backup has neither streams nor groups. */
 export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefined> {
   const path = streamsPathOf(job.path);
   if (isPipe(job.path) || !existsSync(path)) return undefined;
   const header = await headerOf(path, job);
   if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const [calls, names, overdue] = [new StreamCalls(job), new NameSet(), new Set<string>()];
-  const plan = { calls, names, overdue, isStale: header.stale === true };
+  const groups = new GroupsRestore(header.saved_groups ?? [], calls, job);
+  const plan = { calls, names, groups, overdue, isStale: header.stale === true };
   const finder = new RowFinder(calls);
-  for await (const { settings, isLast, timers } of piecesIn(path, job, names)) {
+  for await (const piece of piecesIn(path, job, names)) {
+    const { settings, isLast, timers, positions } = piece;
+    groups.learn(piece);
     if (!isLast) continue;
     const { stream, expires_at, closed, truncated } = settings;
     const row = await finder.find(stream);
-    // Only its timers have kept such a stream alive. Created with that time, it would expire before they are set.
-    if (timers.length > 0 && Date.parse(expires_at ?? '') <= Date.now() && !row?.expires_at) {
+    // Only its timers or a pause have kept such a stream alive. Created with that time, it would expire before they are set.
+    const isPinned = timers.length > 0 || positions.some(({ paused }) => paused);
+    if (isPinned && Date.parse(expires_at ?? '') <= Date.now() && !row?.expires_at) {
       overdue.add(stream);
-      job.warn(`${stream} is past its expiry time but has timers, so it is restored without that time.\n`);
+      job.warn(`${stream} is past its expiry time but has timers or is paused, so it is restored without that time.\n`);
     }
     // An earlier run may have stopped before it truncated or closed the stream.
     if (row && !haveSameSettings({ ...row, closed: row.closed || closed, truncated }, wantedOf(settings, plan)))
       throw notNew(stream);
     job.progress.tell(() => `checking stream ${names.size}`);
   }
-  if (Array.isArray(header.groups)) job.warn(wordsOfUnsavedGroups(header.groups));
-  if (names.size === 0) return undefined;
+  for (const stream of groups.notes.streams) names.add(stream);
+  const unsaved = unsavedGroupsIn(header);
+  if (unsaved.length > 0) job.warn(wordsOfUnsavedGroups(unsaved));
+  if (names.size === 0 && groups.count === 0) return undefined;
   await checkNothingElse(plan);
+  await groups.check();
   return { ...plan, beganAt: Date.now() };
 }
+
+const piecesToRestore = ({ groups }: StreamsPlan, job: RestoreJob): AsyncGenerator<StreamPiece> =>
+  groups.notes.addTo(piecesIn(streamsPathOf(job.path), job));
 
 const wantedOf = (settings: StreamSettings, { overdue }: Pick<StreamsPlan, 'overdue'>): StreamSettings =>
   overdue.has(settings.stream) ? { ...settings, expires_at: undefined } : settings;
@@ -135,9 +152,12 @@ async function checkNothingElse({ calls, names }: Pick<StreamsPlan, 'calls' | 'n
 
 export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { signal, warn } = job;
+  const { groups } = plan;
   try {
-    await writeStreams(plan, job);
-    const totals = await verify(plan, job);
+    await groups.createPaused();
+    if (!groups.isInUse) await writeStreams(plan, job);
+    const totals = await verifyAndPlace(plan, job);
+    await groups.finish();
     const expired = plan.names.size - totals.streams;
     if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
     if (plan.isStale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
@@ -145,7 +165,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
       'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +
         'Not restored: producers, Stream-Seq, the times of messages, and the order between messages of different streams.\n',
     );
-    return totals;
+    return { ...totals, groups: groups.count || undefined };
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
     throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
@@ -163,7 +183,7 @@ async function writeStreams(plan: StreamsPlan, job: RestoreJob): Promise<void> {
   const finder = new RowFinder(plan.calls);
   let writer: StreamWriter | undefined;
   let [batch, room, count] = [[] as StreamPiece[], 0, 0];
-  for await (const piece of piecesIn(streamsPathOf(job.path), job)) {
+  for await (const piece of piecesToRestore(plan, job)) {
     if (!plan.names.has(piece.settings.stream))
       throw new ExitError('failed', 'the backup of streams was changed while it was being restored');
     const row = writer ? undefined : await finder.find(piece.settings.stream);
@@ -221,15 +241,15 @@ async function createAll(pieces: readonly StreamPiece[], plan: StreamsPlan): Pro
 
 const base64Of = (values: readonly Buffer[]): string[] => values.map((value) => value.toString('base64'));
 
-async function* valuesOf(row: ListedStream, calls: StreamCalls): AsyncGenerator<Buffer, undefined> {
-  for await (const messages of calls.pages(row)) for (const { value } of messages) yield value;
+async function* messagesOf(row: ListedStream, calls: StreamCalls): AsyncGenerator<RawMessage, undefined> {
+  for await (const messages of calls.pages(row)) yield* messages;
 }
 
 class StreamWriter {
   readonly #settings: StreamSettings;
   readonly #plan: StreamsPlan;
   /** The messages that an earlier run has written, and that have not been compared yet. */
-  readonly #written: AsyncGenerator<Buffer, undefined> | undefined;
+  readonly #written: AsyncGenerator<RawMessage, undefined> | undefined;
   /** The stream as an earlier run has left it. */
   readonly #row: ListedStream | undefined;
   /** Undefined until the first piece is written. */
@@ -239,7 +259,7 @@ class StreamWriter {
   constructor(settings: StreamSettings, row: ListedStream | undefined, plan: StreamsPlan) {
     this.#settings = wantedOf(settings, plan);
     this.#plan = plan;
-    this.#written = row && valuesOf(row, plan.calls);
+    this.#written = row && messagesOf(row, plan.calls);
     this.#row = row;
   }
 
@@ -281,7 +301,7 @@ class StreamWriter {
     for (const [i, value] of values.entries()) {
       const found = (await this.#written?.next())?.value;
       if (found === undefined) return values.slice(i);
-      if (!found.equals(value)) throw notNew(this.#settings.stream);
+      if (!found.value.equals(value)) throw notNew(this.#settings.stream);
     }
     return [];
   }
@@ -331,28 +351,29 @@ interface Expected {
   readonly timers: number;
   readonly count: number;
   readonly digest: string;
+  readonly positions: readonly SavedPosition[];
   readonly row: ListedStream | undefined;
 }
 
 /** Reads the small ones of these streams in one scan, if they lie close together in the log, as a restore leaves them. */
-async function scanSmall(rows: readonly ListedStream[], calls: StreamCalls): Promise<Map<string, Buffer[]>> {
+async function scanSmall(rows: readonly ListedStream[], calls: StreamCalls): Promise<Map<string, RawMessage[]>> {
   const small = new Map(
     rows.filter((row) => row.bytes <= smallBytes && !row.forked_from).map((row) => [row.stream, row]),
   );
-  const found = new Map([...small.keys()].map((name) => [name, [] as Buffer[]]));
+  const found = new Map([...small.keys()].map((name) => [name, [] as RawMessage[]]));
   const start = Math.min(...[...small.values()].map(({ id }) => id));
   const end = Math.max(...[...small.values()].map(({ tail }) => Number.parseInt(tail, 10)));
   if (small.size <= parallelStreams || end - start > small.size * offsetsPerRequest) return found;
   for await (const { messages, next } of calls.scan(offsetText(start))) {
     for (const { stream, offset, value } of messages)
-      if (offset <= (small.get(stream)?.tail ?? '')) found.get(stream)?.push(value);
+      if (offset <= (small.get(stream)?.tail ?? '')) found.get(stream)?.push({ offset, value });
     if (next >= offsetText(end)) break;
   }
   return found;
 }
 
-/** Reads all streams back, and returns what the cluster has. */
-async function verify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
+/** Reads all streams back, sets the positions of groups in those that are right, and returns what the cluster has. */
+async function verifyAndPlace(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { calls, names } = plan;
   const differs = (name: string): ExitError =>
     new ExitError(
@@ -361,13 +382,18 @@ async function verify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
     );
   await checkNothingElse(plan);
   let [streams, messages, allTimers] = [0, 0, 0];
-  const check = async ({ settings, timers, count, digest, row }: Expected, scanned: Map<string, Buffer[]>) => {
+  const placements: Placement[] = [];
+  const check = async (expected: Expected, scanned: Map<string, RawMessage[]>): Promise<void> => {
+    const { settings, timers, count, digest, positions, row } = expected;
     const all = scanned.get(settings.stream);
-    const values = row && (all?.length === row.messages ? all : valuesOf(row, calls));
-    const found = values && (await digestOf(values, timers > 0 ? count : Number.POSITIVE_INFINITY));
+    const found = row && (await readBack(all?.length === row.messages ? all : messagesOf(row, calls), expected));
     if (found === undefined && mayHaveExpired(settings, plan)) return;
-    if (!row || found !== digest || !haveSameSettings(row, settings)) throw differs(settings.stream);
+    if (!row || found?.digest !== digest || !haveSameSettings(row, settings)) throw differs(settings.stream);
     if (timers > 0 && timersSetIn(row, count) !== timers) throw differs(settings.stream);
+    for (const position of positions) {
+      const offset = found.offsets.get(position.acknowledged) ?? row.truncated_to ?? offsetText(row.id);
+      placements.push({ stream: row.stream, offset, position, mayHaveExpired: () => mayHaveExpired(settings, plan) });
+    }
     streams++;
     allTimers += timers;
     messages += count;
@@ -381,14 +407,16 @@ async function verify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
       calls,
     );
     while (group.length > 0) await Promise.all(group.splice(0, parallelStreams).map((each) => check(each, scanned)));
+    await plan.groups.place(placements.splice(0));
   };
   let [digest, count] = [createHash('sha256'), 0];
-  for await (const piece of piecesIn(streamsPathOf(job.path), job)) {
+  for await (const piece of piecesToRestore(plan, job)) {
     for (const value of piece.values) addTo(digest, value);
     count += piece.values.length;
     if (!piece.isLast) continue;
     const [settings, row] = [wantedOf(piece.settings, plan), await finder.find(piece.settings.stream)];
-    group.push({ settings, timers: piece.timers.length, count, digest: digest.digest('base64'), row });
+    const { timers, positions } = piece;
+    group.push({ settings, timers: timers.length, count, digest: digest.digest('base64'), positions, row });
     [digest, count] = [createHash('sha256'), 0];
     if (group.length === verifiedAtOnce) await checkGroup();
   }
@@ -396,13 +424,28 @@ async function verify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   return { streams, messages, timers: allTimers || undefined };
 }
 
-/** The digest of the first `max` messages, or undefined if the stream no longer exists. */
-async function digestOf(values: AsyncIterable<Buffer> | Buffer[], max: number): Promise<string | undefined> {
+interface ReadBack {
+  /** It leaves out the messages of timers that have fired since the restore set them. */
+  readonly digest: string;
+  /** The offsets of the messages at which groups stand, by the number of messages up to there. */
+  readonly offsets: ReadonlyMap<number, string>;
+}
+
+/** Returns undefined if the stream no longer exists. */
+async function readBack(
+  messages: AsyncIterable<RawMessage> | RawMessage[],
+  expected: Expected,
+): Promise<ReadBack | undefined> {
+  const max = expected.timers > 0 ? expected.count : Number.POSITIVE_INFINITY;
   const digest = createHash('sha256');
+  const offsets = new Map<number, string>();
   try {
     let count = 0;
-    for await (const value of values) if (count++ < max) addTo(digest, value);
-    return digest.digest('base64');
+    for await (const { offset, value } of messages) {
+      if (count++ < max) addTo(digest, value);
+      if (expected.positions.some(({ acknowledged }) => acknowledged === count)) offsets.set(count, offset);
+    }
+    return { digest: digest.digest('base64'), offsets };
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw error;

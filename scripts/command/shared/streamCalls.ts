@@ -63,6 +63,12 @@ export const parallelStreams = 32;
 /** Scanning this many offsets of the log is still cheaper than one request for a stream. */
 export const offsetsPerRequest = 30;
 export const listedAtOnce = 5_000;
+/** Each release refuses what it does not know. Nodes of 0.9.0 cannot list groups. Those of 0.8.0 have no timers, and at most 100,000 streams. */
+const wholeListings = [
+  'limit=1000000000&timers=true&groups=true',
+  'limit=1000000000&timers=true',
+  'limit=100000',
+] as const;
 
 export const hasCode = (error: unknown, ...codes: readonly string[]): error is LogError =>
   error instanceof LogError && codes.includes(error.code);
@@ -97,7 +103,7 @@ export class StreamCalls {
   listPage({ prefix = '', after = '', limit = listedAtOnce }: PageChoice): Promise<ListedStream[]> {
     return this.#lines(`/v1/streams?${new URLSearchParams({ prefix, after, limit: `${limit}` })}`);
   }
-  /** Passes on one listing of all streams and timers as it arrives. Resolves with its commit, or with undefined if it breaks off. */
+  /** Passes on one listing of all streams, timers and groups as it arrives. Resolves with its commit, or with undefined if it breaks off. */
   async downloadAll(take: (bytes: Uint8Array) => void, onBegun?: () => Promise<void>): Promise<string | undefined> {
     const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
     const open = (query: string) =>
@@ -106,12 +112,13 @@ export class StreamCalls {
         call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
         read: async (answer) => answer,
       });
-    // Nodes of 0.8.0 refuse this query. They have no timers, and at most 100,000 streams.
-    const { response, stop } = await this.#explained(
-      open('limit=1000000000&timers=true').catch((error) =>
-        hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open('limit=100000') : Promise.reject(error),
-      ),
-    );
+    const [newest, ...older] = wholeListings;
+    let opening = open(newest);
+    for (const query of older)
+      opening = opening.catch((error) =>
+        hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open(query) : Promise.reject(error),
+      );
+    const { response, stop } = await this.#explained(opening);
     const offset = offsetText(memory.lamport); // The answer has moved the session to its commit.
     const [stalled, unsubscribe] = [setTimeout(() => stop.abort(), timeoutMs), onAbort(signal, () => stop.abort())];
     try {
@@ -232,6 +239,12 @@ export class StreamCalls {
 
   truncate(name: string, before: string): Promise<void> {
     return this.#explained(truncateStream(this.source, name, { before, signal: this.#caller.signal }));
+  }
+
+  /** Sends JSON in a write that is safe to repeat. A node confirms every write with its time. */
+  async send(method: 'PUT' | 'POST', path: string, body: object): Promise<void> {
+    const call = { method, path, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+    await this.write(call, ({ headers }) => headers.get('Lamport-Time') ?? undefined);
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */

@@ -1,5 +1,4 @@
 /** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
-import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { GroupStatus } from '../../../client/node.ts';
 import type { Lease } from '../../../client/workers/groupCalls.ts';
@@ -18,17 +17,6 @@ async function aGroup({ node }: User, values: readonly string[], settings = {}):
   await node.call('PUT', '/v1/stream/jobs', values);
   await node.call('PUT', '/v1/groups/jobs', { streams: 'jobs', backoff_ms: 0, ...settings });
 }
-
-Groups('backup and restore name the groups that are not saved, even if there is no stream', async (user) => {
-  await user.node.call('PUT', '/v1/groups/early', { streams: 'early/*' });
-  for (const word of ['backup', 'restore'])
-    assert.match(
-      (await user.exits(0, [word, join(user.folder, 'backup')])).err,
-      /not hold consumer groups.* again: early\n/,
-    );
-  await user.node.call('DELETE', '/v1/groups/early');
-  assert.is((await user.exits(0, ['backup', join(user.folder, 'backup')])).err, '');
-});
 
 Groups('status names a group that makes no progress, and still succeeds', async (user) => {
   await aGroup(user, ['a']);
