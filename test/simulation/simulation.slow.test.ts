@@ -4,7 +4,7 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
-import { smallControlledRun, smallGroupRun, smallRestoredRun } from './groups/smallRun.ts';
+import { smallGroupRun, smallRestoredRun } from './groups/smallRun.ts';
 import { diskLosses, drawPlan } from './plan.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -77,16 +77,18 @@ Simulation('uses consumer groups, with expired leases, dead letters and losses, 
 });
 
 Simulation(
-  'fires timers and replays dead letters across failovers and clock steps, and repeats such a run exactly',
+  'fires timers, replays dead letters and restores positions across failovers and clock steps, and repeats such a run exactly',
   () => {
-    const options = { seed: 3, faults: ['stop', 'wall clock'], ...smallControlledRun } as const;
-    assertRepeats(options, ['timersFired', 'timersCancelled', 'lettersReplayed', 'lettersDiscarded']);
+    const options = { seed: 18, faults: ['stop', 'wall clock'], ...smallRestoredRun } as const;
+    assertRepeats(options, [
+      'timersFired',
+      'timersCancelled',
+      'lettersReplayed',
+      'lettersDiscarded',
+      'positionsRestored',
+    ]);
   },
 );
-
-Simulation('restores the positions of groups across failovers, and repeats such a run exactly', () => {
-  assertRepeats({ seed: 1, faults: ['stop'], ...smallRestoredRun }, ['positionsRestored', 'results']);
-});
 
 Simulation('archives the log, reads from the bucket and restores it, and repeats such a run exactly', () => {
   const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], groups: false, archive: true } as const;

@@ -69,20 +69,26 @@ export class Controller {
       this.#send(node, toGroup({ kind: 'control', group: group.row.id, action, stream: stream ?? null }));
   }
 
-  /** Moves some groups to the tails that this node sees, in one write. The groups may be running, or further ahead by then. */
+  /** Pauses groups, or moves them to the tails that this node sees and resumes them. They may be running or further ahead by then. */
   restore(node: NodeId): void {
     const random = this.#random;
     const view = this.#calls.view(node);
     if (!view || this.isHealed || view.format < formatOfRestoredGroups) return;
     const steps: Step<StreamRequest>[] = [];
     for (const { row: group } of view.table.groups.all) {
-      if (!group.isPaused && random.chance(0.8)) continue;
+      const control = (action: 'pause' | 'resume'): Step<StreamRequest> =>
+        toGroup({ kind: 'control', group: group.id, action, stream: null });
+      if (!group.isPaused && random.chance(0.8)) {
+        this.#send(node, control('pause'));
+        continue;
+      }
       for (const { id, name, tail, count } of rowsOf(view.table)) {
         if (!covers(group.streams, name) || random.chance(0.5)) continue;
         const position = { group: group.id, stream: id, offset: tail, count, isPaused: random.chance(0.1) };
         this.#streams.ledger.committed.groups.expectRestored(position);
         steps.push(toGroup({ kind: 'place', ...position, failures: 0, error: null, isDead: false, retryAt: 0 }));
       }
+      steps.push(control('resume'));
     }
     if (steps.length > 0) this.#calls.write(steps)(node, () => undefined);
   }
