@@ -33,7 +33,7 @@
  * - An exception in any actor is fatal (R-D2). `failed` is called once and must end the process, because XState leaves the
  *   other actors running.
  */
-import { type ActorRefFrom, assign, createActor, enqueueActions, setup, stopChild } from 'xstate';
+import { type ActorRefFrom, assign, createActor, enqueueActions, setup, stopChild } from 'xstate-pinned';
 import { archive } from './archive/archive.ts';
 import { clock } from './clock.ts';
 import { election } from './election/election.ts';

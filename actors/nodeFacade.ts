@@ -1,6 +1,6 @@
 /** Implements the facade of a running node: each call becomes an event, and the reply resolves the call's promise. */
 
-import type { AnyStateMachine } from 'xstate';
+import type { AnyStateMachine } from 'xstate-pinned';
 import {
   type Appended,
   type AppendRequest,

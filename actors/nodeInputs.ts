@@ -1,5 +1,5 @@
 /** A node's options, the context of its root actor, and the input that each child actor gets from that context. */
-import type { EventObject } from 'xstate';
+import type { EventObject } from 'xstate-pinned';
 import type { NodeRecord } from './observer/record.ts';
 import type { Addresses } from './peers/directory.ts';
 import type { Past, Ports } from './ports.ts';

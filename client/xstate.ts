@@ -1,4 +1,8 @@
-/** The entry point `distributed-log/xstate`. Only it and the files of workflows import XState, so other programs do not load it. */
+/**
+ * The entry point `distributed-log/xstate`. It uses the application's own XState, which is a peer dependency. No other entry
+ * point loads that.
+ */
+import './xstateVersion.ts';
 import {
   type AnyMachineSnapshot,
   type AnyStateMachine,
@@ -56,8 +60,8 @@ const hasHistory = (node: AnyStateNode): boolean =>
   node.type === 'history' || Object.values(node.states).some(hasHistory);
 
 /**
- * The machine comes from the application's copy of XState, which may be older than ours, and does not tell its version. So we try a
- * small machine of the same class. See https://github.com/statelyai/xstate/pull/5269.
+ * XState does not tell its version, so we try a small machine of the same class.
+ * See https://github.com/statelyai/xstate/pull/5269.
  */
 function savesHistory(machine: AnyStateMachine): boolean {
   const inner = {

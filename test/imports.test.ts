@@ -53,7 +53,7 @@ const atBothEnds = [
 const branches = ['ingress', 'reads', 'election', 'membership', 'replication', 'store', 'peers', 'archive'].map(
   (name) => `actors/${name}/`,
 );
-const belowBranches = [...edge, 'actors/runtime/', 'xstate', 'node:buffer', 'node:zlib'];
+const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 /** The first rule that matches a file applies. */
@@ -66,7 +66,7 @@ const rules: readonly Rule[] = [
   { of: 'actors/facade.ts', may: ['actors/protocol/', 'actors/status.ts', 'actors/observation.ts'] },
   ...branches.map((branch) => ({ of: branch, may: [branch, ...belowBranches] })),
   { of: 'actors/runtime/', may: belowBranches },
-  { of: 'actors/', may: ['actors/', 'xstate', 'node:buffer', 'node:zlib'] },
+  { of: 'actors/', may: ['actors/', 'xstate-pinned', 'node:buffer', 'node:zlib'] },
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
@@ -75,7 +75,9 @@ const rules: readonly Rule[] = [
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
   { of: 'client/runtime/lendRequire.ts', may: ['node:module'] },
+  // These use the application's XState, and never the version that is pinned for the nodes.
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
+  { of: 'client/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.

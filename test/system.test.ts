@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type AnyActorRef, createActor, createMachine, type EventObject, setup } from 'xstate';
+import { type AnyActorRef, createActor, createMachine, type EventObject, setup } from 'xstate-pinned';
 import { deliverInOrder, type Scope, service, type Tap } from '../actors/runtime/system.ts';
 import { VirtualClock } from '../testing/virtualClock.ts';
 
@@ -246,9 +246,8 @@ Queue('runs on exactly the pinned version of XState', () => {
   while (!existsSync(join(root, 'package.json'))) root = dirname(root);
   const read = (path: string): { version?: string; dependencies?: Record<string, string> } =>
     JSON.parse(readFileSync(join(root, path), 'utf8'));
-  const pinned = read('package.json').dependencies?.xstate ?? '';
-  assert.match(pinned, /^\d+\.\d+\.\d+$/);
-  assert.is(read('node_modules/xstate/package.json').version, pinned);
+  const { version } = read('node_modules/xstate-pinned/package.json');
+  assert.is(read('package.json').dependencies?.['xstate-pinned'], `npm:xstate@${version}`);
 });
 
 Queue.run();

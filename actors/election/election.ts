@@ -17,7 +17,7 @@
  * - PROMISE and PREPARE are sent only after that epoch's promise is durable, and only if it is still the newest (R3a).
  * - The pipeline is halted while this node has promised an epoch that has no leader yet.
  */
-import { raise, setup } from 'xstate';
+import { raise, setup } from 'xstate-pinned';
 import { Ballot, type Standing } from '../protocol/election/ballot.ts';
 import type { NodeId, Position } from '../protocol/epoch.ts';
 import type { HandoverToken, Hello } from '../protocol/formats/frames.ts';

@@ -7,7 +7,7 @@
  *
  * This is only an optimization. Without it, the chart would run the same actions in the same order.
  */
-import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate-pinned';
 import { armHeartbeat, armWake, type ElectionContext, type Events, noteLate, notePing, now, ping } from './steps.ts';
 
 /** Whether this heartbeat can cause no transition: no leader is lost, no campaign is due, and leadership is not ending. */

@@ -3,7 +3,7 @@
  * when they run, and the rules that it follows are in protocol/election/ballot.ts.
  */
 
-import type { ActorRef, AnyMachineSnapshot } from 'xstate';
+import type { ActorRef, AnyMachineSnapshot } from 'xstate-pinned';
 import type { Loss } from '../observation.ts';
 import type { Clock, Failpoints, LogLines, RandomSource } from '../ports.ts';
 import type { Ballot, BallotInput, Standing } from '../protocol/election/ballot.ts';

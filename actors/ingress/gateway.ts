@@ -8,7 +8,7 @@
  *   shedding    the backlog is full, so every write is refused as not done
  *   diskFull    this node's disk is full, or too few voters have disk space
  */
-import { assign, setup } from 'xstate';
+import { assign, setup } from 'xstate-pinned';
 import type { Gate, GatewayEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 

@@ -8,7 +8,7 @@
  * - The node's own log may be out of date, so it first completes a linearizable read.
  * - A process that has voted never asks again. Otherwise an operator could not remove a running node.
  */
-import { assign, setup } from 'xstate';
+import { assign, setup } from 'xstate-pinned';
 import type { OrderOutcome } from '../facade.ts';
 import type { LogLines } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';

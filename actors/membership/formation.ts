@@ -18,7 +18,7 @@
  *   other nodes that lost their logs is not enough. If a node met them first and then lost its connections, the others would
  *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
  */
-import { assign, enqueueActions, setup } from 'xstate';
+import { assign, enqueueActions, setup } from 'xstate-pinned';
 import type { Clock, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { type About, formatOf, type Hello, maxFrameBytes, protocolVersion } from '../protocol/formats/frames.ts';

@@ -6,7 +6,7 @@
  * - A chart's hash depends only on its content: the same source gives the same hash in every process.
  */
 import { crc32 } from 'node:zlib';
-import type { AnyStateMachine } from 'xstate';
+import type { AnyStateMachine } from 'xstate-pinned';
 import type { ChartEdge, ChartState, ChartView } from '../observation.ts';
 
 interface Transition {

@@ -4,7 +4,7 @@
  * - Nothing is attached while no inspector is connected, because an attached observer adds 2 to 3 µs to every event.
  * - Records are built lazily and are bounded in depth and size. A consumer that cannot keep up can drop them at no cost.
  */
-import type { AnyActorRef, InspectionEvent } from 'xstate';
+import type { AnyActorRef, InspectionEvent } from 'xstate-pinned';
 
 /** The record format of XState's inspection API, which Stately's inspector accepts. */
 export type InspectedRecord =

@@ -3,7 +3,7 @@
  * exist until the log is recovered, so until then it reports a node that is starting.
  */
 
-import type { SnapshotFrom } from 'xstate';
+import type { SnapshotFrom } from 'xstate-pinned';
 import type { Archive } from '../archive/archive.ts';
 import type { LamportClock } from '../clock.ts';
 import type { election } from '../election/election.ts';

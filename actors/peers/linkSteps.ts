@@ -1,5 +1,5 @@
 /** The link's context, guards and actions. The statechart that uses them is in link.ts. */
-import { assign, setup } from 'xstate';
+import { assign, setup } from 'xstate-pinned';
 import type { Connection, ConnectionHandlers, Links, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { encodeFrame } from '../protocol/formats/frameCodec.ts';

@@ -5,7 +5,7 @@
  *   halted -> following <-> catchingUp        another node leads
  *   halted -> adopting -> leading             this node was elected: it fetches the best log, then appends its own batches
  */
-import { setup } from 'xstate';
+import { setup } from 'xstate-pinned';
 import type { ReplicatorEvent, RoleEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 

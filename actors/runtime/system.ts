@@ -11,9 +11,10 @@
  *
  * The alternative is a rule that no actor may reach another by two paths in one turn, which every change would have to be
  * checked against. The price of the queue is that we override a private XState method, `system._relay`. XState is therefore
- * pinned to an exact version, and test/system.test.ts checks the ordering.
+ * pinned to an exact version, and test/system.test.ts checks the ordering. That version is installed as `xstate-pinned`, which
+ * leaves the name `xstate` to the application's own copy.
  */
-import type { ActorLogic, AnyActorRef, EventObject, Snapshot } from 'xstate';
+import type { ActorLogic, AnyActorRef, EventObject, Snapshot } from 'xstate-pinned';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { LinkEvent, Mailboxes, WireEvent } from './events.ts';
 

@@ -10,7 +10,7 @@
  * - A disk failure stops the node (R-D2).
  * - A full disk is not a failure: writes are refused, but reads continue.
  */
-import { assign, enqueueActions, fromCallback, setup } from 'xstate';
+import { assign, enqueueActions, fromCallback, setup } from 'xstate-pinned';
 import type { Clock, LogLines } from '../ports.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Index } from '../protocol/epoch.ts';

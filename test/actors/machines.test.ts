@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type AnyStateMachine, setup } from 'xstate';
+import { type AnyStateMachine, setup } from 'xstate-pinned';
 import { election } from '../../actors/election/election.ts';
 import { gateway } from '../../actors/ingress/gateway.ts';
 import { autoVote } from '../../actors/membership/autoVote.ts';

@@ -12,7 +12,7 @@ const nodes: CpuProfile['nodes'] = [
   { id: 4, callFrame: frame('receive', 'file:///here/dist/actors/ingress/ingress.js'), children: [5, 8] },
   { id: 5, callFrame: frame('set') },
   { id: 6, callFrame: frame('emit', 'node:events') },
-  { id: 7, callFrame: frame('step', 'file:///here/node_modules/xstate/dist/a.js') },
+  { id: 7, callFrame: frame('step', 'file:///here/node_modules/xstate-pinned/dist/a.js') },
   { id: 8, callFrame: frame('writev') },
 ];
 const ms = 1000;

@@ -82,8 +82,8 @@ Package('contains all code that its entry points reach, and no other', async () 
     [...files].filter((path) => /\.map$|^dist\/test\/|\.ts$(?<!\.d\.ts)/.test(path)),
     [],
   );
-  const { dependencies } = JSON.parse(textOf('package.json')) as { readonly dependencies: object };
-  assert.equal([...packages].sort(), Object.keys(dependencies).sort());
+  const { dependencies, peerDependencies } = JSON.parse(textOf('package.json')) as Readonly<Record<string, object>>;
+  assert.equal([...packages].sort(), Object.keys({ ...dependencies, ...peerDependencies }).sort());
   for (const path of ['dist/ui/index.html', 'dist/ui/icon.svg', 'README.md', 'LICENSE'])
     assert.ok(files.has(path), path);
 });

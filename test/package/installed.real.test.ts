@@ -48,6 +48,12 @@ Installed('installs from the tarball that npm run package builds, as instructed'
   install(folder, file, `@types/node@${devDependencies['@types/node']}`);
 });
 
+Installed('brings XState along for a project that has none, and shares the one that the project installs', () => {
+  assert.ok(existsSync(join(folder, 'node_modules', 'xstate')));
+  install(folder, 'xstate@5');
+  assert.not.ok(existsSync(join(folder, 'node_modules', 'distributed-log', 'node_modules', 'xstate')));
+});
+
 Installed('starts three nodes, appends at one, reads at another, and stops them', async () => {
   const port = await freePort();
   const told = captureOutput(
@@ -177,9 +183,9 @@ export const text: string = await orders.result('17');
 // @ts-expect-error
 await log.advance('30m');`;
 
-/** The compiler's errors for a program, with the package's own types checked too. */
+/** The compiler's errors for a program, with the package's own types checked too. It compiles to program.mjs. */
 function faultsIn(program: string, lib: readonly string[], types: readonly string[]): string {
-  const compilerOptions = { strict: true, noEmit: true, skipLibCheck: false, target: 'es2023', module: 'nodenext' };
+  const compilerOptions = { strict: true, skipLibCheck: false, target: 'es2023', module: 'nodenext' };
   writeFileSync(join(folder, 'program.mts'), program);
   writeFileSync(
     join(folder, 'tsconfig.json'),
@@ -203,6 +209,26 @@ Installed('types the input, events and output of a workflow, and the test kit', 
   assert.is(faultsIn(workflowProgram, [], ['node']), '');
 });
 
+/** The example on a page of the manual that imports XState. It gets the test kit's node instead of a cluster. */
+function exampleIn(page: string): string {
+  const blocks = readFileSync(join(root, 'docs', page), 'utf8').split(/^```.*$/m);
+  const example = blocks.find((block) => block.includes("from 'xstate';")) ?? '';
+  return `import { testLog } from 'distributed-log/testing';
+const kit = await testLog();
+${example.replace("'http://127.0.0.1:8001'", 'kit.url')}
+await kit.close();`;
+}
+
+for (const [page, output] of [
+  ['workflows.md', 'charging 30\n{ paid: true }\n'],
+  ['state.md', 'shipped\nEVENT_REFUSED\n'],
+] as const) {
+  Installed(`compiles and runs the example in ${page} with the project's XState`, () => {
+    assert.is(faultsIn(exampleIn(page), [], ['node']), '');
+    assert.is(said(folder, process.execPath, 'program.mjs'), output);
+  });
+}
+
 Installed('has a test kit that works under node:test, Vitest and uvu, and lets them exit', () => {
   // The runners come from this checkout, so that the project has nothing but the package and its dependencies.
   for (const runner of ['vitest', 'uvu'])
@@ -214,6 +240,18 @@ Installed('has a test kit that works under node:test, Vitest and uvu, and lets t
   assert.match(run('node:test', '', '--test', '--test-reporter=tap'), /^# pass 1$/m);
   assert.match(run('vitest', '', 'node_modules/vitest/vitest.mjs', 'run', '--testTimeout=60000'), /Tests +1 passed/);
   assert.match(run('uvu', 'test.run();'), /Passed: +1$/m);
+});
+
+Installed('refuses XState 6 by name, and still runs a node beside it', () => {
+  install(folder, '--legacy-peer-deps', 'xstate@6.0.0-alpha.52'); // Some package managers only warn about a peer's version.
+  const program = `
+    import { testLog } from 'distributed-log/testing';
+    await import('distributed-log/xstate').catch((error) => console.log(error.message));
+    const log = await testLog();
+    console.log((await log.append('one')).id);
+    await log.close();`;
+  writeFileSync(join(folder, 'refused.mjs'), program);
+  assert.match(said(folder, process.execPath, 'refused.mjs'), /does not support XState 6 .* xstate@5.*\n1\n$/);
 });
 
 heavy(Installed)('also installs from git, where npm builds it', () => {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { EventObject } from 'xstate';
+import type { EventObject } from 'xstate-pinned';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { EventView, NodeView, SeenView, TraceEvent, Wanted } from '../../actors/observation.ts';
 import type { Observer } from '../../actors/observer/observer.ts';

@@ -4,7 +4,7 @@
  *   aScope()      for a service (`new Pipeline(input, scope)`): every event is recorded, and none is delivered
  *   aMachine()    for a statechart: events to itself are delivered, and events to other actors are recorded
  */
-import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate';
+import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate-pinned';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
 import { type Epoch, epochOf, type NodeId, type Position, start } from '../../actors/protocol/epoch.ts';

@@ -1,6 +1,6 @@
 /** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
 
-import type { EventObject } from 'xstate';
+import type { EventObject } from 'xstate-pinned';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
 import { Observer } from '../../actors/observer/observer.ts';
 import { makeRecord, type NodeRecord } from '../../actors/observer/record.ts';

@@ -6,7 +6,7 @@
  * `readPoint` here, which send the same events as the facade.
  */
 import { crc32 } from 'node:zlib';
-import type { EventObject } from 'xstate';
+import type { EventObject } from 'xstate-pinned';
 import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import { createNode, type Node } from '../../actors/node.ts';
 import { readHistory } from '../../actors/nodeFacade.ts';

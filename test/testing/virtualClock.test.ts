@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createActor, createMachine } from 'xstate';
+import { createActor, createMachine } from 'xstate-pinned';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { slow } from '../support/seeds.ts';

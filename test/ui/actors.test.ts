@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createMachine, getInitialSnapshot, transition } from 'xstate';
+import { createMachine, getInitialSnapshot, transition } from 'xstate-pinned';
 import { ActorCounts } from '../../actors/observer/actorCounts.ts';
 import {
   type Box,

@@ -37,7 +37,7 @@ const natives: readonly (readonly [RegExp, string])[] = [
 ];
 /** Categories by file. The first match wins. */
 const places: readonly (readonly [RegExp, string])[] = [
-  [/node_modules\/xstate\//, 'XState'],
+  [/node_modules\/xstate(?:-pinned)?\//, 'XState'],
   [/node_modules\/ws\//, 'WebSocket (ws)'],
   [/node_modules\//, 'Koa and other packages'],
   [/^node:.*http/, 'HTTP in Node.js'],

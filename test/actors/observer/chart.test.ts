@@ -1,7 +1,7 @@
 /** Statecharts exported as data. The diagrams are drawn from this export, so it must be complete. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type AnyStateMachine, createActor, setup } from 'xstate';
+import { type AnyStateMachine, createActor, setup } from 'xstate-pinned';
 import { election } from '../../../actors/election/election.ts';
 import { gateway } from '../../../actors/ingress/gateway.ts';
 import { autoVote } from '../../../actors/membership/autoVote.ts';

@@ -1,7 +1,7 @@
 /** What inspection shows of the actors, and that its output is bounded whatever they hold. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { assign, createActor, setup } from 'xstate';
+import { assign, createActor, setup } from 'xstate-pinned';
 import { bounded, type InspectedRecord, inspectActors } from '../../../actors/observer/inspection.ts';
 import { service } from '../../../actors/runtime/system.ts';
 

@@ -1,7 +1,7 @@
 /** What a node records about itself for the dashboard: its event history, the events of its actors, and frames. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createMachine, getInitialSnapshot, transition } from 'xstate';
+import { createMachine, getInitialSnapshot, transition } from 'xstate-pinned';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Frame } from '../../../actors/protocol/formats/frames.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';

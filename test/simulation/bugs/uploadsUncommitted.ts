@@ -1,6 +1,6 @@
 /** The leader uploads entries before they are committed (R61). The bucket keeps them even if the next leader replaces them. */
 
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorRef } from 'xstate-pinned';
 import * as real from '../../../actors/archive/localLog.ts';
 import type { Task } from '../../../actors/archive/tasks.ts';
 import type { Clock, LogLines } from '../../../actors/ports.ts';
