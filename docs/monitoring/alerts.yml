@@ -75,6 +75,15 @@ groups:
         annotations:
           summary: 'the consumer group {{ $labels.group }} makes no progress, and its oldest message has waited {{ $value | humanizeDuration }}'
 
+      # A dead letter is open until someone replays or discards it. A failed workflow instance is one in the workflow's group.
+      - alert: OpenDeadLetters
+        expr: quantile by (cluster, group) (0.5, dlog_group_dead_letters) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the consumer group {{ $labels.group }} has open dead letters ({{ $value }}), such as failed jobs or failed workflow instances'
+
       - alert: FrequentElections
         expr: max by (cluster) (increase(dlog_leader_elections_total[10m])) > 4
         labels:

@@ -211,6 +211,25 @@ tests:
             exp_annotations:
               summary: the consumer group stuck makes no progress, and its oldest message has waited 2m 30s
 
+  - name: one group has a dead letter until it is replayed, another has none, and node c is cut off
+    interval: 1m
+    input_series:
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="a", group="checkouts"}', values: '0 1x2 0' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="b", group="checkouts"}', values: '0 1x2 0' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="c", group="checkouts"}', values: '0x4' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="a", group="mail"}', values: '0x4' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="b", group="mail"}', values: '0x4' }
+      - { series: 'dlog_group_dead_letters{cluster="c", instance="c", group="mail"}', values: '3x4' }
+    alert_rule_test:
+      - { alertname: OpenDeadLetters, eval_time: 1m, exp_alerts: [] }
+      - alertname: OpenDeadLetters
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: checkouts }
+            exp_annotations:
+              summary: the consumer group checkouts has open dead letters (1), such as failed jobs or failed workflow instances
+      - { alertname: OpenDeadLetters, eval_time: 4m, exp_alerts: [] }
+
   - name: a bucket stays down while the leader changes, and another is down for only two minutes
     interval: 1m
     input_series:
