@@ -20,7 +20,17 @@ import { longTimeouts } from '../support/realCluster.ts';
 
 const Scenarios = suite('bench: scenarios for streams and groups');
 
-const sizes = { runs: 1, seconds: 0.1, warmMs: 100, streams: 10, logMb: 1, rounds: 1, million: 1_000, minutes: 0.02 };
+const sizes = {
+  runs: 1,
+  seconds: 0.1,
+  warmMs: 100,
+  streams: 10,
+  events: 20,
+  logMb: 1,
+  rounds: 1,
+  million: 1_000,
+  minutes: 0.02,
+};
 const wanted = { ...sizes, systems: ['ours'], scenarios: [], clients: [], tryMs: 0, calmMs: 0, dir: '', out: '' };
 
 /** The scenarios share one cluster of `system`, apart from the comparisons, which start their own. */
@@ -54,6 +64,7 @@ Scenarios('each scenario for groups records its figures', () => {
     'stream-table',
     'application',
     'workflows',
+    'workflows-wake',
     'group-wake',
     'replica-start',
     'group-failover',

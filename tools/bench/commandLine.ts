@@ -23,7 +23,11 @@ export interface BenchOptions {
   readonly messages?: number;
   /** Overrides the number of streams in the `stream-…`, `group-…`, `application…` and `workflows` scenarios. */
   readonly streams?: number;
-  /** Overrides the size of the log in `stream-cold`, `archive` and the `application…` scenarios. */
+  /** Overrides the number of waiting instances in `workflows`. */
+  readonly instances?: number;
+  /** Overrides the number of events of the long instance in `workflows-wake`. */
+  readonly events?: number;
+  /** Overrides the size of the log in `stream-cold`, `archive`, `workflows` and the `application…` scenarios. */
   readonly logMb?: number;
   /** Selects the long part of `archive`, and says how much it writes. */
   readonly gb?: number;
@@ -49,7 +53,8 @@ export interface Choice {
 
 export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
-                [--messages N] [--streams N] [--log-mb N] [--gb N] [--minutes N] [--dir FOLDER] [--out FOLDER]
+                [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--gb N] [--minutes N]
+                [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
 npm run bench -- --publish   measures all published figures in at most 80 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
@@ -66,7 +71,9 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
-                  the aged log of application… and versus-release (200,000), and the number of waiting instances in workflows (100,000)
+                  and the aged log of application…, workflows and versus-release (200,000)
+  --instances N   number of waiting instances in workflows (default: the same as --streams if that is given, or else 100,000)
+  --events N      number of events of the long instance in workflows-wake (default: 10,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --minutes N     duration of application-steady (default: 10, or 0.1 with --quick)
@@ -75,7 +82,20 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.
 `;
 
-const sizes = ['systems', 'runs', 'seconds', 'warm', 'clients', 'messages', 'streams', 'log-mb', 'gb', 'minutes'];
+const sizes = [
+  'systems',
+  'runs',
+  'seconds',
+  'warm',
+  'clients',
+  'messages',
+  'streams',
+  'instances',
+  'events',
+  'log-mb',
+  'gb',
+  'minutes',
+];
 const accepted = {
   flags: ['quick', 'list', 'publish', 'pages'],
   values: ['only', ...sizes, 'dir', 'out'],
@@ -116,6 +136,8 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const warm = given.number('warm', 'a number from 0.1 to 60', (n) => n >= 0.1 && n <= 60);
   const messages = given.integer('messages', { min: 10_000, max: 1e9 });
   const streams = given.integer('streams', { min: 10, max: 5_000_000 });
+  const instances = given.integer('instances', { min: 10, max: 1_000_000 });
+  const events = given.integer('events', { min: 10, max: 1_000_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
   const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
   const minutes =
@@ -136,6 +158,8 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     million: quick ? 100_000 : 1_000_000,
     ...(messages !== undefined && { messages }),
     ...(streams !== undefined && { streams }),
+    ...(instances !== undefined && { instances }),
+    ...(events !== undefined && { events }),
     ...(logMb !== undefined && { logMb }),
     ...(gb !== undefined && { gb }),
     ...(minutes !== undefined && { minutes }),

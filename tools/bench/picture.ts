@@ -18,7 +18,7 @@ const laneHeight = 15;
 /** Values that differ by more than this factor are drawn on a logarithmic scale. */
 const logFactor = 30;
 
-const systemColours = [colours.blue, colours.red, colours.green, colours.orange, colours.pink];
+const systemColours = [colours.blue, colours.red, colours.green, colours.orange, colours.pink, colours.sky, '#B8A800'];
 /** The machine's limits are grey, because they are not competitors. */
 const limitColours = ['#57606a', '#8a949e', '#c3cbd3', '#6e7781'];
 const darkMode =

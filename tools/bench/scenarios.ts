@@ -28,6 +28,7 @@ import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
 import { workflows } from './workflows/contests.ts';
+import { workflowsWake } from './workflows/wake.ts';
 
 export const scenarios: readonly (Comparison | Scenario)[] = [
   ...presets.filter(({ isLong }) => !isLong),
@@ -37,5 +38,16 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],
-  ...[streamCold, streamReaders, streamTable, timers, groupWake, replicaStart, groupFailover, workflows, archive],
+  ...[
+    streamCold,
+    streamReaders,
+    streamTable,
+    timers,
+    groupWake,
+    replicaStart,
+    groupFailover,
+    workflows,
+    workflowsWake,
+    archive,
+  ],
 ];

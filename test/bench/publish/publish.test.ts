@@ -83,6 +83,17 @@ Pages('have a column for RabbitMQ, which can win a row, only if it took part', (
   assert.match(pagesOf(changed('application', { figures }), read)['README.md']!, '| **50/s** | 20/s | 30/s | wins |');
 });
 
+Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {
+  const alone = { ours: [20, 0, 0], restate: [16, 0, 0] } as const;
+  const workflows = changed('workflows', { figures: { 'workflows alone': alone } });
+  assert.match(pagesOf(workflows, read)['docs/speed.md']!, '| one workflow alone | 20 ms | **16 ms** | loses |');
+  const figures = {
+    'workflows-wake send': { long: [30, 0, 0], short: [20, 0, 0] },
+    'workflows-wake send ratio': { short: [1.5, 0, 0] },
+  } as const;
+  assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
+});
+
 Pages('all say so if any figure is from a trial run', () => {
   for (const [file, text] of Object.entries(pagesOf(changed('tls', { isTrial: true }), read)))
     assert.match(text, /quick trial run|prueba rápida/, file);

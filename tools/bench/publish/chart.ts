@@ -9,11 +9,11 @@ export const chartFile = 'docs/pictures/speed.svg';
 const barsOf = (saved: Saved) => ({
   rows: publishedRows
     .filter((published) => figureOf(saved, published, 'ours'))
-    .map(({ panel, words, unit, best }) => ({
+    .map(({ scenario, panel, words, unit, best }) => ({
       id: words,
       scenario: panel,
       words,
-      unit: unit === '/s' ? 'messages/s' : unit,
+      unit: unit === '/s' ? `${scenario === 'workflows' ? 'workflows' : 'messages'}/s` : unit,
       best,
     })),
   figures: publishedRows.flatMap((published) =>

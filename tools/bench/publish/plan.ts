@@ -34,11 +34,12 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
-    options: '--runs 5 --seconds 2 --streams 5000',
-    seconds: 110,
+    options: '--runs 5 --seconds 2 --instances 5000',
+    seconds: 400,
     isOptional: true,
-    needs: ['postgres'],
+    needs: ['restate', 'postgres'],
   },
+  { scenario: 'workflows-wake', options: '--runs 9', seconds: 120, isOptional: true },
   { scenario: 'timers', options: '--systems ours', seconds: 70, isOptional: true },
   { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 360, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
@@ -57,8 +58,8 @@ export const allSteps: readonly Step[] = [
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
 export function optionsOf({ options }: Step, isTrial: boolean): string {
   if (!isTrial) return `${options} --warm 2`;
-  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals},rabbitmq`;
-  return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --log-mb 2`;
+  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals},rabbitmq,restate`;
+  return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --events 100 --log-mb 2`;
 }
 
 export interface Runner {

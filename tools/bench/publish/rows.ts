@@ -5,6 +5,7 @@ import { type Figure, figureIn, type Saved } from './saved.ts';
 export const systemNames = {
   ours: 'this log',
   rabbitmq: 'RabbitMQ',
+  restate: 'Restate',
   etcd: 'etcd',
   nats: 'NATS',
   redis: 'Redis',
@@ -95,7 +96,15 @@ export const applicationRows: readonly PublishedRow[] = [
   }),
 ];
 
-export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...logRows, ...streamRows];
+const workflow = rowsOf('workflows', 'Workflows of three tasks');
+const besideRestate = { systems: ['ours', 'restate'] } as const;
+
+export const workflowRows: readonly PublishedRow[] = [
+  workflow('workflows rate', '64 workflows at a time', besideRestate),
+  workflow('workflows alone', 'one workflow alone', { ...besideRestate, unit: 'ms' }),
+];
+
+export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...workflowRows, ...logRows, ...streamRows];
 
 /** Whether the saved result has RabbitMQ. A result from before it joined is still complete, and has no column for it. */
 export const hasRabbit = ({ scenarios }: Saved): boolean => scenarios.application?.versions.rabbitmq !== undefined;

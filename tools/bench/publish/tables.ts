@@ -12,6 +12,7 @@ import {
   streamRows,
   systemNames,
   systems,
+  workflowRows,
 } from './rows.ts';
 import { figureIn, isTrial, type Saved, type SavedScenario } from './saved.ts';
 
@@ -116,6 +117,7 @@ const headOf = ({ phrases }: Sheet, columns: readonly SystemName[]): Cells => [
 const syncedBy = {
   ours: 'majority',
   rabbitmq: 'majority',
+  restate: 'majority',
   etcd: 'majority',
   nats: 'none',
   redis: 'one',
@@ -268,13 +270,25 @@ function streams(sheet: Sheet): string {
   return `${tableOf(sheet, streamRows)}\n\n${more}`;
 }
 
-const workflows = (sheet: Sheet): string =>
-  results(
-    Object.entries({
-      ours: 'this log, three nodes',
-      'ours-1-node': 'this log, one node',
-      dbos: 'DBOS, one Postgres',
-    }).map(([system, words]) => [words, sheet.figure('workflows', 'workflows rate', '/s', system)]),
+function workflows(sheet: Sheet): string {
+  const unreplicated = table(
+    ['without replication', 'this log, one node', 'DBOS, one Postgres'],
+    workflowRows.map(({ words, scenario, row, unit }) => [
+      words,
+      ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
+    ]),
+  );
+  const version = sheet.saved.scenarios.workflows?.versions.restate;
+  return [tableOf(sheet, workflowRows), unreplicated, ...(version ? [`Restate is ${version}.`] : [])].join('\n\n');
+}
+
+const wake = (sheet: Sheet): string =>
+  table(
+    ['', '10,000 events', '10 events', '10,000 ÷ 10'],
+    [
+      ["a new client's `send`", ...pairOf(sheet, 'workflows-wake', 'send', 'ms', ['long', 'short'])],
+      ['a new worker begins a task', ...pairOf(sheet, 'workflows-wake', 'task', 'ms', ['long', 'short'])],
+    ],
   );
 
 const timers = (sheet: Sheet): string =>
@@ -358,6 +372,7 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
   release: release(sheet),
   workflows: workflows(sheet),
+  wake: wake(sheet),
   timers: timers(sheet),
   comparison: tableOf(sheet, logRows),
   streams: streams(sheet),

@@ -2,16 +2,24 @@
  * The process that starts the workflows, runs them and awaits their results. Each side has its own, because DBOS uses
  * AsyncLocalStorage, which slows down every promise in a process.
  */
+import { once } from 'node:events';
+import { createServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import type { WorkflowContext } from '@restatedev/restate-sdk';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { connect } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { inParallel } from '../shop/shop.ts';
+import type { Endpoint } from '../systems.ts';
 
 export type Role = keyof typeof roles;
-/** Each request is a number of workflows to run, or 'heap'. The reply is the milliseconds they took, or the heap's size in MiB. */
-export type Request = number | 'heap';
+/** Each request is for some workflows to run, or 'heap'. The reply is the milliseconds they took, or the heap's size in MiB. */
+export type Request = { readonly count: number; readonly atOnce: number } | 'heap';
 
-const [role, address, atOnce] = [process.argv[2] as Role, process.argv[3], Number(process.argv[4])];
+const role = process.argv[2] as Role;
+const server: Endpoint = JSON.parse(process.argv[3]!);
+const maxAtOnce = Number(process.argv[4]);
+const address = `${server.host}:${server.port}`;
 const task = async (n: number): Promise<number> => n + 1;
 type RunWorkflow = (id: string, input: number) => Promise<unknown>;
 const checked =
@@ -41,7 +49,7 @@ function onOurLog(): RunWorkflow {
     output: ({ context }) => context.n,
   });
   const flows = workflows(connect(`http://${address}`), 'steps', machine, { version: 'v1' });
-  flows.work({ concurrency: atOnce });
+  flows.work();
   return checked((id, input) => flows.start(id, input).then(() => flows.result(id)));
 }
 
@@ -51,9 +59,42 @@ async function onDbos(): Promise<RunWorkflow> {
   const step = DBOS.registerStep(task, { name: 'task' });
   const steps = DBOS.registerWorkflow(async (n: number) => step(await step(await step(n))), { name: 'steps' });
   const systemDatabaseUrl = `postgresql://postgres@${address}/bench?sslmode=disable`;
-  DBOS.setConfig({ name: 'bench', systemDatabaseUrl, systemDatabasePoolSize: atOnce + 8, logLevel: 'error' });
+  DBOS.setConfig({ name: 'bench', systemDatabaseUrl, systemDatabasePoolSize: maxAtOnce + 8, logLevel: 'error' });
   await DBOS.launch();
   return checked((id, input) => DBOS.withNextWorkflowID(id, () => steps(input)));
+}
+
+/** Restate's SDK needs `Promise.withResolvers`, which Node 20 lacks. */
+function withResolvers(): object {
+  const resolvers = {};
+  const promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
+  return { promise, ...resolvers };
+}
+
+/** Restate's nodes call the workflow's code, which this process serves over HTTP/2. */
+async function onRestate(): Promise<RunWorkflow> {
+  if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
+  process.env.RESTATE_LOGGING = 'ERROR'; // By default, the SDK prints two lines for each workflow.
+  const sdk = await import('@restatedev/restate-sdk');
+  const clients = await import('@restatedev/restate-sdk-clients');
+  const run = async (context: WorkflowContext, input: number): Promise<number> => {
+    const first = await context.run('first', () => task(input));
+    const second = await context.run('second', () => task(first));
+    return context.run('third', () => task(second));
+  };
+  const steps = sdk.workflow({ name: 'steps', handlers: { run } });
+  // The SDK's own `serve` would listen on every interface.
+  const service = createServer(sdk.createEndpointHandler({ services: [steps] })).listen(0, server.host);
+  await once(service, 'listening');
+  const registered = await fetch(`${server.more?.admin}/deployments`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ uri: `http://${server.host}:${(service.address() as AddressInfo).port}` }),
+  });
+  if (!registered.ok) throw new Error(`Restate did not register the workflow: ${await registered.text()}`);
+  const ingress = clients.connect({ url: `http://${address}` });
+  // One call that starts the workflow and awaits its result is faster than `workflowSubmit` followed by `workflowAttach`.
+  return checked((key, parameter) => ingress.call({ service: steps.name, handler: 'run', key, parameter }));
 }
 
 /** These instances are only started. Each then waits for a day. */
@@ -65,7 +106,7 @@ function waiting(): RunWorkflow {
   return (id) => flows.start(id);
 }
 
-const roles = { ours: onOurLog, dbos: onDbos, waiting };
+const roles = { ours: onOurLog, restate: onRestate, dbos: onDbos, waiting };
 const ready = roles[role]();
 let started = 0;
 
@@ -76,7 +117,7 @@ async function answer(request: Request): Promise<number> {
   }
   const run = await ready;
   const beganAt = performance.now();
-  await inParallel(atOnce, request, (n) => run(`${started++}`, n));
+  await inParallel(request.atOnce, request.count, (n) => run(`${started++}`, n));
   return performance.now() - beganAt;
 }
 // A failure is an unhandled rejection, which prints the error and ends this process.

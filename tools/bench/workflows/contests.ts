@@ -1,28 +1,39 @@
-/** Compares a workflow of three tasks with DBOS on Postgres, and measures what instances cost a worker while they wait for a timer. */
+/**
+ * Compares a workflow of three tasks with Restate and with DBOS on Postgres, and measures what instances cost a worker while they
+ * wait for a timer.
+ */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { until } from '../../../test/support/realCluster.ts';
 import { median, rowMaker } from '../book.ts';
 import { endChild, tracked } from '../children.ts';
-import type { Comparison } from '../comparison/compare.ts';
-import { type Cluster, record } from '../comparison/compare.ts';
+import { type Cluster, type Comparison, record, recordWithRatios } from '../comparison/compare.ts';
 import { oneNode, ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
 import { postgres } from '../peers/postgres.ts';
+import { restate } from '../peers/restate.ts';
+import { age } from '../shop/ageing.ts';
 import { type Bench, inTurns, pause, settleDisk, settleMs, words } from '../stage.ts';
-import type { Endpoint } from '../systems.ts';
+import type { Endpoint, Running } from '../systems.ts';
 import { figureWords } from '../table.ts';
 import { familyCpuMs } from '../usage.ts';
 import type { Request, Role } from './application.ts';
+import { metric } from './metric.ts';
 
 const scenario = 'workflows';
-const atOnce = 64;
+const maxAtOnce = 64;
 const row = rowMaker(scenario, `${scenario} `);
 const script = fileURLToPath(new URL('./application.js', import.meta.url));
 
-function startApplication(role: Role, { host, port }: Endpoint) {
-  const child = tracked(fork(script, [role, `${host}:${port}`, `${atOnce}`], { execArgv: ['--expose-gc'] }));
+interface Application {
+  readonly pid: number;
+  ask(question: Request): Promise<number>;
+  end(): Promise<void>;
+}
+
+function startApplication(role: Role, server: Endpoint): Application {
+  const child = tracked(fork(script, [role, JSON.stringify(server), `${maxAtOnce}`], { execArgv: ['--expose-gc'] }));
   const exited = once(child, 'exit').then(([code]) => Promise.reject(new Error(`the application exited with ${code}`)));
   exited.catch(() => {}); // An exit is a failure only for a request.
   const ask = async (question: Request): Promise<number> => {
@@ -32,62 +43,89 @@ function startApplication(role: Role, { host, port }: Endpoint) {
   return { ask, pid: child.pid ?? 0, end: () => endChild(child) };
 }
 
+interface Runner {
+  readonly running: Running;
+  readonly application: Application;
+  /** The workflows that it finished per millisecond in its last turn. */
+  perMs: number;
+}
+interface Turn {
+  /** Workflows per second. */
+  readonly rate: number;
+  /** The CPU time for a workflow in the application and in all servers, in milliseconds. */
+  readonly own: number;
+  readonly servers: number;
+}
+
+/** Runs as many workflows as the side has lately managed in `ms`. */
+async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Turn> {
+  const { application, running } = runner;
+  const cpu = () => [[application], running.processes()].map((all) => familyCpuMs(all.map(({ pid }) => pid)));
+  await application.ask({ count: 2 * atOnce, atOnce }); // This reopens the connections that were closed while the other sides ran.
+  const count = Math.max(atOnce, Math.ceil(runner.perMs * ms));
+  const before = cpu();
+  runner.perMs = count / (await application.ask({ count, atOnce }));
+  const [own, servers] = cpu().map((after, i) => (after - before[i]!) / count);
+  settleDisk();
+  return { rate: 1000 * runner.perMs, own: own!, servers: servers! };
+}
+
+/** Warms each side up, and returns its results in each of `runs` turns. */
+async function turnsOf({ wanted }: Bench, runners: readonly Runner[], atOnce: number): Promise<Turn[][]> {
+  for (const runner of runners) {
+    runner.perMs = 0; // The first turn is as short as possible, and only finds the side's pace.
+    for (const share of [0, 0.5, 1, 1.5]) await takeTurn(runner, atOnce, share * wanted.warmMs);
+  }
+  return inTurns(runners, wanted.runs, (runner) => takeTurn(runner, atOnce, wanted.seconds * 1000));
+}
+
+const samplesOf = (turns: readonly Turn[][], figure: (turn: Turn) => number): number[][] =>
+  turns.map((own) => own.map(figure));
+
+function judgeRates({ book }: Bench, clusters: readonly Cluster[], rates: readonly number[][]): void {
+  const [first, rival] = [ours, postgres].map((wanted) => rates[clusters.findIndex(({ system }) => system === wanted)]);
+  if (!first || !rival) return;
+  const judge = new VerdictBuilder();
+  const ratio = median(first.map((rate, i) => rate / rival[i]!));
+  judge.aim('rate', ratio, { least: 2 }, `${ratio.toFixed(2)} times the workflows a second of DBOS, target at least 2`);
+  book.verdicts.push(judge.verdict(scenario, ours.name));
+}
+
 async function threeTasks(bench: Bench, clusters: readonly Cluster[]): Promise<void> {
-  const { runs, seconds, warmMs } = bench.wanted;
-  const sides = await Promise.all(
-    clusters.map(async ({ system, running }) => {
-      const { leader } = await running.endpoints();
-      return { running, application: startApplication(system === postgres ? 'dbos' : 'ours', leader), perMs: 0.2 };
-    }),
-  );
-  const turn = async (side: (typeof sides)[number], ms: number) => {
-    const { application, running } = side;
-    const cpu = () => [[application], running.processes()].map((all) => familyCpuMs(all.map(({ pid }) => pid)));
-    await application.ask(2 * atOnce); // This reopens the connections that were closed while the other sides ran.
-    const count = Math.max(atOnce, Math.ceil(side.perMs * ms));
-    const before = cpu();
-    side.perMs = count / (await application.ask(count));
-    const [own, servers] = cpu().map((after, i) => (after - before[i]!) / count);
-    settleDisk();
-    return { rate: 1000 * side.perMs, own: own!, servers: servers! };
-  };
+  const runners: Runner[] = [];
   try {
-    for (const side of sides) for (const share of [0.5, 1, 1.5]) await turn(side, share * warmMs);
-    const turns = await inTurns(sides, runs, (side) => turn(side, seconds * 1000));
-    const samples = (key: 'rate' | 'own' | 'servers'): number[][] => turns.map((all) => all.map((one) => one[key]));
-    const rates = samples('rate');
-    const text = `three tasks, ${atOnce} at a time; DBOS has one Postgres, against our three nodes`;
-    record(bench, row('rate', text, 'workflows/s', 'high'), clusters, rates);
-    record(bench, row('own', 'CPU time for a workflow: the application', 'ms'), clusters, samples('own'));
-    record(bench, row('servers', 'CPU time for a workflow: all servers', 'ms'), clusters, samples('servers'));
-    const [first, rival] = [ours, postgres].map(
-      (wanted) => rates[clusters.findIndex(({ system }) => system === wanted)],
-    );
-    if (!first || !rival) return;
-    const [judge, ratio] = [new VerdictBuilder(), median(first.map((rate, i) => rate / rival[i]!))];
-    judge.aim(
-      'rate',
-      ratio,
-      { least: 2 },
-      `${ratio.toFixed(2)} times the workflows a second of DBOS, target at least 2`,
-    );
-    bench.book.verdicts.push(judge.verdict(scenario, ours.name));
+    for (const { name, running } of clusters) {
+      const role = name === 'restate' || name === 'dbos' ? name : 'ours';
+      runners.push({ running, application: startApplication(role, (await running.endpoints()).leader), perMs: 0 });
+    }
+    const busy = await turnsOf(bench, runners, maxAtOnce);
+    const rates = samplesOf(busy, ({ rate }) => rate);
+    recordWithRatios(bench, row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high'), clusters, rates);
+    for (const [id, who] of [
+      ['own', 'the application'],
+      ['servers', 'all servers'],
+    ] as const)
+      record(
+        bench,
+        row(id, `CPU time for a workflow: ${who}`, 'ms'),
+        clusters,
+        samplesOf(busy, (turn) => turn[id]),
+      );
+    judgeRates(bench, clusters, rates);
+    const durations = samplesOf(await turnsOf(bench, runners, 1), ({ rate }) => 1000 / rate);
+    recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
   } finally {
-    for (const { application } of sides) await application.end();
+    for (const { application } of runners) await application.end();
   }
 }
 
-/** Sums the samples of a node's metrics whose lines match. */
-async function metric({ host, port }: Endpoint, pattern: RegExp): Promise<number> {
-  const text = await (await fetch(`http://${host}:${port}/metrics`, { headers: { accept: 'text/plain' } })).text();
-  return text.split('\n').reduce((sum, line) => sum + (pattern.test(line) ? Number(line.split(' ').at(-1)) : 0), 0);
-}
 const claims = /^dlog_http_requests_total.*\/claim"/;
 /** A long poll asks for /health while it waits. */
 const otherRequests = /^dlog_http_requests_total(?!.*\/(claim|health|metrics)")/;
 
 async function waitingInstances({ wanted, book }: Bench, clusters: readonly Cluster[]): Promise<void> {
-  const { streams: count = 100_000, seconds } = wanted;
+  const { instances, streams, seconds } = wanted;
+  const count = instances ?? streams ?? 100_000;
   const { leader } = await clusters.find(({ system }) => system === ours)!.running.endpoints();
   const application = startApplication('waiting', leader);
   const judge = new VerdictBuilder();
@@ -99,7 +137,7 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
   let total = 0;
   const heapAfter = async (more: number): Promise<number> => {
     total += more;
-    await application.ask(more);
+    await application.ask({ count: more, atOnce: maxAtOnce });
     const areSet = async () => (await metric(leader, /^dlog_timers[ {]/)) === total || undefined;
     await until(`${words(total)} timers to be set`, areSet, 60_000 + more, 200);
     await pause(settleMs);
@@ -124,13 +162,15 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
 
 export const workflows: Comparison = {
   name: scenario,
-  words: 'a workflow of three tasks, beside DBOS on Postgres; also what 100,000 waiting instances cost a worker',
+  words:
+    'a workflow of three tasks on an aged log, beside Restate and DBOS; also what 100,000 waiting instances cost a worker',
   isLong: true,
   // `--systems` has no name for DBOS. Like the reference server, it runs if any other rival is selected.
   sides: ({ systems }) =>
     [
-      { name: ours.name, system: ours },
-      { name: 'ours-1-node', system: oneNode },
+      { name: ours.name, system: ours, prepare: age },
+      { name: 'ours-1-node', system: oneNode, prepare: age },
+      ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
       ...(systems.some((name) => name !== ours.name) ? [{ name: 'dbos', system: postgres }] : []),
     ].map((side) => ({ ...side, way: '', skipsWarmUp: true })),
   contests: () => [
