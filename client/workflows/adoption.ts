@@ -84,11 +84,14 @@ function agreeing(instance: Instance, { state, status, tasks }: StateRecord): In
       effects = renumbered(effects, effect, id);
       begun.add(id);
     }
-    const hasActions = effects.some(({ id, kind }) => kind === 'action' && begun.has(id));
-    return effects.flatMap((effect) => {
+    // Any other task was added by a deploy, unless it waits for a retry or for an earlier action.
+    const firstAction = effects.findIndex(
+      (effect) => effect.kind === 'action' && (begun.has(effect.id) || effect.isHeld),
+    );
+    return effects.flatMap((effect, i) => {
       if (begun.has(effect.id)) return [{ ...effect, since: effect.since ?? instance.count }];
       const isWaiting =
-        !isTask(effect) || effect.isHeld || (effect.kind === 'action' && (hasActions || instance.failure));
+        !isTask(effect) || effect.isHeld || (effect.kind === 'action' && firstAction >= 0 && i > firstAction);
       return isWaiting ? [effect] : [];
     });
   });

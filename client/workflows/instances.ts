@@ -17,7 +17,12 @@ import { isEvent, type Message } from './messages.ts';
 import type { StateRecord } from './types.ts';
 
 /** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
-const maxIdBytes = 150;
+export const maxIdBytes = 150;
+
+export const workflowNameError = (name: string): string | null =>
+  /^[a-z\d][\w-]{0,49}$/i.test(name) && !['tasks', 'dead', 'snapshots'].includes(name)
+    ? null
+    : 'the name of a workflow has 1 to 50 letters, digits, "_" or "-", and is not tasks, dead or snapshots';
 
 /** The options for the next request of a call, whose deadline covers all its requests. */
 export type Bounds = () => CallOptions;
@@ -47,10 +52,8 @@ export class Instances {
   #mayStartTasks = true;
 
   constructor(source: StreamSource, name: string, fold: Fold) {
-    if (!/^[a-z\d][\w-]{0,49}$/i.test(name) || ['tasks', 'dead', 'snapshots'].includes(name))
-      throw new TypeError(
-        'the name of a workflow has 1 to 50 letters, digits, "_" or "-", and is not tasks, dead or snapshots',
-      );
+    const fault = workflowNameError(name);
+    if (fault) throw new TypeError(fault);
     this.source = source;
     this.name = name;
     this.#fold = fold;

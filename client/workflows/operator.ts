@@ -5,7 +5,7 @@ import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
 import { taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
-import { type Actor, causeOf, type Instance, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
+import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
 import { type Bounds, beforeWriting, type Instances, isMissing, lacksRight, notStarted } from './instances.ts';
 import { cancelType, retryType } from './messages.ts';
 import { isMismatch } from './mismatch.ts';
@@ -28,10 +28,10 @@ function statusOf(instance: Instance): InstanceStatus {
 
 export class Operator {
   readonly #instances: Instances;
-  readonly #check: (instance: Instance) => void;
+  readonly #check: ((instance: Instance) => void) | undefined;
 
   /** @param check Throws if today's machine cannot continue the instance. */
-  constructor(instances: Instances, check: (instance: Instance) => void) {
+  constructor(instances: Instances, check?: (instance: Instance) => void) {
     this.#instances = instances;
     this.#check = check;
   }
@@ -76,7 +76,7 @@ export class Operator {
     try {
       instance = history.latest;
       if (!instance) return undefined;
-      if (statusOf(instance) === 'active') this.#check(history.current as Instance);
+      if (statusOf(instance) === 'active') this.#check?.(history.current as Instance);
     } catch (error) {
       if (!isMismatch(error)) throw error;
       problem = error.message;
@@ -133,7 +133,9 @@ export class Operator {
     const key = keyOf(instance, task);
     const { retries = 0, crashes = 0, timeouts = 0, error } = task.setbacks ?? {};
     const [nextRunAt] =
-      retries > 0 && task.since !== undefined ? (await this.#timersOf(taskStreamOf(stream, key), bounds)).values() : [];
+      (retries > 0 || isLegacy(instance)) && task.since !== undefined
+        ? (await this.#timersOf(taskStreamOf(stream, key), bounds)).values()
+        : [];
     return {
       name: typeof task.src === 'string' ? task.src : task.name,
       key,

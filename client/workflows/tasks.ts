@@ -20,6 +20,7 @@ import {
   find,
   type Instance,
   inProgress,
+  isLegacy,
   isTask,
   rootId,
   runMark,
@@ -68,6 +69,8 @@ export class Tasks {
     const bounds = instances.boundsOf({ signal });
     let history = await this.#recent.read(stream, bounds);
     if (!wantedIn(history.latest, key)) return [];
+    // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
+    if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
     // The lease's own count of failures includes those of workers that lack the machine, so crashes are counted in the instance.
     if (isSuspect(delivery)) {
       this.#workflow.machineOf((history.latest as Instance).version);

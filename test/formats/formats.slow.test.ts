@@ -12,6 +12,7 @@
  *
  * `5` and `6` were written by versions 0.8.0 and 0.9.0, with `test/formats/save.ts`, which says what they hold. Each has an archive
  * of version 1, and a backup by that version's command. `5` has no timers, changed streams or job control.
+ * `6/workflows` is for workflows.slow.test.ts.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -21,5 +21,7 @@ export function nodeScript(release?: string): string {
 }
 
 /** The library of a kept release, from 0.9.0 on. */
-export const libraryOf = (release: string): Promise<typeof import('../../client/node.ts')> =>
+export const libraryOf = (
+  release: string,
+): Promise<typeof import('../../client/node.ts') & typeof import('../../client/xstate.ts')> =>
   import(pathToFileURL(`${folder}library-${release}.mjs`).href);

@@ -141,7 +141,8 @@ function drawConfig(random: SeededRandom, { isChild, isParent, outside, isTraced
       id: ({ context }: Args) => `spawned ${context.hash}`,
       input: childInput('spawned'),
     } as never);
-    if (isChild && random.chance(0.4)) return [sendParent({ type }, random.chance(0.2) ? { delay: 'uneven' as never } : {})];
+    if (isChild && random.chance(0.4))
+      return [sendParent({ type }, random.chance(0.2) ? { delay: 'uneven' as never } : {})];
     if (isParent && random.chance(0.3)) return random.chance(0.8) ? [sendTo('helper', { type })] : [mix(), spawn];
     // With two pending timers of one id, XState loses track of one, while a workflow cancels both.
     const named = [cancel(id), raise({ type }, { id, delay })];

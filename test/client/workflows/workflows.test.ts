@@ -10,12 +10,11 @@ import {
   fromObservable,
   fromPromise,
   fromTransition,
-  sendTo,
   setup,
-  spawnChild,
 } from 'xstate';
 import { type Log, RetryLater } from '../../../client/node.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
+import { ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { until } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
@@ -58,6 +57,17 @@ test('starts an instance once, and takes only the events that the machine can', 
   assert.equal((await Promise.all([flow.start('a', 1), flow.start('a', 1)])).sort(), [false, true]);
   assert.is(await flow.start('a', 2), false);
   assert.match((await failureOf(flow.result('a', { timeoutMs: 1 }))).message, 'is a worker running?');
+  for (const id of ['*', 'a/*', '', '..', 'a//b'])
+    for (const call of [
+      flow.result,
+      flow.open,
+      flow.describe,
+      flow.retry,
+      flow.cancel,
+      () => flow.start(id, 1),
+      () => flow.send(id, { type: 'stop' }),
+    ])
+      assert.is((await failureOf(call(id))).code, 'STREAM_NAME_INVALID');
   const [{ run }] = (await values('once/a')) as [{ run: string }];
   const forged = { type: 'xstate.done.actor.0.(machine).busy', cause: `${run}.0.000` };
   for (const event of [{ type: 'go' }, forged]) {
@@ -72,7 +82,7 @@ test('repeats a task that asks for it with the same key, and fails with what a t
   const keys: string[] = [];
   const machine = withTask(async ({ key, retries }, input) => {
     if (input === 0) throw Object.assign(new RangeError('no card'), { status: 402 });
-    if (input === 1) return 1n;
+    if (input === 1) return 'x'.repeat(5 * 2 ** 20);
     keys.push(key);
     if (retries < 2) throw new RetryLater({ afterMs: 0 });
     return retries;
@@ -85,7 +95,10 @@ test('repeats a task that asks for it with the same key, and fails with what a t
     [code, message, { ...(cause as Error) }],
     ['WORKFLOW_FAILED', 'tasks-of/0 has failed: no card', { name: 'RangeError', status: 402 }],
   );
-  assert.match((await failureOf(flow.result('1'))).message, 'BigInt');
+  assert.match(
+    (await failureOf(flow.result('1'))).message,
+    /the output of the task .* has 524\d+ bytes as JSON, but the limit is 1048576/,
+  );
   assert.equal([await flow.result('2'), await flow.result('3'), keys.length, new Set(keys).size], [2, 2, 6, 2]);
 });
 
@@ -195,15 +208,12 @@ test('refuses what cannot be durable, also where only running the machine shows 
     fromCallback(() => {}),
     fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })),
     fromTransition(() => 1, 1),
-    createMachine({}),
   ];
   for (const [state, what] of [
-    ...others.map((src) => [{ invoke: { src } }, 'an actor that is not a promise'] as const),
+    ...others.map((src) => [{ invoke: { src } }, 'an actor that is neither a promise nor a machine'] as const),
     [{ invoke: { src: 'missing' } }, 'an actor without an implementation'],
-    [{ exit: () => {} }, 'an inline action'],
-    [{ after: { 5: { actions: sendTo('x', { type: 'x' }) } } }, 'sendTo'],
+    [{ invoke: { src: createMachine({}), onSnapshot: {} } }, 'onSnapshot'],
     [{ always: { actions: emit({ type: 'x' }) } }, 'emit'],
-    [{ on: { go: { actions: spawnChild(promise) } } }, 'spawn'],
   ] as const)
     assert.throws(
       () => flowOf({ id: 'm', initial: 'a', states: { a: state } }),
@@ -211,10 +221,122 @@ test('refuses what cannot be durable, also where only running the machine shows 
     );
   const spawns = assign({ child: ({ spawn }) => spawn(promise) });
   assert.match((await failureOf(flowOf({ entry: spawns }).start('a'))).message, 'uses spawn');
-  const flow = flowOf({ on: { go: { actions: enqueueActions(({ enqueue }) => enqueue(() => {})) } } });
+  const flow = flowOf({ on: { go: { actions: enqueueActions(({ enqueue }) => enqueue.emit({ type: 'x' })) } } });
   await flow.start('a');
-  assert.match((await failureOf(flow.send('a', { type: 'go' }))).message, 'uses an inline action');
+  assert.match((await failureOf(flow.send('a', { type: 'go' }))).message, 'uses emit');
   assert.is((await values('refused/a')).length, 1);
 });
+
+test('appends an event once for each key', async ({ log }) => {
+  const counter = createMachine({
+    context: { count: 0 },
+    on: {
+      add: {
+        guard: ({ context }) => context.count < 2,
+        actions: assign({ count: ({ context }) => context.count + 1 }),
+      },
+    },
+  });
+  const flow = workflows(log, 'keyed', counter, v1);
+  await flow.start('a');
+  const counts: number[] = [];
+  for (const key of ['first', 'first', 'second', 'second', 'first'])
+    counts.push((await flow.send('a', { type: 'add' }, { key })).context.count);
+  assert.equal(counts, [1, 1, 2, 2, 2]);
+  assert.is((await failureOf(flow.send('a', { type: 'add', other: 1 }, { key: 'first' }))).code, 'KEY_REUSED');
+  assert.is((await failureOf(flow.send('a', { type: 'add' }, { key: 'third' }))).code, 'EVENT_REFUSED');
+});
+
+test('sends nothing after the deadline or the abort of a call', async ({ log, client, values }) => {
+  const machine = withTask(async () => 0);
+  await workflows(log, 'silent', machine, v1).start('a', 1);
+  const silent = client({
+    fetch: (_, init) => new Promise((_, reject) => init?.signal?.addEventListener('abort', reject)),
+  });
+  const flow = workflows(silent.log, 'silent', machine, v1);
+  for (const options of [{ timeoutMs: 30 }, { signal: AbortSignal.timeout(30) }])
+    assert.is((await failureOf(flow.send('a', { type: 'stop' }, options))).outcome, 'not_done');
+  assert.is((await values('silent/a')).length, 1);
+});
+
+test('delivers what an action sends to its machine, even after the action has ended', async ({ log }) => {
+  const machine = setup({
+    actions: {
+      now: ({ self }) => self.send({ type: 'next' }),
+      later: ({ self }) => void setTimeout(() => self.send({ type: 'next' }), 20),
+    },
+  }).createMachine({
+    initial: 'a',
+    states: { a: { entry: 'now', on: { next: 'b' } }, b: { entry: 'later', on: { next: 'c' } }, c: { type: 'final' } },
+    output: 'over',
+  });
+  const flow = workflows(log, 'self', machine, v1);
+  flow.work();
+  await flow.start('a');
+  assert.is(await flow.result('a'), 'over');
+});
+
+test('keeps a task whose first worker starts long after it', async ({ log, cluster }) => {
+  const flow = workflows(
+    log,
+    'early',
+    withTask(async () => 'done'),
+    v1,
+  );
+  await flow.start('a', 1);
+  await cluster.advance(80_000);
+  flow.work();
+  assert.is(await flow.result('a'), 'done');
+});
+
+test('fans out over more tasks than one write can start, and runs each once', async ({ log }) => {
+  const items = Array.from({ length: 250 }, (_, i) => i);
+  const runs: number[] = [];
+  const square = fromPromise<number, number>(async ({ input }) => runs.push(input) && input * input);
+  const machine = setup({ types: { context: {} as { left: number; sum: number } }, actors: { square } }).createMachine({
+    context: { left: items.length, sum: 0 },
+    initial: 'squaring',
+    states: {
+      squaring: {
+        entry: enqueueActions(({ enqueue }) => {
+          for (const input of items) enqueue.spawnChild('square', { input });
+        }),
+        on: {
+          'xstate.done.actor.*': {
+            actions: assign(({ context, event }) => ({ left: context.left - 1, sum: context.sum + event.output })),
+          },
+        },
+        always: { guard: ({ context }) => context.left === 0, target: 'done' },
+      },
+      done: { type: 'final' },
+    },
+    output: ({ context }) => context.sum,
+  });
+  const flow = workflows(log, 'squares', machine, v1);
+  flow.work({ concurrency: 32 });
+  await flow.start('a');
+  assert.is(
+    await flow.result('a'),
+    items.reduce((sum, i) => sum + i * i),
+  );
+  assert.equal(
+    runs.toSorted((a, b) => a - b),
+    items,
+  );
+});
+
+const [guarded, token = ''] = tokensFor(['read:narrow/a', 'write:narrow/a']);
+
+test(
+  'lets a token that may write only the instance start it and send to it',
+  async ({ client }) => {
+    const machine = withTask(async (_, input) => input + 1);
+    const page = workflows(client({ auth: token }).log, 'narrow', machine, v1);
+    assert.is(await page.start('a', 1), true);
+    workflows(client({ auth: ownerToken }).log, 'narrow', machine, v1).work();
+    assert.is(await page.result('a'), 2);
+  },
+  guarded,
+);
 
 Workflows.run();

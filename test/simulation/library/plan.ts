@@ -45,6 +45,8 @@ export interface Plan {
   readonly hasReplicas: boolean;
   readonly hasWorkflows: boolean;
   readonly hasJointWrites: boolean;
+  /** Whether workflows of a generated machine run too. */
+  readonly hasGeneratedWorkflows: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
 }
@@ -71,5 +73,6 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasWorkflows: random.chance(0.3),
     peerLatencyMs: random.pick([0.25, 2, 15]),
     hasJointWrites: random.chance(0.4),
+    hasGeneratedWorkflows: random.chance(0.3),
   };
 }

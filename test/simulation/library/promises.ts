@@ -19,6 +19,7 @@ export const promises = {
   L13: 'a workflow takes each step once, and ends as its events say',
   L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
   L15: 'each part of a joint write ends as it would have alone, and is in the log at most once, where its answer says',
+  L16: "a workflow's states are XState's for the same events, no recorded step changes, and no task begins after its outcome",
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -37,6 +38,9 @@ export const noCounts = {
   jointParts: 0,
   replicaEvents: 0,
   workflows: 0,
+  /** The steps of generated machines that were compared with XState's, and the instances that were restored. */
+  comparedSteps: 0,
+  restoredInstances: 0,
   closes: 0,
 };
 export type Counts = typeof noCounts;

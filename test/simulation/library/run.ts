@@ -16,6 +16,7 @@ import type { Broken } from '../../support/invariants.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
+import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
 import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
 import { JointWrites } from './jointWrites.ts';
@@ -68,6 +69,7 @@ class Run implements Application, Target {
   readonly jobs: Jobs;
   readonly replicas: Replicas;
   readonly workflows: Workflows;
+  readonly generated: GeneratedWorkflows;
   readonly workers: WorkerMachine[] = [];
   readonly machines: Machine[] = [];
   version = 1;
@@ -107,6 +109,7 @@ class Run implements Application, Target {
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
     this.workflows = new Workflows(this.journal);
+    this.generated = new GeneratedWorkflows(this.journal, this.#root.fork('machine'));
     this.#jointWrites = new JointWrites(this.journal);
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
@@ -170,12 +173,15 @@ class Run implements Application, Target {
       await Promise.all([
         ...plan.arrivals.map((arrival) => jobs.produce(process, arrival, goesOn)),
         plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
+        plan.hasGeneratedWorkflows && this.generated.use(process, () => this.version, goesOn),
         plan.hasReplicas && this.replicas.use(process, goesOn),
         plan.hasJointWrites && this.#jointWrites.produce(process, goesOn),
       ]);
       isProducing = false;
     });
     const operating = plan.faults.includes('operator') && operator.work(goesOn);
+    if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
+    const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
     await this.#strike(observer);
 
     this.isBusy = false;
@@ -183,6 +189,7 @@ class Run implements Application, Target {
     // The gateways stay. But on a slow link, a large message may take longer to arrive than its lease lasts.
     for (const { link } of this.machines) link.shape = { ...link.shape, bytesPerSecond: fastBytesPerSecond };
     await operating;
+    await restoring;
     while (isProducing || journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage'))
       await observer.host.sleep(200);
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
@@ -250,5 +257,6 @@ class Run implements Application, Target {
     if (this.plan.hasJointWrites) await this.#jointWrites.check(observer);
     if (this.plan.hasReplicas) await this.replicas.check(observer);
     if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
+    if (this.plan.hasGeneratedWorkflows) await this.generated.check(observer, stallMs);
   }
 }

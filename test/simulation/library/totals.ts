@@ -35,6 +35,7 @@ export class LibraryTotals {
       `operator     ${n('withdrawals')} pauses, truncations and deletions, ${n('lettersReplayed')} letters replayed`,
       `calls        ${n('calls')} with a deadline, ${n('jointParts')} of them made side by side, ${n('closes')} clients closed`,
       `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
+      `generated    ${n('comparedSteps')} steps compared with XState's, ${n('restoredInstances')} instances restored`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];
   }

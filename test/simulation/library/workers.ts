@@ -1,6 +1,8 @@
 /** A machine that runs the application's worker, and starts it again whenever it has ended, as a supervisor does. */
+
 import { LogError } from '../../../client/errors.ts';
 import type { Consumer } from '../../../client/types.ts';
+import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -12,6 +14,7 @@ export interface Application {
   readonly jobs: Jobs;
   readonly replicas: Replicas;
   readonly workflows: Workflows;
+  readonly generated: GeneratedWorkflows;
   /** The version of the code that a new process runs. */
   readonly version: number;
   /** Whether the application still makes new work. */
@@ -60,7 +63,7 @@ export class WorkerMachine {
   }
 
   #main(process: AppProcess): void {
-    const { plan, jobs, replicas, workflows } = this.#application;
+    const { plan, jobs, replicas, workflows, generated } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
@@ -70,6 +73,7 @@ export class WorkerMachine {
     const settings = { ...plan.settings, concurrency: plan.settings.concurrency * this.version };
     watch(process.log.consume<JobValue>(group, settings, (job) => jobs.handle(process, job, () => this.kill(process))));
     if (plan.hasWorkflows) watch(workflows.work(process, this.version, plan.settings.leaseMs));
+    if (plan.hasGeneratedWorkflows) watch(generated.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasReplicas) void replicas.use(process, goesOn);
     void this.#makeSmallCalls(process, goesOn);
   }

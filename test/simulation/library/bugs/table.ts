@@ -115,7 +115,14 @@ export const libraryBugs: readonly LibraryBug[] = [
   },
 ];
 
-const small = { workers: 1, faultyMs: 8000, hasReplicas: false, hasWorkflows: false, hasJointWrites: false };
+const small = {
+  workers: 1,
+  faultyMs: 8000,
+  hasReplicas: false,
+  hasWorkflows: false,
+  hasGeneratedWorkflows: false,
+  hasJointWrites: false,
+};
 
 export const optionsFor = ({ plan, settings }: LibraryBug, seed: number): LibraryOptions => ({
   seed,
