@@ -1,7 +1,7 @@
 /** What the parts of the library that are built on `consume()` need beyond its public types. */
 import type { LogError } from '../errors.ts';
 import type { Append, Delivery } from '../types.ts';
-import type { Job } from './job.ts';
+import type { Lease } from './groupCalls.ts';
 
 /** A delivery has its job under this key. */
 export const jobKey = Symbol();
@@ -9,7 +9,7 @@ export const fallbackKey = Symbol();
 
 /** Whether the message has crashed its workers, and now runs alone (R70). */
 export const isSuspect = (delivery: Delivery<unknown>): boolean =>
-  (Reflect.get(delivery, jobKey) as Job).lease.alone === true;
+  (Reflect.get(delivery, jobKey) as { readonly lease: Lease }).lease.alone === true;
 
 export type Fallback = (refusal: LogError) => readonly Append[];
 

@@ -8,15 +8,23 @@
  */
 
 import { InstanceFailed } from '../errors.ts';
-import type { Append, Delivery } from '../types.ts';
+import type { Append, Delivery, Session } from '../types.ts';
 import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
+import type { MachineOf } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
-import type { Bounds } from './instances.ts';
+import type { Bounds, Instances } from './instances.ts';
 import { cancelType, isEvent, type Message, retryType, type StepRecord, startType } from './messages.ts';
 import type { RecentInstances } from './recentInstances.ts';
 import type { StateRecord } from './types.ts';
-import type { Workflow } from './worker.ts';
+
+/** What a worker needs to know about its workflow. */
+export interface Workflow {
+  readonly log: Session<unknown>;
+  readonly instances: Instances;
+  readonly machineOf: MachineOf;
+  readonly finishedTtlSeconds: number | undefined;
+}
 
 export class Recorder {
   readonly #workflow: Workflow;

@@ -28,9 +28,8 @@ import {
 } from './instance.ts';
 import { type Message, messageOf, outcomeTypeOf, type Setback } from './messages.ts';
 import type { RecentInstances } from './recentInstances.ts';
-import { reportThrow } from './recorder.ts';
+import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
-import type { Workflow } from './worker.ts';
 
 /** A task learns within about this time that it is no longer wanted. */
 const checkEveryMs = 1_000;

@@ -5,20 +5,11 @@
  *   tasks/NAME/ID/KEY  --the group NAME.tasks-->  the task's outcome and the next step, in NAME/ID (tasks.ts)
  */
 
-import type { Consumer, Session } from '../types.ts';
-import type { MachineOf } from './fold.ts';
-import type { Instances } from './instances.ts';
+import type { Consumer } from '../types.ts';
 import { RecentInstances } from './recentInstances.ts';
-import { Recorder } from './recorder.ts';
+import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
-
-export interface Workflow {
-  readonly log: Session<unknown>;
-  readonly instances: Instances;
-  readonly machineOf: MachineOf;
-  readonly finishedTtlSeconds: number | undefined;
-}
 
 /** A worker that lacks an instance's machine fails the message. A short back-off soon brings it to another worker. */
 const backoffMs = 25;

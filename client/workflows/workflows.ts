@@ -55,8 +55,6 @@ export function workflows(
       'add it to `older`',
     );
   }
-  const fold = foldWith(machineOf);
-  const instances = new Instances(sourceOf<StreamSource>(log), name, fold);
   if (typeof version !== 'string' || Object.hasOwn(older, version))
     throw new TypeError('a workflow needs a version, such as "v1", that differs from those of its older machines');
   if (finishedTtlSeconds !== undefined && !(Number.isSafeInteger(finishedTtlSeconds) && finishedTtlSeconds >= 0))
@@ -65,6 +63,8 @@ export function workflows(
     checkXState(each);
     checkDurable(each);
   }
+  const fold = foldWith(machineOf);
+  const instances = new Instances(sourceOf<StreamSource>(log), name, fold);
   const operator = new Operator(instances, (instance) => checkContinues(machineOf(instance.version), instance));
 
   async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
