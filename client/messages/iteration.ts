@@ -24,7 +24,7 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
   /** How many messages have been received but not yet handed to the loop. */
   let buffered = 0;
   async function* pieces(): AsyncGenerator<readonly Piece[]> {
-    const end = (): void => ended.abort();
+    const end = (): void => ended.abort(null); // Without a reason, this would make a costly DOMException.
     const subscriptions = [whenAborted(signal, end), whenAborted(closing, end)];
     try {
       for (let some = await next(); some !== undefined; some = await next()) {

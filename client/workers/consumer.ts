@@ -280,7 +280,7 @@ class Worker implements Busy, Neighbour {
     await handling;
     const settling = this.#settle(job);
     // The next handler may read what this one has written.
-    if (this.#options.max === 1 || job.results.hasConditions) await settling;
+    if (this.#options.max === 1 || job.hasConditions) await settling;
     this.#lookAhead.noteJob(runtime.monotonicNow() - beganAt, job.results.messages);
     this.#running.delete(run);
     this.#advanceSoon();

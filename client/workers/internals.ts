@@ -5,17 +5,22 @@ import type { Lease } from './groupCalls.ts';
 
 /** A delivery has its job under this key. */
 export const jobKey = Symbol();
-export const fallbackKey = Symbol();
+export const settlingKey = Symbol();
+
+const leaseOf = (delivery: Delivery<unknown>): Lease => Reflect.get(delivery, jobKey).lease;
 
 /** Whether the message has crashed its workers, and now runs alone (R70). */
-export const isSuspect = (delivery: Delivery<unknown>): boolean =>
-  (Reflect.get(delivery, jobKey) as { readonly lease: Lease }).lease.alone === true;
+export const isSuspect = (delivery: Delivery<unknown>): boolean => leaseOf(delivery).alone === true;
+export const isFirstOfLease = (delivery: Delivery<unknown>): boolean =>
+  leaseOf(delivery).messages[0]?.offset === delivery.offset;
 
-export type Fallback = (refusal: LogError) => readonly Append[];
+/** What happens when a handler's results are written. No other message of the lease may have results. */
+export interface Settling {
+  /** Gets the new tail of each stream. */
+  written?(offsets: readonly string[]): void;
+  /** Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again. */
+  refused(refusal: LogError): readonly Append[];
+}
 
-/**
- * Results that are replaced if the node refuses them, instead of failing the message. So the handler need not run again.
- * The lease must have only one message.
- */
-export const withFallback = (results: Append[], fallback: Fallback): readonly Append[] =>
-  Object.assign(results, { [fallbackKey]: fallback });
+export const withSettling = (results: Append[], settling: Settling): readonly Append[] =>
+  Object.assign(results, { [settlingKey]: settling });

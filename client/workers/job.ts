@@ -7,7 +7,7 @@ import { type Signal, Stop } from '../runtime/waiting.ts';
 import { envelopeOf } from '../streams/reader.ts';
 import type { Delivery, Handler } from '../types.ts';
 import type { FailureFields, GroupCalls, Lease } from './groupCalls.ts';
-import { type Fallback, fallbackKey, jobKey } from './internals.ts';
+import { jobKey, type Settling, settlingKey } from './internals.ts';
 import { reasonOf } from './reasons.ts';
 import { type Refusal, refusalOf } from './refusals.ts';
 import { Results } from './results.ts';
@@ -38,7 +38,7 @@ export class Job {
   /** The failure of the message after those that have succeeded. */
   #failure: FailureFields | undefined;
   #cause: unknown;
-  #fallback: Fallback | undefined;
+  #settling: Settling | undefined;
   #sliceEndsAt: number;
   /** When the handler that is running times out. */
   #deadline = Infinity;
@@ -63,6 +63,11 @@ export class Job {
     this.#cancel ??= new AbortController();
     if (this.#end) this.#cancel.abort(this.#end);
     return this.#cancel.signal;
+  }
+
+  /** Whether the next handler may read what this one has written, and must wait for that. */
+  get hasConditions(): boolean {
+    return this.results.hasConditions && !this.#settling;
   }
 
   /** Renews the lease and times the handler out, when either is due. */
@@ -130,7 +135,7 @@ export class Job {
   #keep(returned: unknown): boolean {
     try {
       if (!Array.isArray(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
-      this.#fallback = Reflect.get(returned, fallbackKey);
+      this.#settling ??= Reflect.get(returned, settlingKey);
       if (this.results.add(returned)) return true;
       if (!new Results().add(returned)) throw new Error('the results do not fit in one write');
     } catch (error) {
@@ -171,7 +176,8 @@ export class Job {
       this.#reportFailure();
       for (;;) {
         try {
-          await this.#send();
+          const answer = await this.#send();
+          if (!this.#failure) this.#settling?.written?.(Object(answer).offsets);
           if (this.#failure !== ownFailure) this.#reportFailure();
           return;
         } catch (thrown) {
@@ -201,10 +207,11 @@ export class Job {
   }
 
   #fallBack(error: LogError): boolean {
-    const fallback = this.#fallback;
-    if (!fallback) return false;
+    const settling = this.#settling;
+    if (!settling) return false;
+    this.#settling = undefined;
     this.results = new Results();
-    this.#keep(fallback(error));
+    this.#keep(settling.refused(error));
     return true;
   }
 

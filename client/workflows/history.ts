@@ -77,14 +77,29 @@ export class History {
   add({ offset, time, value }: Omit<Envelope<unknown>, 'stream'>): void {
     if (offset <= this.offset) return;
     this.offset = offset;
-    const message: Message = Object(value);
+    this.#add(Object(value), Number(time ?? 0));
+  }
+
+  /** Adds what we have appended after `expected`, which saves reading it. */
+  addWritten(expected: string, messages: readonly Message[], tail: string, time: number): void {
+    if (this.offset !== expected) return;
+    this.offset = tail;
+    for (const message of messages) this.#add(message, time);
+  }
+
+  /** About how many characters it holds. */
+  get length(): number {
+    return this.#wholeLength + this.#lengthSinceWhole;
+  }
+
+  #add(message: Message, time: number): void {
     if (message.type === startType) {
       this.recorded = null;
       this.#base = null;
       this.#later = [];
     }
     if (isEvent(message) || message.$setback) {
-      this.#later.push({ message, offset, time: Number(time ?? 0) });
+      this.#later.push({ message, offset: this.offset, time });
       this.hasUnrecorded = true;
     }
     if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;

@@ -14,6 +14,7 @@ import { cancellationsOf, fitsInOneWrite, tasksOf, timersOf } from './dispatch.t
 import { type Fold, History, isAnchor } from './history.ts';
 import { causeOf, type Instance, inProgress, isLegacy } from './instance.ts';
 import { isEvent, type Message } from './messages.ts';
+import { RecentInstances } from './recentInstances.ts';
 import type { StateRecord } from './types.ts';
 
 /** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
@@ -45,6 +46,7 @@ export const notStarted = (stream: string): LogError =>
 export class Instances {
   readonly source: StreamSource;
   readonly name: string;
+  readonly recent: RecentInstances;
   readonly #fold: Fold;
   /** A task's stream would expire unhandled if its group did not exist. */
   #hasTaskGroup = false;
@@ -56,6 +58,7 @@ export class Instances {
     if (fault) throw new TypeError(fault);
     this.source = source;
     this.name = name;
+    this.recent = new RecentInstances(source.runtime);
     this.#fold = fold;
   }
 
@@ -94,6 +97,15 @@ export class Instances {
       if (isMissing(error)) return new History(this.#fold);
       throw error;
     }
+  }
+
+  /** Like `read`, for a worker. It reads nothing if it knows the instance up to `offset` already. */
+  async readRecent(stream: string, bounds: Bounds, offset?: string): Promise<History> {
+    const known = this.recent.get(stream);
+    if (known && offset !== undefined && known.offset >= offset) return known;
+    const history = await this.read(stream, bounds, known);
+    this.recent.set(stream, history);
+    return history;
   }
 
   async messagesOf<V = Message>(stream: string, options: StreamReadOptions): Promise<Envelope<V>[]> {
@@ -226,7 +238,8 @@ export class Instances {
     if (hasTasks && hasEvents && !this.#mayStartTasks) return appendAll(source, [unrecorded], bounds());
     try {
       if (hasTasks && !this.#hasTaskGroup) await beforeWriting(this.#createTaskGroup(bounds()));
-      return await appendAll(source, appends, bounds());
+      const written = this.recent.writing(history, appends);
+      return written(await appendAll(source, appends, bounds()));
     } catch (error) {
       if (!lacksRight(error) || !hasTasks || !hasEvents) throw error;
       this.#mayStartTasks = false;

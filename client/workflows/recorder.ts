@@ -15,7 +15,6 @@ import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
 import type { Bounds, Instances } from './instances.ts';
 import { cancelType, isEvent, type Message, retryType, type StepRecord, startType } from './messages.ts';
-import type { RecentInstances } from './recentInstances.ts';
 import type { StateRecord } from './types.ts';
 
 /** What a worker needs to know about its workflow. */
@@ -28,11 +27,9 @@ export interface Workflow {
 
 export class Recorder {
   readonly #workflow: Workflow;
-  readonly #recent: RecentInstances;
 
-  constructor(workflow: Workflow, recent: RecentInstances) {
+  constructor(workflow: Workflow) {
     this.#workflow = workflow;
-    this.#recent = recent;
   }
 
   async handle(delivery: Delivery<unknown>): Promise<Append[]> {
@@ -56,10 +53,10 @@ export class Recorder {
   async #recorded({ stream, offset, signal }: Delivery<unknown>): Promise<History> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf({ signal });
-    const history = await this.#recent.read(stream, bounds, offset);
+    const history = await instances.readRecent(stream, bounds, offset);
     const instance = await instances.record(stream, history, bounds);
     if (instance) reportThrow(this.#workflow, stream, instance);
-    return history.hasUnrecorded ? this.#recent.read(stream, bounds) : history;
+    return history.hasUnrecorded ? instances.readRecent(stream, bounds) : history;
   }
 
   /** Starts what is still wanted of the effects that this message has begun. Only the last write is the acknowledgement's. */
@@ -105,10 +102,10 @@ export class Recorder {
 
   /** A failed instance stays until an operator has retried or cancelled it. */
   async #report(stream: string, state: StateRecord): Promise<Append> {
-    const { log, finishedTtlSeconds: ttlSeconds } = this.#workflow;
+    const { log, instances, finishedTtlSeconds: ttlSeconds } = this.#workflow;
     const report = { stream: `snapshots/${stream}`, values: [state], keep: true };
     if (state.status === 'active' || state.status === 'error' || state.tasks.length > 0) return report;
-    this.#recent.forget(stream);
+    instances.recent.forget(stream);
     if (ttlSeconds === undefined) return report;
     // The states must not expire before this lease's acknowledgement, which would create their stream again.
     const expiring = { ...report, ttlSeconds: Math.max(ttlSeconds, taskTtlSeconds) };
@@ -124,7 +121,7 @@ export class Recorder {
   async #handleFailure({ stream, replayed, signal }: Delivery<unknown>): Promise<Append[]> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf({ signal });
-    const history = await this.#recent.read(stream, bounds);
+    const history = await instances.readRecent(stream, bounds);
     const failure = history.recorded?.failure;
     if (failure && !replayed) throw new InstanceFailed(failure.reason);
     if (failure)

@@ -42,7 +42,10 @@ async function waitForEnd(
   stream: string,
   bounds: Bounds,
 ): Promise<History> {
-  let history = await instances.read(stream, bounds);
+  // We follow an active instance from wherever we know it. One that had ended may have been retried or replaced since.
+  const known = instances.recent.get(stream);
+  const isActive = known?.recorded && !known.hasUnrecorded && !isOver(known.recorded);
+  let history = isActive ? known : await instances.read(stream, bounds);
   const first = history.recorded ?? history.latest;
   if (!first) throw notStarted(stream);
   // Without its machine, we could not tell that an event has ended the instance while no worker runs.

@@ -10,7 +10,7 @@ import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { repeat } from '../runtime/waiting.ts';
 import type { Append, Delivery } from '../types.ts';
-import { isSuspect, withFallback } from '../workers/internals.ts';
+import { isFirstOfLease, isSuspect, withSettling } from '../workers/internals.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import { Actors } from './actors.ts';
 import type { History } from './history.ts';
@@ -27,7 +27,6 @@ import {
   type TaskEffect,
 } from './instance.ts';
 import { type Message, messageOf, outcomeTypeOf, type Setback } from './messages.ts';
-import type { RecentInstances } from './recentInstances.ts';
 import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
 
@@ -51,22 +50,23 @@ function wantedIn(instance: Instance | null, key: string): Wanted | undefined {
 
 export class Tasks {
   readonly #workflow: Workflow;
-  readonly #recent: RecentInstances;
   readonly #maxCrashes: number;
 
-  constructor(workflow: Workflow, recent: RecentInstances, maxCrashes: number) {
+  constructor(workflow: Workflow, maxCrashes: number) {
     this.#workflow = workflow;
-    this.#recent = recent;
     this.#maxCrashes = maxCrashes;
   }
 
   async handle(delivery: Delivery<unknown>): Promise<readonly Append[]> {
+    // A task may be queued twice, and the second message would not see the outcome of the first.
+    if (!isFirstOfLease(delivery)) return [];
     const { instances } = this.#workflow;
-    const { stream: own, signal } = delivery;
+    const { stream: own, offset, failures, signal } = delivery;
     const stream = own.slice('tasks/'.length, own.lastIndexOf('/'));
     const key = own.slice(own.lastIndexOf('/') + 1);
     const bounds = instances.boundsOf({ signal });
-    let history = await this.#recent.read(stream, bounds);
+    const queued = failures === 0 ? instances.recent.afterQueueing(stream, offset) : undefined;
+    let history = queued ?? (await instances.readRecent(stream, bounds));
     if (!wantedIn(history.latest, key)) return [];
     // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
     if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
@@ -74,7 +74,7 @@ export class Tasks {
     if (isSuspect(delivery)) {
       this.#workflow.machineOf((history.latest as Instance).version);
       await this.#noteSetback(stream, key, 'crash', 'the task has crashed its worker');
-      history = await this.#recent.read(stream, bounds);
+      history = await instances.readRecent(stream, bounds);
     }
     const wanted = wantedIn(history.current, key);
     if (!wanted || signal.aborted) return [];
@@ -124,7 +124,7 @@ export class Tasks {
     const stopWatching = repeat(runtime, checkEveryMs, async () => {
       flush();
       try {
-        latest = await this.#recent.read(stream, instances.boundsOf({ signal }));
+        latest = await instances.readRecent(stream, instances.boundsOf({ signal }));
         if (!wantedIn(latest.latest, key)) cancel.abort();
       } catch {
         // The next check may succeed.
@@ -165,7 +165,10 @@ export class Tasks {
       if (!decision.instance) return [];
       reportThrow(this.#workflow, stream, decision.instance);
       const appends = [...instances.appendsOf(stream, history, decision), ...more];
-      return withFallback(appends, ({ code }) => (code === 'STREAM_NOT_FOUND' ? [] : unrecorded));
+      return withSettling(appends, {
+        written: instances.recent.writing(history, appends),
+        refused: ({ code }) => (code === 'STREAM_NOT_FOUND' ? [] : unrecorded),
+      });
     } catch {
       // The group `NAME` will meet the same error, and report it. The outcome must not be lost.
       return unrecorded;
@@ -175,7 +178,7 @@ export class Tasks {
   async #noteSetback(stream: string, key: string, kind: Setback['kind'], error: string): Promise<void> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf();
-    await instances.update(stream, await this.#recent.read(stream, bounds), bounds, (history) => {
+    await instances.update(stream, await instances.readRecent(stream, bounds), bounds, (history) => {
       const wanted = wantedIn(history.latest, key);
       return (
         wanted &&
@@ -188,7 +191,7 @@ export class Tasks {
     const { instances } = this.#workflow;
     const append = async (): Promise<unknown> => {
       const bounds = instances.boundsOf({ timeoutMs: Infinity });
-      return instances.update(stream, await this.#recent.read(stream, bounds), bounds, (history) =>
+      return instances.update(stream, await instances.readRecent(stream, bounds), bounds, (history) =>
         history.latest?.run === run ? instances.decide(history, messages) : undefined,
       );
     };

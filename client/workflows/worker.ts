@@ -6,7 +6,6 @@
  */
 
 import type { Consumer } from '../types.ts';
-import { RecentInstances } from './recentInstances.ts';
 import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
@@ -22,15 +21,14 @@ export function work(
   if (!Number.isInteger(crashes) || crashes < 3) throw new TypeError('crashes must be a whole number, at least 3');
   const { log, instances } = workflow;
   const { name } = instances;
-  const recent = new RecentInstances(instances);
-  const recorder = new Recorder(workflow, recent);
-  const tasks = new Tasks(workflow, recent, crashes);
+  instances.recent.isUsed = true;
+  const recorder = new Recorder(workflow);
+  const tasks = new Tasks(workflow, crashes);
   // Neither group gives up on a message by itself, because its instance would hang.
   const shared = { concurrency, leaseMs, worker, tries: 0, backoffMs, maxBackoffMs };
   const groups = [
     log.consume(name, { ...shared, streams: `${name}/*` }, (message) => recorder.handle(message)),
-    // A task may be queued twice, and the second message must see the outcome of the first.
-    log.consume(`${name}.tasks`, { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs, max: 1 }, (message) =>
+    log.consume(`${name}.tasks`, { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs }, (message) =>
       tasks.handle(message),
     ),
   ];
