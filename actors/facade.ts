@@ -144,6 +144,8 @@ export interface StreamsView {
   /** The limits as this node would enforce them. */
   readonly limits: StreamLimits;
   readonly wallClock: { now(): number };
+  /** This node's estimate of the stream clock (R47). */
+  streamClock(): number;
   /** The log format that the cluster has agreed on. */
   readonly format: number;
   readonly commit: Lamport;

@@ -138,6 +138,7 @@ function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['
         table: core.streams.table,
         limits: limitsIn(configuration.format, core.streamLimits),
         wallClock: core.wallClock,
+        streamClock: () => core.streams.table.clock + core.clock.now() - core.streamClockSeenAt,
         format: configuration.format,
         commit: commitLamport,
         start: start.lamport,

@@ -17,7 +17,7 @@ export interface Append {
   /** Either JSON values or `Uint8Array`s that are not empty. There must be at least one, unless there are `timers`. */
   readonly values?: readonly unknown[];
   /** The timers to set, by name. `null` cancels one. A value has at most 4 KiB as JSON, and a write at most 1,000 timers. */
-  readonly timers?: Readonly<Record<string, (Due & { readonly value: unknown }) | null>> | undefined;
+  readonly timers?: Readonly<Record<string, ((Due | Schedule) & { readonly value: unknown }) | null>> | undefined;
   /** Append only if this offset is the stream's tail, or for `'-1'`, if it has no message. Otherwise fail with OFFSET_CONFLICT. */
   readonly expected?: string | undefined;
   /**
@@ -27,7 +27,22 @@ export interface Append {
   readonly keep?: boolean | undefined;
   /** If this append creates the stream, it is deleted after this many seconds without a read or a write. Default: never. */
   readonly ttlSeconds?: number | undefined;
+  /** Append only if these timers are pending. Otherwise fail with TIMER_NOT_PENDING. */
+  readonly expectedTimers?: readonly string[] | undefined;
+  /** Whose stream this is, in up to 128 bytes. In each group, tenants take turns. Once a stream has a tenant, it keeps that. */
+  readonly tenant?: string | undefined;
+  /** Sets the stream's priority in its groups, from 1, which goes first, to 5. A new stream has 3. */
+  readonly priority?: number | undefined;
 }
+
+/**
+ * When a timer fires again and again: whenever a cron pattern matches, by default in UTC, or at an interval of at least 100 ms.
+ * `at` is the time of the first run. Default: the next match, or one interval from now.
+ */
+export type Schedule = { readonly at?: Date | string; readonly afterMs?: never } & (
+  | { readonly cron: string; readonly timeZone?: string | undefined; readonly everyMs?: never }
+  | { readonly everyMs: number; readonly cron?: never; readonly timeZone?: never }
+);
 
 /** When a timer fires: at a time on the leader's clock, or up to ten years after the write. A time in the past means at once. */
 export type Due =
@@ -41,5 +56,7 @@ export interface Envelope<V> {
   readonly offset: string;
   /** When the leader appended it. Messages from before log format 6 have no time. */
   readonly time?: Date;
+  /** If a schedule appended it, the time for which that run was planned. */
+  readonly due?: Date;
   readonly value: V;
 }

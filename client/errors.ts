@@ -69,19 +69,25 @@ export const isPermanentFailure = (error: unknown): boolean =>
 /** Cuts a wait to what nodes accept. */
 export const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), 30 * 86_400_000);
 
-/** A handler throws this to get its message again after exactly this wait, instead of the back-off. It counts as a failure. */
+/** A handler throws this to get its message again after exactly this wait, instead of the back-off. Without `hold`, it uses a try. */
 export class RetryLater extends Error {
   override readonly name: string = 'RetryLater';
   readonly afterMs: number;
+  /** Starts no other message of the whole group, or of this tenant, during the wait. Use it when another server has answered 429. */
+  declare readonly hold?: 'group' | 'tenant';
 
   /** @param options `afterMs` is cut to the range from 0 to 30 days, because it often comes from another server. */
   constructor({
     afterMs,
+    hold,
     reason = 'the handler asked to retry later',
-  }: { readonly afterMs: number; readonly reason?: string }) {
+  }: { readonly afterMs: number; readonly hold?: 'group' | 'tenant' | undefined; readonly reason?: string }) {
     if (typeof afterMs !== 'number' || Number.isNaN(afterMs))
       throw new TypeError(`afterMs must be a number, not ${afterMs}`);
+    if (![undefined, 'group', 'tenant'].includes(hold))
+      throw new TypeError(`hold must be 'group' or 'tenant', not ${hold}`);
     super(reason);
+    if (hold) Object.assign(this, { hold });
     Object.defineProperty(this, retryLaterMark, {});
     this.afterMs = acceptedWait(afterMs);
   }

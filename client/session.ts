@@ -13,7 +13,7 @@ import { type Runtime, sourceKey } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
-import { appendAll, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
+import { appendAll, cancelTimer, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
@@ -25,6 +25,7 @@ import type {
   Command,
   Consumer,
   DeleteOptions,
+  Due,
   Group,
   GroupStatus,
   GroupSummary,
@@ -39,6 +40,7 @@ import type {
   ReadOptions,
   Relation,
   Replica,
+  Schedule,
   Session,
   StreamOptions,
   StreamSettings,
@@ -140,21 +142,21 @@ class ClientSession<T> implements Session<T> {
   async deleteStreams(options: DeleteOptions): Promise<number> {
     return this.#full().deleteStreams(() => this.#source(), options);
   }
-  stream<V>(name: string, { keep, ttlSeconds }: StreamSettings = {}): NamedStream<V> {
+  stream<V>(name: string, { keep, ttlSeconds, tenant, priority }: StreamSettings = {}): NamedStream<V> {
+    const append = async (fields: Partial<Append>, options?: AppendOptions): Promise<string> =>
+      (await this.appendAll([{ stream: name, keep, ttlSeconds, tenant, priority, ...fields }], options))[0] as string;
     return {
-      append: async (values, options = {}) => {
-        const { expected, timers } = options;
-        const [offset] = await this.appendAll([{ stream: name, values, expected, keep, ttlSeconds, timers }], options);
-        return offset as string;
+      append: (values, options = {}) => {
+        const { expected, timers, expectedTimers } = options;
+        return append({ values, expected, timers, expectedTimers }, options);
       },
-      schedule: async (value, options) => {
+      schedule: async (value: V, options: AppendOptions & (Due | Schedule) & { readonly name?: string }) => {
         // A repeat under the same key must have the same body.
         const timer = options.name ?? options.key ?? this.#shared.nodes.newKey();
-        await this.appendAll([{ stream: name, keep, ttlSeconds, timers: { [timer]: { ...options, value } } }], options);
+        await append({ timers: { [timer]: { ...options, value } } }, options);
         return timer;
       },
-      cancel: async (timer, options) =>
-        void (await this.appendAll([{ stream: name, timers: { [timer]: null } }], options)),
+      cancel: async (timer, options = {}) => cancelTimer(this.#source(), name, timer, options),
       timers: async (options) => this.#full().listTimers(this.#source(), name, options),
       read: (options = {}) => readStream(this.#source(), name, options, false),
       follow: (options = {}) => readStream(this.#source(), name, options, true),

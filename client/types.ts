@@ -1,5 +1,5 @@
 /** The client's public types. See docs/client.md for examples. */
-import type { Append, CallOptions, Due, Envelope } from './commonTypes.ts';
+import type { Append, CallOptions, Due, Envelope, Schedule } from './commonTypes.ts';
 import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './workers/types.ts';
 
 export type * from './commonTypes.ts';
@@ -117,14 +117,19 @@ export interface NamedStream<V> {
    * Appends one or more values atomically, and creates the stream if it is missing. Resolves with the stream's new tail, which is
    * the offset of the last value. Retries never create a duplicate. Concurrent calls may be committed in any order.
    */
-  append(values: readonly V[], options?: AppendOptions & Pick<Append, 'expected' | 'timers'>): Promise<string>;
+  append(
+    values: readonly V[],
+    options?: AppendOptions & Pick<Append, 'expected' | 'timers' | 'expectedTimers'>,
+  ): Promise<string>;
   /**
    * Sets a timer that appends the value exactly once when it is due, and creates the stream if it is missing. It replaces a pending
    * timer of the same name. Resolves with the name. Default name: the `key`, or else a generated one.
    */
   schedule(value: V, options: AppendOptions & Due & { readonly name?: string }): Promise<string>;
-  /** Cancels a timer, if it is still pending. */
-  cancel(timer: string, options?: AppendOptions): Promise<void>;
+  /** Sets a schedule, which appends the value at each of its times until it is cancelled. Setting the same again changes nothing. */
+  schedule(value: V, options: AppendOptions & Schedule & { readonly name: string }): Promise<string>;
+  /** Cancels a timer or a schedule, and resolves with whether it was pending. Before log format 7, it resolves with undefined. */
+  cancel(timer: string, options?: AppendOptions): Promise<boolean | undefined>;
   /** Lists the pending timers, the next to fire first. */
   timers(options?: CallOptions): Promise<PendingTimer<V>[]>;
   /** Iterates over the messages that the stream has now, oldest first. Fails with STREAM_NOT_FOUND if it does not exist. */
@@ -143,9 +148,9 @@ export interface NamedStream<V> {
 }
 
 /** Options for `stream()`. */
-export type StreamSettings = Pick<Append, 'keep' | 'ttlSeconds'>;
+export type StreamSettings = Pick<Append, 'keep' | 'ttlSeconds' | 'tenant' | 'priority'>;
 /** Options for `configure()`. A setting that you omit keeps its value. */
-export interface ConfigureOptions extends CallOptions, Pick<Append, 'keep'> {
+export interface ConfigureOptions extends CallOptions, Pick<Append, 'keep' | 'tenant' | 'priority'> {
   /** The time to live, or `null` for none. Either replaces a fixed expiry time. */
   readonly ttlSeconds?: number | null | undefined;
 }
@@ -190,6 +195,8 @@ export interface ListedStream {
   readonly keep: boolean;
   readonly ttl_seconds?: number;
   readonly expires_at?: string;
+  readonly tenant?: string;
+  readonly priority?: number;
   readonly forked_from?: string;
   /** The number of pending timers, if there are any. */
   readonly timers?: number;
@@ -209,6 +216,11 @@ export interface PendingTimer<V> {
   readonly name: string;
   readonly at: Date;
   readonly value: V;
+  /** A schedule has either a pattern with its zone or an interval, and once it has fired, the planned time of its last run. */
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly everyMs?: number;
+  readonly lastAt?: Date;
 }
 
 /** How events of type `E` change a state of type `S`. The functions must be pure, and must not modify their arguments. */

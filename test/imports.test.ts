@@ -59,6 +59,7 @@ const building = ['node:', 'esbuild', 'elkjs'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
   { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
+  { of: 'actors/protocol/streams/schedules.ts', may: ['actors/protocol/', 'croner'] }, // It is given the time, and sets no timer.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
   { of: 'actors/ports.ts', may: ['actors/protocol/'] },
   { of: 'actors/status.ts', may: ['actors/protocol/'] },

@@ -1,8 +1,10 @@
 /** The node behind one `testLog()`. It lives in the kit's thread, and does the node's half of `advance()` (timeTravel.ts). */
+
 import type { StreamsView } from '../actors/facade.ts';
 import type { GroupRequest } from '../actors/protocol/groups/requests.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import { rangeBelow } from '../actors/protocol/streams/streamMap.ts';
+import { waitOf } from '../http/groups/limitStatus.ts';
 import { TestCluster } from './cluster.ts';
 
 /** Something that the consumers still have to do. Without a lease, the group has ready streams or does not exist yet. */
@@ -80,21 +82,23 @@ export class KitNode {
     return view;
   }
 
-  /** The time until the next timer is due or the next back-off ends. */
+  /** The time until the next timer is due, the next back-off ends, or a limit may let a waiting message through. */
   get #nextDueMs(): number {
     const { table, wallClock } = this.#view;
+    const clock = this.#view.streamClock();
     let [{ dueAt } = { dueAt: Infinity }] = table.timers.inTurn();
     for (const { held } of table.groups.all)
       for (const { isBackingOff, backoff } of held.values())
         if (isBackingOff && backoff) dueAt = Math.min(dueAt, backoff.until);
-    return dueAt - wallClock.now();
+    const limitsEndAt = table.groups.all.map((group) => waitOf(group, clock)?.until ?? Infinity);
+    return Math.min(dueAt - wallClock.now(), Math.ceil(Math.min(...limitsEndAt) - clock));
   }
 
   *#workOf(groups: readonly string[]): Iterable<Work> {
     const { table } = this.#view;
     for (const name of groups) {
       const group = table.groups.named(name);
-      if (!group || group.readyCount > 0) yield { group: name };
+      if (!group || (group.readyCount > 0 && !waitOf(group, this.#view.streamClock()))) yield { group: name };
       for (const { lease, stream } of group?.held.values() ?? [])
         if (lease) yield { group: name, lease: lease.number, stream: table.streams.get(stream)?.row.name ?? '' };
     }

@@ -33,7 +33,14 @@ export class StreamWatchers {
           for (const { row } of head.streams) this.#wake(row.id, null);
           for (const { encoded } of packedIn(head.packed)) this.#wake(idAt(encoded, 0), null);
         } else if (head.kind === 'append') {
-          this.#wake(head.id, { at, previous: head.previous, earlier: head.earlier, messages, time: head.time });
+          this.#wake(head.id, {
+            at,
+            previous: head.previous,
+            earlier: head.earlier,
+            messages,
+            time: head.time,
+            due: head.due,
+          });
           this.#wake('', null);
           for (let end = head.name.indexOf('/'); end >= 0; end = head.name.indexOf('/', end + 1))
             this.#wake(head.name.slice(0, end + 1), null);

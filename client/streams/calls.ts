@@ -38,8 +38,8 @@ export function pathOf(name: string): string {
   return `/v1/stream/${encodeURIComponent(name).replaceAll('%2F', '/')}`;
 }
 
-/** How nodes of 0.8.0 refuse the fields of an append that came later. */
-const newFieldRefusal = /base64, expected, keep$/;
+/** How nodes of 0.8.0 and 0.9.0 refuse the fields of an append, a timer or a change of settings that came later. */
+const newFieldRefusal = /(expected, keep|ttl_seconds, timers|"at" or "after_ms"|keep, ttl_seconds)$/;
 
 export const tooOld = (outcome?: Outcome): LogError =>
   new LogError('FORMAT_TOO_OLD', 'the node is too old: it has no streams, or lacks this feature', {
@@ -107,6 +107,25 @@ export function appendAll(source: StreamSource, appends: readonly Append[], opti
   });
 }
 
+export async function cancelTimer(
+  source: StreamSource,
+  stream: string,
+  name: string,
+  options: AppendOptions,
+): Promise<boolean | undefined> {
+  const until = source.runtime.now() + (options.timeoutMs ?? source.timeoutMs);
+  const append = { stream, timers: { [name]: null } };
+  try {
+    await appendAll(source, [{ ...append, expectedTimers: [name] }], options);
+    return true;
+  } catch (error) {
+    const { code } = error as LogError;
+    if (code === 'TIMER_NOT_PENDING') return false;
+    if (code !== 'FORMAT_TOO_OLD') throw error;
+    return void (await appendAll(source, [append], { ...options, timeoutMs: until - source.runtime.now() }));
+  }
+}
+
 export function noticeNotKept({ nodes }: StreamSource, streams: readonly string[] = []): void {
   for (const stream of streams)
     nodes.noticeOnce(
@@ -127,11 +146,21 @@ export interface EncodedAppend {
 export const forJson = <T>(seconds: T): T | string =>
   seconds == null || Number.isFinite(seconds) ? seconds : `${seconds}`;
 
-export function encodeAppend({ stream, values = [], expected, keep, ttlSeconds, timers }: Append): EncodedAppend {
+export function encodeAppend({
+  stream,
+  values = [],
+  expected,
+  keep,
+  ttlSeconds,
+  timers,
+  expectedTimers,
+  tenant,
+  priority,
+}: Append): EncodedAppend {
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
-  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep, ttl_seconds: forJson(ttlSeconds) }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
+  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep, ttl_seconds: forJson(ttlSeconds), expected_timers: expectedTimers, tenant, priority }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
   return { head, items: [...(isBinary ? base64 : values)].map(encode), timers: timers && encodeTimers(timers) };
 }
@@ -140,8 +169,16 @@ const encodeTimers = (timers: NonNullable<Append['timers']>): Map<string, string
   new Map(
     Object.entries(timers).map(([name, timer]) => {
       // An invalid date or a NaN becomes null, which the node refuses.
-      const due = timer !== null && JSON.stringify({ at: timer.at, after_ms: timer.afterMs, value: 0 }).slice(0, -2);
-      return [name, `${JSON.stringify(name)}:${timer ? `${due}${encode(timer.value)}}` : null}`];
+      const { at, afterMs, cron, timeZone, everyMs } = Object(timer);
+      const due = JSON.stringify({
+        at,
+        after_ms: afterMs,
+        cron,
+        time_zone: timeZone,
+        every_ms: everyMs,
+        value: 0,
+      }).slice(0, -2);
+      return [name, `${JSON.stringify(name)}:${timer === null ? null : `${due}${encode(timer.value)}}`}`];
     }),
   );
 const { encode } = json();

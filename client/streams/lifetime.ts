@@ -6,7 +6,8 @@ import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from '
 
 function configureStream(source: StreamSource, name: string, options: ConfigureOptions): Promise<void> {
   const path = pathOf(name);
-  const body = JSON.stringify({ keep: options.keep, ttl_seconds: forJson(options.ttlSeconds) });
+  const { keep, ttlSeconds, tenant, priority } = options;
+  const body = JSON.stringify({ keep, ttl_seconds: forJson(ttlSeconds), tenant, priority });
   return write(source, options, {
     overHttp: true,
     call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'PATCH', headers: jsonType, body }),

@@ -45,6 +45,32 @@ function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(
   return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
 }
 
+interface TimerLine<V> {
+  readonly timer: string;
+  readonly at: string;
+  readonly value: V;
+  readonly cron?: string;
+  readonly time_zone?: string;
+  readonly every_ms?: number;
+  readonly last_at?: string;
+}
+const pendingTimerOf = <V>({
+  timer,
+  at,
+  value,
+  cron,
+  time_zone: timeZone = 'UTC',
+  every_ms: everyMs,
+  last_at: last,
+}: TimerLine<V>): PendingTimer<V> => ({
+  name: timer,
+  at: new Date(at),
+  value,
+  ...(cron !== undefined && { cron, timeZone }),
+  ...(everyMs !== undefined && { everyMs }),
+  ...(last !== undefined && { lastAt: new Date(last) }),
+});
+
 async function listTimers<V>(
   source: StreamSource,
   stream: string,
@@ -54,9 +80,9 @@ async function listTimers<V>(
   const timers: PendingTimer<V>[] = [];
   for (;;) {
     const query = new URLSearchParams({ after: timers.at(-1)?.name ?? '' });
-    const page = await askLines<{ timer: string; at: string; value: V }>(source, `${path}?${query}`, options, 'timer');
+    const page = await askLines<TimerLine<V>>(source, `${path}?${query}`, options, 'timer');
     if (page.length === 0) return timers.sort((a, b) => +a.at - +b.at);
-    for (const { timer, at, value } of page) timers.push({ name: timer, at: new Date(at), value });
+    timers.push(...page.map(pendingTimerOf));
   }
 }
 

@@ -30,7 +30,7 @@ const restMs = 1_000;
 const giveBackMsMin = 2 * checkEveryMs;
 const giveBackMsMax = 1_000;
 /** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
-const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_LIMIT|BODY_TOO_LARGE)/;
+const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_|BODY_TOO_LARGE)/;
 
 export type Consume = <V>(source: StreamSource, group: string, options: WorkerOptions, handle: Handler<V>) => Consumer;
 
@@ -80,6 +80,8 @@ class Worker implements Busy, Neighbour {
   readonly #waiting = new TurnoverSet<Job>();
   /** The runs of those that take up a slot. */
   readonly #running = new TurnoverSet<{ readonly beganAt: number; readonly handling: Promise<void> }>();
+  /** The jobs whose hold has not reached the nodes yet. */
+  readonly #holders = new Set<Job>();
   /** A suspect first waits until the other leases are settled. `interruptAt` is set when the client closes. */
   #suspect: { readonly job: Job; isWaiting: boolean; interruptAt: number } | undefined;
   #endRest: (() => void) | undefined;
@@ -179,8 +181,9 @@ class Worker implements Busy, Neighbour {
     const mayBegin = !isStopping && !this.#suspects.holdsBack(this);
     for (const job of this.#waiting) {
       if (!mayBegin) this.#giveBack(job);
+      else if (this.#holders.size > 0 && this.#isHeldBack(job)) this.#giveBack(job);
       else if (this.#running.size < this.#concurrency) this.#start(job);
-      else break;
+      else if (this.#holders.size === 0) break;
     }
     const held = this.#held.size;
     const suspect = this.#suspect;
@@ -279,12 +282,26 @@ class Worker implements Busy, Neighbour {
     this.#running.add(run);
     await handling;
     const settling = this.#settle(job);
-    // The next handler may read what this one has written.
-    if (this.#options.max === 1 || job.hasConditions) await settling;
+    // The next handler may read what this one has written, or must not begin because of its hold.
+    if (job.hold) await this.#holdBack(job, settling);
+    else if (this.#options.max === 1 || job.hasConditions) await settling;
     this.#lookAhead.noteJob(runtime.monotonicNow() - beganAt, job.results.messages);
     this.#running.delete(run);
     this.#advanceSoon();
     await settling;
+  }
+
+  /** Until the nodes know of a hold, they may still grant what it covers. */
+  async #holdBack(holder: Job, settling: Promise<void>): Promise<void> {
+    this.#holders.add(holder);
+    this.#advanceSoon();
+    await settling;
+    this.#holders.delete(holder);
+  }
+  #isHeldBack({ lease }: Job): boolean {
+    for (const holder of this.#holders)
+      if (holder.hold === 'group' || holder.lease.tenant === lease.tenant) return true;
+    return false;
   }
 
   #giveBack(job: Job): void {

@@ -15,7 +15,7 @@ import {
   type StreamSource,
   tooOld,
 } from '../streams/calls.ts';
-import type { WorkerOptions } from '../types.ts';
+import type { Limit, WorkerOptions } from '../types.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
@@ -33,6 +33,9 @@ export interface Lease {
   /** If the lease runs out, that costs no try until the worker has confirmed that it runs alone. It needs log format 7. */
   readonly shared?: true;
   readonly replayed?: true;
+  readonly tenant?: string;
+  /** The shortest window of the group's rates. The node then needs to hear when the lease's last message began. */
+  readonly rate_ms?: number;
   /** The other leases of the same claim. */
   readonly more?: readonly Lease[];
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
@@ -43,6 +46,7 @@ export interface FailureFields {
   readonly error: string;
   readonly retry_after_ms?: number | undefined;
   readonly permanent?: true | undefined;
+  readonly hold?: 'group' | 'tenant' | undefined;
   /** Like `permanent`, but only if the nodes know that. */
   readonly isUnwritable: boolean;
 }
@@ -67,13 +71,20 @@ interface CallOptions {
   readonly firstTryMs?: number;
 }
 
-/** How nodes of 0.8.0 refuse the fields of groups and failures that came later. */
-const newFieldRefusal = /"(?:retry_after_ms|permanent|max_backoff_ms)" is not a field/;
+/** How nodes of 0.8.0 and 0.9.0 refuse the fields of groups and failures that came later. */
+const newFieldRefusal = /"(?:retry_after_ms|permanent|max_backoff_ms|limit|tenant_limit|hold)" is not a field/;
 
 export function groupPathOf(group: string): string {
   // Nodes check names, but they would never see these, which change the URL's path.
   if (/^\.*$/.test(group)) throw new TypeError(`${JSON.stringify(group)} is not a group name`);
   return `/v1/groups/${encodeURIComponent(group)}`;
+}
+
+/** Fields that we do not know are passed on, so that the node refuses them instead of setting no limit. */
+function limitJsonOf(limit: Limit | undefined): unknown {
+  if (typeof limit?.rate !== 'object' || limit.rate === null) return limit;
+  const { perMs, ...rate } = limit.rate;
+  return { ...limit, rate: { per_ms: perMs, ...rate } };
 }
 
 export class GroupCalls {
@@ -100,7 +111,16 @@ export class GroupCalls {
   }
 
   /** Creates or updates the group. Resolves with false if the consumer stops first. */
-  async put({ streams, from, leaseMs, backoffMs, maxBackoffMs, tries }: WorkerOptions): Promise<boolean> {
+  async put({
+    streams,
+    from,
+    leaseMs,
+    backoffMs,
+    maxBackoffMs,
+    tries,
+    limit,
+    tenantLimit,
+  }: WorkerOptions): Promise<boolean> {
     const body = JSON.stringify({
       streams,
       from,
@@ -108,6 +128,8 @@ export class GroupCalls {
       backoff_ms: backoffMs,
       max_backoff_ms: maxBackoffMs,
       tries,
+      limit: limitJsonOf(limit),
+      tenant_limit: limitJsonOf(tenantLimit),
     });
     this.#settings = await this.#call<Settings>('', body, 'lease_ms');
     return this.#settings !== undefined;
@@ -151,10 +173,24 @@ export class GroupCalls {
     return (await this.#call('/renew', JSON.stringify({ receipt, alone: true }), 'offsets')) !== undefined;
   }
 
+  /** Says that the lease's last message has begun, so that the group's rate does not wait for its end. */
+  reportStart({ receipt }: Lease, msAgo: number): Promise<unknown> {
+    return this.#call('/renew', JSON.stringify({ receipt, started_ms_ago: msAgo }), 'offsets');
+  }
+
   /** Sends `ack`, or with a failure, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
-  settle(receipt: string, results: readonly EncodedAppend[], failure?: FailureFields): Promise<unknown> {
+  settle(
+    receipt: string,
+    results: readonly EncodedAppend[],
+    failure?: FailureFields,
+    startedMsAgo?: number,
+  ): Promise<unknown> {
     const send = (action: string, fields?: object): Promise<unknown> =>
-      this.#call(action, `${JSON.stringify({ receipt, ...fields }).slice(0, -1)},${appendsJson(results)}}`, 'offsets');
+      this.#call(
+        action,
+        `${JSON.stringify({ receipt, ...fields, started_ms_ago: startedMsAgo }).slice(0, -1)},${appendsJson(results)}}`,
+        'offsets',
+      );
     if (!failure) return send('/ack');
     const { isUnwritable, ...fields } = failure;
     if (!isUnwritable) return send('/fail', fields);

@@ -43,6 +43,9 @@ export class Job {
   /** When the handler that is running times out. */
   #deadline = Infinity;
   #renewAt: number;
+  /** When the newest handler began, and when to tell that to a group that has a rate. */
+  #startedAt = 0;
+  #reportStartAt = Infinity;
   /** Why the job was cut short. */
   #end: Error | undefined;
   #isAborted = false;
@@ -70,12 +73,17 @@ export class Job {
     return this.results.hasConditions && !this.#settling;
   }
 
-  /** Renews the lease and times the handler out, when either is due. */
+  /** Renews the lease, reports its last start and times the handler out, when any of that is due. */
   check(now: number): void {
     if (now >= this.#deadline && !this.#end) {
       const late = new LogError('TIMEOUT', `the handler took more than ${this.#context.handlerMs} ms`);
       this.#fail(late);
       this.interrupt(late);
+    }
+    if (now >= this.#reportStartAt) {
+      this.#reportStartAt = Infinity;
+      // Without this, the rate would only wait for the acknowledgement.
+      this.#context.calls.reportStart(this.lease, this.#startedMsAgo).catch(() => {});
     }
     if (now < this.#renewAt) return;
     this.#renewAt = Infinity;
@@ -121,7 +129,10 @@ export class Job {
         const now = runtime.monotonicNow();
         if (stopping.aborted || this.#end || now >= this.#sliceEndsAt) break;
         this.#deadline = now + handlerMs;
-        const returned = await handle(deliveryOf(message, this));
+        this.#startedAt = Infinity;
+        const handling = handle(deliveryOf(message, this));
+        if (this.lease.rate_ms) this.#noteStart(message);
+        const returned = await handling;
         this.#deadline = Infinity;
         if (this.#end || !this.#keep(returned ?? [])) break;
       }
@@ -129,6 +140,20 @@ export class Job {
       // Closing the client makes a handler's own calls fail, and that is not the message's fault.
       if (!this.#end && (!closing.aborted || Object(error).code !== 'CLOSED')) this.#fail(error);
     }
+  }
+
+  /** The time is taken after the handler has been called, so that it is not before anything that the handler takes for its start. */
+  #noteStart(message: Lease['messages'][number]): void {
+    const { messages, rate_ms: rateMs = 0 } = this.lease;
+    this.#startedAt = this.#context.runtime.monotonicNow();
+    if (message === messages.at(-1)) this.#reportStartAt = this.#startedAt + rateMs / 2;
+  }
+  get #startedMsAgo(): number {
+    return Math.max(0, Math.floor(this.#context.runtime.monotonicNow() - this.#startedAt));
+  }
+  /** The group or the tenant that the handler has asked to hold back. */
+  get hold(): FailureFields['hold'] {
+    return this.#failure?.hold;
   }
 
   /** Returns false if the lease cannot take these results. */
@@ -150,6 +175,7 @@ export class Job {
     this.#failure = {
       error: reasonOf(error),
       retry_after_ms: isRetryLater(error) ? acceptedWait(error.afterMs) : undefined,
+      hold: isRetryLater(error) ? error.hold : undefined,
       permanent: isPermanentFailure(error) || undefined,
       isUnwritable: isUnwritable && this.#context.calls.limitsTries,
     };
@@ -170,6 +196,7 @@ export class Job {
   /** Sends `ack` or `fail`. If the job has not run, that gives its messages back. */
   async settle(): Promise<void> {
     const { calls, stopping, report, pause } = this.#context;
+    this.#reportStartAt = Infinity;
     try {
       if (this.#isAborted && this.#failure === undefined) throw this.#end;
       const ownFailure = this.#failure;
@@ -203,7 +230,7 @@ export class Job {
     const { lease, results } = this;
     const last = lease.messages[results.messages - (this.#failure ? 0 : 1)];
     if (!last) return calls.giveBack(lease, this.keepsPlace);
-    return calls.settle(last.receipt, results.joined(), this.#failure);
+    return calls.settle(last.receipt, results.joined(), this.#failure, lease.rate_ms && this.#startedMsAgo);
   }
 
   #fallBack(error: LogError): boolean {
@@ -245,8 +272,12 @@ const signalProperty = {
 };
 
 function deliveryOf(message: Lease['messages'][number], job: Job): Delivery<never> {
-  const { lease, failures, replayed = false } = job.lease;
-  const delivery = Object.assign(envelopeOf<never>(message), { lease, failures, replayed });
+  const { lease, failures, replayed = false, tenant } = job.lease;
+  const delivery = Object.assign(
+    envelopeOf<never>(message),
+    { lease, failures, replayed },
+    tenant !== undefined && { tenant },
+  );
   Object.defineProperty(delivery, jobKey, { value: job });
   return Object.defineProperty(delivery, 'signal', signalProperty) as Delivery<never>;
 }

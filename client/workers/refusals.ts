@@ -15,7 +15,7 @@ const byCode: readonly (readonly [RegExp, Refusal])[] = [
   [/^(STREAM_LIMIT|STREAM_FULL|TIMER_LIMIT)$/, 'noRoom'],
   [/^(BODY|BATCH)_TOO_LARGE$/, 'tooLarge'],
   [/^(PARAMETER_|MALFORMED_|NOT_UTF8|MESSAGE_TOO_LARGE|STREAM_NAME_INVALID)/, 'invalid'],
-  [/^(STREAM_|OFFSET_)/, 'conflict'],
+  [/^(STREAM_|OFFSET_|TIMER_NOT_PENDING)/, 'conflict'],
   [/^(LEASE_LOST|KEY_EXPIRED|TIMEOUT)$/, 'over'],
 ];
 

@@ -16,6 +16,7 @@ export class Results {
   #appends: { readonly message: number; readonly stream: string; readonly encoded: EncodedAppend }[] = [];
   /** Whether each stream gets bytes or JSON. */
   readonly #isBinary = new Map<string, boolean>();
+  readonly #routings = new Map<string, string>();
   #bytes = 0;
   #count = 0;
   #timers = 0;
@@ -36,11 +37,16 @@ export class Results {
       .filter((append) => !isEmpty(append))
       .map((append) => ({ message: this.messages, stream: append.stream, append, encoded: encodeAppend(append) }));
     for (const { stream, append, encoded } of added) {
-      const { expected, values } = append;
+      const { values, tenant, priority } = append;
+      const expected = append.expected ?? append.expectedTimers;
       const { head, items, timers } = encoded;
       const isBinary = values?.[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
+      // The same goes for a routing that differs from that of the first.
+      const routing = `${priority} ${tenant}`;
+      if (!isNew && this.#routings.get(stream) !== routing && (tenant ?? priority) !== undefined) return false;
+      if (isNew) this.#routings.set(stream, routing);
       if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
       this.hasConditions ||= expected !== undefined;
       this.#isBinary.set(stream, isBinary);

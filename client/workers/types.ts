@@ -15,6 +15,10 @@ export interface WorkerOptions {
   readonly maxBackoffMs?: number | undefined;
   /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 1 to 100, or 0 for no limit. Default: 10. */
   readonly tries?: number | undefined;
+  /** The group's limit for all its workers together. It replaces the previous one, and `{}` removes that. Default: none. */
+  readonly limit?: Limit | undefined;
+  /** The same for each tenant. It does not apply to streams without a tenant. */
+  readonly tenantLimit?: Limit | undefined;
   /** The most messages in one lease, up to 1,000. With 1, a handler can read its own earlier results. Default: 100. */
   readonly max?: number | undefined;
   /** How many streams this consumer works on at once. Default: 1. */
@@ -23,6 +27,12 @@ export interface WorkerOptions {
   readonly handlerMs?: number | undefined;
   /** The name that the group's status shows for this consumer's leases. Default: `HOSTNAME:PID` on Node, a random name elsewhere. */
   readonly worker?: string | undefined;
+}
+export interface Limit {
+  /** The most streams that are worked on at once. */
+  readonly concurrency?: number | undefined;
+  /** No time of `perMs`, from 10 ms to 31 days, has more than `max` starts of a handler. */
+  readonly rate?: { readonly max: number; readonly perMs: number } | undefined;
 }
 /**
  * Handles one message, and may return results, which are appended in the write that acknowledges it. A result without values or
@@ -40,6 +50,8 @@ export interface Delivery<V> extends Envelope<V> {
   readonly failures: number;
   /** Whether the message was a dead letter, and an operator has replayed it. */
   readonly replayed: boolean;
+  /** The stream's tenant, if it has one. */
+  readonly tenant?: string;
   /** Aborts if the lease is lost, `handlerMs` passes, or `close()` stops waiting. The worker then goes on without the handler. */
   readonly signal: AbortSignal;
 }
@@ -73,8 +85,26 @@ export interface GroupSummary {
   readonly paused?: boolean;
   readonly replaying?: number;
   readonly paused_streams?: number;
+  readonly limit?: LimitStatus;
+  readonly tenant_limit?: LimitStatus;
+  /** Present if a limit or a hold keeps all ready streams waiting. */
+  readonly waits_for?: LimitKind | `tenant_${LimitKind}`;
+  /** How many messages count against the rate of `limit` now. */
+  readonly rate_used?: number;
   /** Present if the group has had lag for 30 seconds without passing a message. */
   readonly stalled?: GroupStall;
+}
+export interface LimitStatus {
+  readonly concurrency?: number;
+  readonly rate?: { readonly max: number; readonly per_ms: number };
+}
+export type LimitKind = 'concurrency' | 'rate' | 'hold';
+export interface TenantStatus {
+  readonly tenant: string;
+  readonly lag: number;
+  readonly leased: number;
+  readonly rate_used?: number;
+  readonly waits_for?: LimitKind;
 }
 export interface GroupStall {
   /** How long the answering node has seen no progress. */
@@ -90,6 +120,8 @@ export type GroupStatus = GroupSummary &
     readonly pauses?: readonly GroupPosition[];
     /** The number of all streams with lag. */
     readonly lagging_streams?: number;
+    /** The 20 tenants that lag most, if any does. */
+    readonly tenants?: readonly TenantStatus[];
   };
 /** A group's progress in one stream. `failures` and `error` are about its first unacknowledged message. */
 export interface GroupPosition {
@@ -98,6 +130,8 @@ export interface GroupPosition {
   /** The worker that holds the lease, or null if there is no lease. */
   readonly worker: string | null;
   readonly failures: number;
+  readonly tenant?: string;
+  readonly priority?: number;
   readonly error?: string;
   readonly waits_for_archive?: boolean;
   /** When the back-off ends. */
@@ -108,7 +142,7 @@ export interface GroupPosition {
 export interface Group {
   /** Grants no further leases, on this stream or on any. Workers begin the messages that they hold for about one more second. */
   pause(options?: CallOptions & { readonly stream?: string }): Promise<void>;
-  /** Ends a pause. Resuming the group does not resume the streams that were paused one by one. */
+  /** Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one. */
   resume(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Ends a stream's back-off now. */
   retry(options: CallOptions & { readonly stream: string }): Promise<void>;

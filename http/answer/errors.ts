@@ -251,6 +251,11 @@ export const errors = {
     hint: 'Delete streams that are no longer needed, or raise MAX_STREAMS. Before log format 6, the limit is 100,000.',
   },
   STREAM_FULL: { status: 403, error: 'Stream full', hint: 'Continue in a new stream.' },
+  TIMER_NOT_PENDING: {
+    status: 409,
+    error: 'Timer not pending',
+    hint: 'It has fired, has been cancelled, or was never set.',
+  },
   TIMER_LIMIT: {
     status: 403,
     error: 'Timer limit reached',

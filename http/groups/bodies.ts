@@ -1,8 +1,10 @@
 /** Parses the JSON bodies of calls to consumer groups. Pure. */
+import { holdScopes, type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
 import type {
   ClaimRequest,
   ControlRequest,
   Failure,
+  Pacing,
   PlaceRequest,
   PutGroupRequest,
   ReceiptRequest,
@@ -28,21 +30,24 @@ export const defaultLeaseMessages = 100;
 /** Reads the fields of a body, and remembers the first error. An empty body has no fields, and `null` counts as absent. */
 class Fields {
   readonly #members: ReadonlyMap<string, string>;
+  readonly #within: string | undefined;
   error: HttpError | undefined;
 
-  constructor(body: Buffer, known: readonly string[]) {
+  /** @param within The field whose value this is, unless it is the whole body. */
+  constructor(body: Buffer, known: readonly string[], within?: string) {
+    this.#within = within;
     const json = checkedJson(body.length > 0 ? body : Buffer.from('{}'));
     const members = json instanceof HttpError ? undefined : membersOf(json);
     this.#members = members ?? new Map();
     if (json instanceof HttpError) this.error = json;
-    if (!members) this.fail('the body must be a JSON object that has no field twice');
+    if (!members) this.fail(`the ${within ? 'value' : 'body'} must be a JSON object that has no field twice`);
     for (const name of this.#members.keys())
       if (!known.includes(name))
         this.fail(`${nameIn(name)} is not a field of this call, which accepts ${known.join(', ')}`);
   }
 
   fail(detail: string): null {
-    this.error ??= invalid(detail);
+    this.error ??= invalid(this.#within ? `in "${this.#within}", ${detail}` : detail);
     return null;
   }
   has(name: string): boolean {
@@ -81,7 +86,16 @@ class Fields {
 }
 
 export function putRequestIn(name: string, body: Buffer): PutGroupRequest | HttpError {
-  const fields = new Fields(body, ['streams', 'from', 'lease_ms', 'backoff_ms', 'max_backoff_ms', 'tries']);
+  const fields = new Fields(body, [
+    'streams',
+    'from',
+    'lease_ms',
+    'backoff_ms',
+    'max_backoff_ms',
+    'tries',
+    'limit',
+    'tenant_limit',
+  ]);
   const streams = fields.text('streams') ?? '';
   const fault = streamsError(name, streams);
   if (fault) fields.fail(fault);
@@ -95,7 +109,25 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
     maxBackoffMs: fields.integer('max_backoff_ms', 0, groupLimits.maxBackoffMs),
     tries: fields.integer('tries', 0, maxTries, acceptedTries),
   };
-  return fields.error ?? { kind: 'putGroup', name, streams, isFromNow: from === 'now', settings };
+  const limits = { limit: limitIn(fields, 'limit'), tenantLimit: limitIn(fields, 'tenant_limit') };
+  return fields.error ?? { kind: 'putGroup', name, streams, isFromNow: from === 'now', settings, ...limits };
+}
+
+/** An empty object removes the limit. */
+function limitIn(fields: Fields, name: string): Limit | undefined {
+  const json = fields.raw(name);
+  if (json === undefined) return undefined;
+  const limit = new Fields(Buffer.from(json), ['concurrency', 'rate'], name);
+  const concurrency = limit.integer('concurrency', 1, limitBounds.concurrency) ?? 0;
+  const rate = new Fields(Buffer.from(limit.raw('rate') ?? '{}'), ['max', 'per_ms'], `${name}.rate`);
+  const max = rate.integer('max', 1, limitBounds.max) ?? 0;
+  const perMs = rate.integer('per_ms', limitBounds.minPerMs, limitBounds.maxPerMs) ?? 0;
+  if (limit.raw('rate') !== undefined && (max === 0 || perMs === 0)) rate.fail('both "max" and "per_ms" are needed');
+  // A limit that is not a number, such as NaN, arrives as null, and must not mean that there is none.
+  for (const field of ['concurrency', 'rate'])
+    if (limit.has(field) && limit.raw(field) === undefined) limit.fail(`"${field}" cannot be null`);
+  fields.error ??= limit.error ?? rate.error;
+  return { concurrency, max, perMs };
 }
 
 export function streamsError(group: string, streams: string): string | null {
@@ -196,16 +228,16 @@ function positionIn(json: string): NamedPosition | HttpError {
   return fields.error ?? { group, stream, offset, acknowledged, isPaused, failures, error, isDead, retryAt };
 }
 
-export interface ReceiptCall extends Required<Failure> {
+export interface ReceiptCall extends Required<Failure>, Pacing {
   readonly receipt: Receipt;
   readonly isAlone: boolean;
   readonly keepsPlace: boolean;
   readonly appends: readonly Step<AppendRequest>[];
 }
 const receiptFields = {
-  renew: ['receipt', 'alone'],
-  ack: ['receipt', 'appends', 'keep_place'],
-  fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent'],
+  renew: ['receipt', 'alone', 'started_ms_ago'],
+  ack: ['receipt', 'appends', 'keep_place', 'started_ms_ago'],
+  fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent', 'hold', 'started_ms_ago'],
 };
 
 export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | HttpError {
@@ -216,6 +248,10 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   const retryAfterMs = fields.integer('retry_after_ms', 0, groupLimits.maxBackoffMs);
   const isPermanent = fields.boolean('permanent');
   if (isPermanent && retryAfterMs !== null) fields.fail('a permanent failure cannot have "retry_after_ms"');
+  const startedMsAgo = fields.integer('started_ms_ago', 0, limitBounds.maxPerMs) ?? undefined;
+  const hold = holdScopes.find((scope) => scope === fields.text('hold'));
+  if (fields.raw('hold') !== undefined && (!hold || retryAfterMs === null))
+    fields.fail('"hold" must be "group" or "tenant", and needs "retry_after_ms"');
   const isAlone = fields.boolean('alone');
   const keepsPlace = fields.boolean('keep_place');
   const json = fields.raw('appends');
@@ -225,5 +261,15 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   const appends = appendsOf(list, { otherOperations: 1 });
   return appends instanceof HttpError
     ? appends
-    : { receipt, error: error && shortened(error), retryAfterMs, isPermanent, isAlone, keepsPlace, appends };
+    : {
+        receipt,
+        error: error && shortened(error),
+        retryAfterMs,
+        isPermanent,
+        isAlone,
+        keepsPlace,
+        startedMsAgo,
+        hold,
+        appends,
+      };
 }

@@ -3,6 +3,7 @@
  *
  * Every claim that the leader decides becomes a log entry, so a node submits no more of them than it sees ready streams. When it sees
  * none, the first claim of each group goes on to wait at the leader, which can grant it in the batch of the next message (R80).
+ * Only the leader knows when a limit lets a lease through (R84), so the claims of a limited group always wait there.
  */
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
@@ -79,10 +80,12 @@ export class ClaimQueue {
   #advance(group: GroupId, line: Line): void {
     if (line.waiting.size === 0) return;
     const view = this.#streams.view();
-    const ready = view.kind === 'view' ? view.table.groups.get(group)?.readyCount : undefined;
+    const known = view.kind === 'view' ? view.table.groups.get(group) : undefined;
+    const ready = known?.readyCount;
+    const isLimited = view.kind === 'view' && known?.isLimited(view.streamClock());
     for (const [tell, { leases, mayWaitAtLeader }] of line.waiting) {
       if (ready === undefined) tell(0);
-      else if (ready > line.submitted) {
+      else if (ready > line.submitted && !(isLimited && mayWaitAtLeader)) {
         const count = Math.min(leases, ready - line.submitted);
         line.submitted += count;
         tell(count);

@@ -12,6 +12,7 @@ import { giveBackOf } from './leases.ts';
 
 /** How long a claim waits to hear whether it was granted before the leader got its withdrawal. */
 const withdrawalMs = 1000;
+const limitedPauseMs = 200;
 
 const leasesIn = (logged: readonly Operation[] | HttpError): Position[] =>
   logged instanceof HttpError ? [] : logged.flatMap((head) => (head.kind === 'position' ? head.position : []));
@@ -44,6 +45,10 @@ export class Grants {
       // In an older log format, each lease is a write of its own, and none can be stored as shared.
       return this.#ask(Array(this.#fitting(group, turn)).fill(request));
     });
+    // A claim that cannot wait at the leader would otherwise ask again at once, and each refusal is an entry in the log.
+    const isRefused = !mayWaitAtLeader && Array.isArray(granted) && granted.length === 0;
+    if (isRefused && now.kind === 'view' && group.isLimited(now.streamClock()) && !this.#until.aborted)
+      yield* wait<void>((resume) => void this.#ports.clock.setTimeout(resume, Math.min(timeoutMs, limitedPauseMs)));
     return granted ?? [];
   }
 

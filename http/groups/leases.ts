@@ -72,10 +72,14 @@ export class GrantedLease {
     const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(this.#pointAfter(message))}}`);
     const group = this.#group;
     const position = this.#position;
+    const { tenant } = this.#stream.settings;
+    const rateMs = Math.min(group.limits?.limit.perMs || Infinity, group.limits?.tenantLimit.perMs || Infinity);
     const marks =
       (this.#isShared ? ',"shared":true' : '') +
       (mustRunAlone(group, position) ? ',"alone":true' : '') +
-      (position.letter ? ',"replayed":true' : '');
+      (position.letter ? ',"replayed":true' : '') +
+      (tenant === undefined ? '' : `,"tenant":${JSON.stringify(tenant)}`) +
+      (rateMs < Infinity ? `,"rate_ms":${rateMs}` : '');
     const terms = `"lease_ms":${group.leaseMs}${marks}`;
     // Joining makes one flat string. A template would keep dozens of pieces alive until the answer is sent.
     return [
@@ -132,8 +136,8 @@ export class GrantedLease {
     const { letter } = this.#position;
     return letter ? pointAfterLetter(this.#position, letter) : message;
   }
-  #fieldsOf({ offset, count, time, value }: LeasedMessage): string {
-    const message = { row: this.#stream, offset, count, time, value };
+  #fieldsOf({ offset, count, time, due, value }: LeasedMessage): string {
+    const message = { row: this.#stream, offset, count, time, due, value };
     return (this.#position.letter && originalOf(letterOf(message))) || envelopeFieldsOf(message);
   }
 }

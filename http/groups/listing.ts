@@ -3,6 +3,7 @@
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { covers, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
+import { hasRouting } from '../../actors/protocol/streams/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -12,6 +13,7 @@ import { timeText } from '../request/times.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';
+import { limitCauseOf, limitJsonOf, rateUseOf } from './limitStatus.ts';
 
 type Needs = Pick<Edge, 'node' | 'access' | 'groupMonitor'>;
 
@@ -19,7 +21,16 @@ export const shownStreams = 20;
 /** The limit for each of the lists of leases, back-offs and pauses. */
 export const shownPositions = 500;
 
-export const settingsOf = ({ name, streams, leaseMs, backoffMs, maxBackoffMs, tries, isPaused }: GroupRow): object => ({
+export const settingsOf = ({
+  name,
+  streams,
+  leaseMs,
+  backoffMs,
+  maxBackoffMs,
+  tries,
+  isPaused,
+  limits,
+}: GroupRow): object => ({
   group: name,
   streams,
   lease_ms: leaseMs,
@@ -27,6 +38,8 @@ export const settingsOf = ({ name, streams, leaseMs, backoffMs, maxBackoffMs, tr
   tries,
   max_backoff_ms: maxBackoffMs,
   paused: isPaused,
+  limit: limitJsonOf(limits?.limit),
+  tenant_limit: limitJsonOf(limits?.tenantLimit),
 });
 
 const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): object => ({
@@ -37,6 +50,8 @@ const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): ob
   dead: openCountOf(view, group),
   replaying: group.letters.replaying,
   paused_streams: group.pausedStreams,
+  waits_for: limitCauseOf(group, view.streamClock()),
+  rate_used: rateUseOf(group, null, group.reserved, view.streamClock()),
   stalled: groupMonitor.stallOf(view, group),
 });
 
@@ -48,6 +63,11 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
     lag: stream ? group.lagOf(stream) : 0,
     worker: lease?.worker ?? null,
     failures,
+    ...(stream &&
+      hasRouting(stream.row.settings) && {
+        tenant: stream.row.settings.tenant,
+        priority: stream.row.settings.priority,
+      }),
     ...(error !== null && { error }),
     ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
     ...(isBackingOff && backoff && { retry_at: timeText(backoff.until) }),
@@ -87,6 +107,25 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
   };
 }
 
+/** The tenants with the most lag. The list is left out if no stream with lag has a tenant. */
+function tenantsOf(view: StreamsView, group: Group): object[] | undefined {
+  const clock = view.streamClock();
+  const first = firstOf(
+    group.tenants.values(),
+    shownStreams + 1,
+    (a, b) => b.lag - a.lag || (a.name < b.name ? -1 : 1),
+  );
+  const named = first.filter(({ name }) => name !== '').slice(0, shownStreams);
+  if (named.length === 0) return undefined;
+  return named.map((tenant) => ({
+    tenant: tenant.name,
+    lag: tenant.lag,
+    leased: tenant.leased,
+    rate_used: rateUseOf(group, tenant.name, tenant.reserved, clock),
+    waits_for: tenant.lanes.some((lane) => lane?.size) ? group.obstacleOf(tenant, clock)?.kind : undefined,
+  }));
+}
+
 /** Lists the groups whose streams the caller may read. With `stream`, it lists those that read it, with their positions there. */
 export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['stream', 'history', 'consistency', 'timeout']);
@@ -120,5 +159,6 @@ export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promis
     ...summaryOf(edge, view, group),
     lagging_streams: group.laggingStreams,
     ...streamListsOf(view, group),
+    tenants: tenantsOf(view, group),
   });
 }

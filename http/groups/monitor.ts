@@ -1,16 +1,19 @@
 /**
  * Watches the consumer groups: their lag over the last ten minutes, their rate, and whether they have stalled. A group is *stalled*
- * if it has had lag for 30 seconds without passing a message. All of this is in memory, so it starts again with the node.
+ * if it has had lag for 30 seconds without passing a message, unless it waits for a rate or a hold. All of this is in memory, so it starts again with the node.
  */
+
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { rangeFor } from '../../actors/protocol/streams/reading.ts';
 import type { GroupHistory, GroupStall } from '../live/protocol.ts';
+import { limitCauseOf } from './limitStatus.ts';
 
 const stallMs = 30_000;
 const sampleMs = 2_000;
 const maxSamples = 300;
 const rateSamples = 5;
+const sweepEveryMs = 20;
 /** To find the oldest waiting message, we read this many of the streams that have had lag longest, and of those that are held. */
 const probedStreams = 20;
 
@@ -33,16 +36,29 @@ export class GroupMonitor {
   readonly #streams: StreamsFacade;
   readonly #watched = new WeakMap<Group, Watched>();
   #timer: NodeJS.Timeout | undefined;
+  #nextSweep: NodeJS.Timeout | undefined;
 
   constructor(streams: StreamsFacade) {
     this.#streams = streams;
   }
 
   start(): void {
-    this.#timer ??= setInterval(() => this.stalls(), sampleMs / 2).unref();
+    this.#timer ??= setInterval(() => {
+      this.stalls();
+      if (!this.#nextSweep) this.#sweep();
+    }, sampleMs / 2).unref();
   }
   stop(): void {
     clearInterval(this.#timer);
+    clearTimeout(this.#nextSweep);
+  }
+
+  /** The leader sweeps its own draft. This node sweeps too, so that it knows each tenant's lag, and can lead without a delay (R76). */
+  #sweep(): void {
+    const view = this.#streams.view();
+    const group = view.kind === 'view' ? view.table.groups.all.find(({ needsSweep }) => needsSweep) : undefined;
+    group?.sweep();
+    this.#nextSweep = group && setTimeout(() => this.#sweep(), sweepEveryMs).unref();
   }
 
   /** Samples all groups, and returns those that have stalled. */
@@ -87,7 +103,9 @@ export class GroupMonitor {
     while (slotOf(samples.at(-1)?.at ?? -1) >= slotOf(at)) samples.pop();
     samples.push(sample);
     while (slotOf((samples[0] as Sample).at) <= slotOf(at) - maxSamples) samples.shift();
-    if (sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
+    // A group that waits for its concurrency has leases, and those may well be stuck.
+    const isPaced = /rate|hold/.test(limitCauseOf(group, view.streamClock()) ?? '');
+    if (isPaced || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
       Object.assign(watched, { still: sample, oldestAt: at, probedAt: at });
     // Probing starts early, so that the age is known when the stall is reported.
     if (at - watched.probedAt >= stallMs / 2) {

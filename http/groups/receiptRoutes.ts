@@ -67,7 +67,7 @@ async function writeToGroup(
 }
 
 function requestOf(group: GroupId, { kind, wanted, key }: ReceiptPart): Part {
-  const { receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, appends } = wanted;
-  const head = { kind, group, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace };
+  const { receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold, appends } = wanted;
+  const head = { kind, group, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold };
   return { steps: [{ head, messages: [] }, ...appends], key };
 }

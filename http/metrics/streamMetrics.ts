@@ -1,8 +1,10 @@
 /** The metrics of named streams and consumer groups. No label holds a stream's name, because there can be millions. */
+
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type LimitUse, limitUses } from '../cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
+import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';
 import type { GroupMonitor } from '../groups/monitor.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
@@ -74,6 +76,22 @@ export function streamFamilies(
       'Streams that are paused in the consumer group.',
       ({ pausedStreams }) => pausedStreams,
     ),
+    byGroup(
+      'group_limited',
+      'Whether all ready streams of the consumer group wait for a limit or a hold.',
+      (group, view) => Number(!!limitCauseOf(group, view.streamClock())),
+    ),
+    byGroup(
+      'group_rate_used',
+      "Messages that count against the consumer group's rate limit now.",
+      (group, view) => rateUseOf(group, null, group.reserved, view.streamClock()) ?? 0,
+    ),
+    byGroup(
+      'group_tenants',
+      'Tenants that have lag or leases in the consumer group.',
+      ({ tenants }) => tenants.size - 1,
+    ),
+    gauge('schedules', 'Timers that have a schedule.', table?.timers.schedules ?? null),
     gauge('timers', 'Timers that are pending.', table?.timers.size ?? null),
   ];
 }

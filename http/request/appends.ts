@@ -1,17 +1,31 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
+
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { maxStreamsInWrite, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
+import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { noTimers } from '../../actors/protocol/streams/timers.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
 import { parseOffset } from './offsets.ts';
-import { timersIn } from './timers.ts';
+import { routingOf } from './routing.ts';
+import { type CronBudget, timerNamesIn, timersIn } from './timers.ts';
 
 export type Appends = readonly Step<AppendRequest>[];
 
-const fields = ['stream', 'values', 'base64', 'expected', 'keep', 'ttl_seconds', 'timers'];
+const fields = [
+  'stream',
+  'values',
+  'base64',
+  'expected',
+  'keep',
+  'ttl_seconds',
+  'timers',
+  'expected_timers',
+  'tenant',
+  'priority',
+];
 
 export const isTtl = (value: unknown): value is number | null =>
   value === null || (Number.isSafeInteger(value) && (value as number) >= 0);
@@ -30,8 +44,9 @@ export function appendsOf(list: readonly string[], { otherOperations = 0 } = {})
   if (list.length > maxStreamsInWrite)
     return new HttpError('BATCH_TOO_LARGE', `a write has at most ${maxStreamsInWrite} streams`);
   const steps: Step<AppendRequest>[] = [];
+  const crons = { left: scheduleLimits.cronsInWrite };
   for (const [i, element] of list.entries()) {
-    const step = appendIn(element);
+    const step = appendIn(element, crons);
     if (typeof step === 'string') return invalid(`append ${i + 1}: ${step}`);
     if (steps.some(({ head }) => head.name === step.head.name))
       return invalid(`append ${i + 1}: its stream is named twice`);
@@ -53,7 +68,7 @@ function hasOnly(members: ReadonlyMap<string, string>, names: readonly string[])
 }
 
 /** Returns the append, or what is wrong with it. */
-function appendIn(element: string): Step<AppendRequest> | string {
+function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | string {
   const members = membersOf(element);
   if (!members || !hasOnly(members, fields))
     return `it must be an object with no other fields than ${fields.join(', ')}`;
@@ -69,8 +84,14 @@ function appendIn(element: string): Step<AppendRequest> | string {
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
   const ttlSeconds = parsed(members.get('ttl_seconds')) ?? null;
   if (!isTtl(ttlSeconds)) return ttlRule;
-  const timers = members.has('timers') ? timersIn(members.get('timers') as string) : noTimers;
+  const timers = members.has('timers') ? timersIn(members.get('timers') as string, crons) : noTimers;
   if (typeof timers === 'string') return timers;
+  const expectedTimers = members.has('expected_timers')
+    ? timerNamesIn(members.get('expected_timers') as string)
+    : undefined;
+  if (typeof expectedTimers === 'string') return expectedTimers;
+  const routing = routingOf(parsed(members.get('tenant')), parsed(members.get('priority')));
+  if (typeof routing === 'string') return routing;
   const isJson = !members.has('base64');
   if (timers.length > 0 && !isJson) return 'only a JSON stream can have timers';
   const messages = isJson
@@ -92,6 +113,8 @@ function appendIn(element: string): Step<AppendRequest> | string {
       seq: null,
       timers,
       ttlSeconds,
+      ...(routing && { routing }),
+      ...(expectedTimers && { expectedTimers }),
     },
     messages,
   };

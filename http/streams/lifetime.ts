@@ -1,4 +1,5 @@
 /** The calls that decide how long messages stay: `PATCH /v1/stream/NAME`, `POST /v1/truncate` and `POST /v1/delete` (R77). */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
 import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
@@ -13,6 +14,7 @@ import { requireRights } from '../auth/routeRights.ts';
 import { isTtl, ttlRule } from '../request/appends.ts';
 import { checkedJson, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
+import { routingOf } from '../request/routing.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { answer, type FailureReason, failureOf } from './answers.ts';
 import { submit, type WriteNeeds, write } from './calls.ts';
@@ -42,14 +44,17 @@ export async function carryOut(edge: WriteNeeds, ctx: Exchange, head: StreamRequ
 }
 
 export async function patchStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
-  const given = await callWith(edge, ctx, ['keep', 'ttl_seconds']);
+  const given = await callWith(edge, ctx, ['keep', 'ttl_seconds', 'tenant', 'priority']);
   if (!given) return;
   const { keep, ttl_seconds: seconds } = given.fields;
-  if (keep === undefined && seconds === undefined) return refuse(ctx, invalid('give "keep", "ttl_seconds" or both'));
+  const routing = routingOf(given.fields.tenant, given.fields.priority);
+  if (typeof routing === 'string') return refuse(ctx, invalid(routing));
+  if (keep === undefined && seconds === undefined && !routing)
+    return refuse(ctx, invalid('give "keep", "ttl_seconds", "tenant" or "priority"'));
   if (keep !== undefined && typeof keep !== 'boolean') return refuse(ctx, invalid('"keep" must be true or false'));
   if (seconds !== undefined && !isTtl(seconds)) return refuse(ctx, invalid(ttlRule));
   const ttl = seconds === undefined ? null : { seconds };
-  await carryOut(edge, ctx, { kind: 'change', name, keep: keep ?? null, ttl }, given.call);
+  await carryOut(edge, ctx, { kind: 'change', name, keep: keep ?? null, ttl, ...(routing && { routing }) }, given.call);
 }
 
 export async function postTruncate(edge: WriteNeeds, ctx: Exchange): Promise<void> {

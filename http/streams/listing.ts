@@ -119,6 +119,8 @@ const lineOf = (
     keep: settings.keep,
     ttl_seconds: settings.ttlSeconds ?? undefined,
     expires_at: settings.expiresAt ?? undefined,
+    tenant: settings.tenant,
+    priority: settings.priority,
     forked_from: source?.name,
     timers: timers || undefined,
     truncated_to: cut.count > 0 ? offsetText(cut.offset) : undefined,

@@ -166,7 +166,7 @@ export function messagesBelow(
       if (head.kind !== 'append' || !head.name.startsWith(prefix)) continue;
       const row = table.named(head.name);
       if (row?.id !== head.id || row.isDeleted) continue;
-      const chunk = { at, previous: head.previous, earlier: head.earlier, time: head.time, messages };
+      const chunk = { at, previous: head.previous, earlier: head.earlier, time: head.time, due: head.due, messages };
       found.push(...messagesIn(row, [chunk], Math.max(after, row.cut.offset), upTo));
     }
   }

@@ -1,6 +1,6 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
 import { nextAfter } from '../../actors/protocol/streams/streamMap.ts';
-import { type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
+import { type Repetition, type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -11,8 +11,13 @@ import { rowIn, viewFor } from './views.ts';
 
 export const maxListedTimers = 1_000;
 
-export const timerLineOf = (stream: string, { name, dueAt, value }: Timer): string =>
-  `{"stream":${JSON.stringify(stream)},"timer":${JSON.stringify(name)},"at":"${timeText(dueAt)}","value":${value}}\n`;
+export const timerLineOf = (stream: string, { name, dueAt, value, repeats }: Timer): string =>
+  `${JSON.stringify({ stream, timer: name, at: timeText(dueAt), ...(repeats && fieldsOf(repeats)) }).slice(0, -1)},"value":${value}}\n`;
+
+const fieldsOf = ({ schedule, lastAt }: Repetition): object => ({
+  ...('cron' in schedule ? { cron: schedule.cron, time_zone: schedule.timeZone } : { every_ms: schedule.everyMs }),
+  last_at: lastAt > 0 ? timeText(lastAt) : undefined,
+});
 
 export async function listTimers({ node }: Pick<Edge, 'node'>, ctx: Exchange, name: string): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['after', 'limit', 'consistency', 'timeout']);

@@ -46,7 +46,7 @@ export function bodyOf(form: Form, messages: readonly StreamMessage[], { isFirst
 const envelopeOf = (message: StreamMessage): Buffer => Buffer.from(`{${envelopeFieldsOf(message)}}`);
 
 /** The members of a message's envelope as JSON, without the braces around them. */
-export function envelopeFieldsOf({ row, offset, time, value }: StreamMessage): string {
+export function envelopeFieldsOf({ row, offset, time, due, value }: StreamMessage): string {
   const content = isJson(row.settings.contentType) ? `"value":${value}` : `"base64":"${value.toString('base64')}"`;
-  return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${time > 0 ? `"time":"${timeText(time)}",` : ''}${content}`;
+  return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${time > 0 ? `"time":"${timeText(time)}",` : ''}${due ? `"due":"${timeText(due)}",` : ''}${content}`;
 }

@@ -1,13 +1,15 @@
 /** Decides a request to a consumer group against the table at the end of the leader's log (R52, R73, R74, R82). */
+
 import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
 import { grant, type Moment, settle } from './leases.ts';
 import { noStream } from './letters.ts';
+import { isLimit } from './limits.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import { place } from './placement.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
-import { covers, defaultSettings, groupLimits } from './rows.ts';
+import { covers, defaultSettings, groupLimits, noLimits } from './rows.ts';
 import type { GroupTable } from './table.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
@@ -20,13 +22,13 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
     case 'deleteGroup':
       return { kind: 'ungroup', id: request.group };
     case 'control':
-      return control(table, group, request, moment.now);
+      return control(table, group, request, moment);
     case 'takeLetters':
       return takeLetters(table, group, request, moment.now);
     case 'place':
       return place(table, group, request, moment.now);
     case 'claim':
-      return grant(group, request, moment.at);
+      return grant(group, request, moment);
     default:
       return settle(table, group, request, moment);
   }
@@ -38,6 +40,7 @@ function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decisio
   if (known && known.streams !== streams) return 'groupDiffers';
   if (!known && !hasRoomFor(groups, streams)) return 'tooManyGroups';
   const { leaseMs, backoffMs, tries, maxBackoffMs } = known ?? defaultSettings;
+  const { limit = (known?.limits ?? noLimits).limit, tenantLimit = (known?.limits ?? noLimits).tenantLimit } = request;
   const row = {
     id: known?.id ?? at,
     name,
@@ -47,6 +50,7 @@ function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decisio
     tries: settings.tries ?? tries,
     maxBackoffMs: settings.maxBackoffMs ?? maxBackoffMs,
     isPaused: known?.isPaused ?? false,
+    ...((isLimit(limit) || isLimit(tenantLimit)) && { limits: { limit, tenantLimit } }),
   };
   return { kind: 'group', row, isFromNow: request.isFromNow && !known };
 }
@@ -59,10 +63,17 @@ function hasRoomFor(groups: GroupTable, streams: string): boolean {
   return all.length <= groupLimits.groups && !all.some((inner) => covers(streams, inner) && isCrowded(inner));
 }
 
-/** A pause keeps new leases from being granted, and ends none (R73). */
-function control(table: StreamTable, group: Group, { action, stream }: ControlRequest, now: number): Decision {
+/** A pause keeps new leases from being granted, and ends none (R73). Resuming a group also ends the holds of its workers (R84). */
+function control(
+  table: StreamTable,
+  group: Group,
+  { action, stream }: ControlRequest,
+  { now, clock }: Moment,
+): Decision {
   const isPaused = action === 'pause';
-  if (stream === null) return { kind: 'group', row: { ...group.row, isPaused }, isFromNow: false };
+  const endsHolds = !isPaused && group.limiter.heldUntil > clock;
+  if (stream === null)
+    return { kind: 'group', row: { ...group.row, isPaused }, isFromNow: false, ...(endsHolds && { endsHolds }) };
   const row = table.named(stream);
   if (!row || row.isDeleted || !table.groups.covering(stream).includes(group)) return 'streamNotInGroup';
   const position = group.positionIn(row.id);

@@ -13,6 +13,7 @@ import type { GroupSettings, Point, Position } from './rows.ts';
 export interface LeasedMessage extends Point {
   readonly value: Buffer;
   readonly time: number;
+  readonly due?: number | undefined;
 }
 
 export type Outcome =
@@ -77,13 +78,13 @@ export class Delivery {
 
   /** Adds messages for as long as each follows the previous one. Returns whether the lease is full. */
   #add(chunks: readonly StreamChunk[], { name }: StreamRow): boolean {
-    for (const { at, earlier, messages, time } of chunks) {
+    for (const { at, earlier, messages, time, due } of chunks) {
       if (earlier > this.#point.count) break;
       for (let i = this.#point.count - earlier; i < messages.length; i++) {
         const value = messages[i] as Buffer;
         this.#bytes += value.length + name.length + overheadBytes;
         if (this.#bytes > maxLeaseBytes && this.#messages.length > 0) return true;
-        this.#messages.push({ offset: at + 1 + i, count: earlier + 1 + i, value, time });
+        this.#messages.push({ offset: at + 1 + i, count: earlier + 1 + i, value, time, due });
         if (this.#messages.length === this.#size) return true;
       }
     }

@@ -1,9 +1,9 @@
 /**
  * A consumer group, with what follows from its positions: its lag, and the streams that it can lease.
  *
- * A group may lag on millions of streams, so it *tracks* only some thousand in memory, and counts the others. A sweep over its streams
- * finds those when there is room again. A stream with a lease, a back-off, a pause, a replayed letter or a kept place
- * is always tracked if it has lag.
+ * A group may lag on millions of streams, so it *tracks* only some thousand in memory. The others are counted, and their ids wait in the
+ * backlogs of their lanes. The first stream of each lane is tracked, and so is one with a lease, a back-off, a pause, a replayed letter or
+ * a kept place, if it has lag. A new group finds the streams that are older than itself in one *sweep*.
  *
  * A stream's *own lag* is the number of its messages after the group's position. Its *lag* also counts the letters that wait in it.
  * A position is *held* if it has a lease, a back-off or a pause.
@@ -12,21 +12,46 @@
  * - `#held` has exactly the held positions, and `leased`, `backingOff`, `postponed` and `paused` count those of each kind.
  * - Each stream with lag is either in `#lags`, with that lag, or counted in `untracked`. No other stream is in either.
  * - `#ready` has exactly the streams that are in `#lags` and not in `#held`. So a stream has at most one lease at a time.
+ * - An untracked stream is in the backlog of its lane, and its own lag is in that of its tenant, unless the sweep has yet to find it.
  * - `#counts.lag` is the sum of the own lags, none of which is negative.
  *
- * Nodes may differ in which streams they track, and in the order of `#ready`. They agree on all counts but `untracked`.
+ * Nodes may differ in which streams they track, in the order of `#ready`, and in how far they have swept. They agree on the group's
+ * counts, except for `untracked`.
  */
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import { atTailOf, type Stream } from '../streams/packing.ts';
-import type { StreamId } from '../streams/rows.ts';
+import { defaultPriority, type Routing, type StreamId } from '../streams/rows.ts';
 import { type NameRange, nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
+import { Backlog } from './backlog.ts';
+import type { Lane } from './lane.ts';
 import { Letters, type LettersRow } from './letters.ts';
-import { type ReadyImage, ReadyQueue } from './readyQueue.ts';
-import { deadLettersOf, type GroupRow, type Point, type Position, startOf } from './rows.ts';
+import { Limiter, type Obstacle, type WindowRow } from './limits.ts';
+import { type ReadyImage, ReadyQueue, type Tenant } from './readyQueue.ts';
+import { deadLettersOf, type GroupRow, noLimits, type Point, type Position, startOf } from './rows.ts';
 
 const nothingReady = new ReadyQueue();
 const isHeld = ({ lease, isBackingOff, isPaused }: Position): boolean => !!lease || !!isBackingOff || isPaused;
+const isSameLane = (a: Routing, b: Routing): boolean =>
+  (a.tenant ?? '') === (b.tenant ?? '') && (a.priority ?? defaultPriority) === (b.priority ?? defaultPriority);
+
+/** A backlog is filtered once it has this many more entries than twice the untracked streams. */
+const maxStaleEntries = 100_000;
+
+/** The stream that gets the next lease, and the most messages that the limits allow. */
+export interface Turn {
+  readonly stream: StreamId;
+  readonly allowance: number;
+}
+
+/** How a stream stands in a group after a change, and before it. */
+interface Standing {
+  readonly lag: number;
+  readonly ownLag: number;
+  readonly isHeld: boolean;
+  readonly hadLag: boolean;
+  readonly wasHeld: boolean;
+}
 
 /** A group in an image of the table (R79). `lags[i]` is the lag of the stream `tracked[i]`. */
 export interface GroupImage {
@@ -39,6 +64,9 @@ export interface GroupImage {
   readonly tracked: readonly StreamId[];
   readonly lags: readonly number[];
   readonly ready: ReadyImage;
+  /** The name at which the sweep goes on. */
+  readonly unswept: string | null;
+  readonly windows: readonly WindowRow[];
 }
 
 export class Group {
@@ -49,12 +77,15 @@ export class Group {
   readonly #streams: StreamMap;
   readonly #sizes: StreamSizes;
   readonly #deadLetters: string;
-  readonly #held: Map<StreamId, Position>;
-  readonly #lags: Map<StreamId, number>;
-  readonly #ready: ReadyQueue;
-  readonly #counts = { lag: 0, untracked: 0, leased: 0, backingOff: 0, postponed: 0, paused: 0 };
+  readonly limiter: Limiter;
+  readonly #held = new Map<StreamId, Position>();
+  readonly #lags = new Map<StreamId, number>();
+  readonly #ready = new ReadyQueue();
+  readonly #counts = { lag: 0, untracked: 0, leased: 0, reserved: 0, backingOff: 0, postponed: 0, paused: 0 };
   #unswept: NameRange | null = null;
   #handled = 0;
+  /** Orders the streams that join a backlog. It is at least the offset of their newest message. */
+  #sequence = 0;
 
   /** With `source`, this is a copy of that group. */
   constructor(row: GroupRow, streams: StreamMap, sizes: StreamSizes, source?: Group) {
@@ -62,13 +93,9 @@ export class Group {
     this.#streams = streams;
     this.#sizes = sizes;
     this.#deadLetters = deadLettersOf(row.name);
-    this.#held = new Map(source?.held);
-    this.#lags = new Map(source?.lags);
-    this.#ready = new ReadyQueue(source ? source.#ready : undefined);
-    this.letters = new Letters(source?.letters.row);
-    if (!source) return;
-    this.isFromNow = source.isFromNow;
-    this.#counts = { ...source.#counts };
+    this.letters = new Letters();
+    this.limiter = new Limiter(row.id, () => this.row.limits ?? noLimits);
+    if (source) this.load(source.image());
   }
 
   image(): GroupImage {
@@ -82,6 +109,8 @@ export class Group {
       tracked: [...this.#lags.keys()],
       lags: [...this.#lags.values()],
       ready: this.#ready.image(),
+      unswept: this.#unswept?.low ?? null,
+      windows: this.limiter.tenants.map((tenant) => this.limiter.rowOf(tenant)),
     };
   }
   /** Call this only on a new group. */
@@ -92,10 +121,15 @@ export class Group {
     this.letters = new Letters(image.letters);
     for (const position of image.held) {
       this.#held.set(position.stream, position);
-      this.#countHeld(position, 1);
+      const stream = position.lease ? this.#streams.get(position.stream) : undefined;
+      this.#countHeld(position, this.#ready.tenantOf(stream?.row.settings ?? {}), 1);
     }
     for (const [i, id] of image.tracked.entries()) this.#lags.set(id, image.lags[i] as number);
     this.#ready.load(image.ready);
+    this.#unswept = image.unswept === null ? null : { ...this.#range, low: image.unswept };
+    for (const window of image.windows) this.limiter.restore(window);
+    for (const { backlog } of image.ready.lanes)
+      for (const since of backlog.since) this.#sequence = Math.max(this.#sequence, since);
   }
 
   /** The number of unacknowledged messages in all its streams, and of dead letters that are being replayed. */
@@ -132,12 +166,19 @@ export class Group {
     return this.#lags;
   }
   /** The tracked streams that have unacknowledged messages, and are not held. */
-  get ready(): Omit<ReadyQueue, 'add' | 'remove' | 'load'> {
+  get ready(): Pick<ReadyQueue, 'size' | 'first' | 'lanes' | typeof Symbol.iterator> {
     return this.row.isPaused ? nothingReady : this.#ready;
   }
   /** The number of such streams, tracked or not. */
   get readyCount(): number {
     return this.row.isPaused ? 0 : this.#ready.size + this.#counts.untracked;
+  }
+  /** The tenants that have lag or leases. Until the sweep is done, some lag may be missing. */
+  get tenants(): ReadonlyMap<string, Readonly<Tenant>> {
+    return this.#ready.tenants;
+  }
+  get reserved(): number {
+    return this.#counts.reserved;
   }
   get #range(): NameRange {
     const { streams } = this.row;
@@ -170,6 +211,7 @@ export class Group {
     if (isFromNow) return;
     const { count, withMessages } = this.#streams.totalsOf(this.#range);
     Object.assign(this.#counts, { lag: count, untracked: withMessages });
+    this.#unswept = withMessages > 0 ? this.#range : null;
     this.sweep();
   }
   /** Counts the lag of a group that a starting node finds in a checkpoint. */
@@ -178,57 +220,190 @@ export class Group {
   }
 
   get needsSweep(): boolean {
-    return this.#counts.untracked > 0 && this.#ready.size < this.#sizes.readyStreams;
+    return this.#unswept !== null;
   }
-  /** Takes one step, if there is room to track more streams. */
+  /** Takes one step of the sweep. After the last, this tracks more streams if there is room. */
   sweep(): void {
-    if (!this.needsSweep) return;
-    const { streams, rest } = this.#streams.step(this.#unswept ?? this.#range, this.#sizes.sweepRows);
-    this.#unswept = rest;
-    const untracked = streams.filter((stream) => this.lagOf(stream) > 0 && !this.#lags.has(stream.row.id));
-    for (const stream of untracked.sort((a, b) => a.row.id - b.row.id)) this.changed(stream, stream, true);
+    const lanes = new Set<Lane>();
+    if (this.#unswept) {
+      const { streams, rest } = this.#streams.step(this.#unswept, this.#sizes.sweepRows);
+      for (const stream of streams) {
+        const { id, settings, first } = stream.row;
+        const position = this.positionOf(stream);
+        const ownLag = id < this.row.id ? this.#ownLagOf(stream, position) : 0;
+        if (ownLag === 0) continue;
+        this.#ready.tenantOf(settings).lag += ownLag;
+        if (!this.#lags.has(id)) lanes.add(this.#addToBacklog(stream, position?.offset || first));
+      }
+      this.#unswept = rest;
+    }
+    for (const lane of lanes) this.#refill(lane, 0);
+    let left = this.#sizes.sweepRows;
+    if (!this.#unswept && this.#counts.untracked > 0)
+      for (const lane of [...this.#ready.lanes()]) left -= this.#refill(lane, left);
+  }
+  #isSwept({ row }: Stream): boolean {
+    return !this.#unswept || row.id > this.row.id || row.name < this.#unswept.low;
   }
 
   /** Call this for every change to one of its streams, or to the letters that wait in it. */
-  changed(before: Stream | undefined, after: Stream | undefined, mustTrack = false): void {
+  changed(before: Stream | undefined, after: Stream | undefined): void {
     const counts = this.#counts;
-    const { id } = (after ?? (before as Stream)).row;
+    const ready = this.#ready;
+    const stream = after ?? (before as Stream);
+    const { id, settings } = stream.row;
+    const settingsBefore = before?.row.settings ?? settings;
+    const tenant = ready.tenantOf(settings);
+    const tenantBefore = settingsBefore === settings ? tenant : ready.tenantOf(settingsBefore);
     const position = after && this.positionOf(after);
     const ownLagBefore = before ? this.#ownLagOf(before, this.positionOf(before)) : 0;
     const ownLag = after ? this.#ownLagOf(after, position) : 0;
     const lag = after && !after.row.isDeleted ? ownLag + this.letters.countWaitingIn(id) : 0;
     invariant(ownLag >= 0, 'R53', "a group's position lies beyond the tail of its stream");
     counts.lag += ownLag - ownLagBefore;
+    if (this.#isSwept(stream)) {
+      tenantBefore.lag -= ownLagBefore;
+      tenant.lag += ownLag;
+    }
 
     const heldBefore = this.#held.get(id);
     const held = position && isHeld(position) ? position : undefined;
-    if (heldBefore) this.#countHeld(heldBefore, -1);
-    if (held) this.#countHeld(held, 1);
+    if (heldBefore) this.#countHeld(heldBefore, tenantBefore, -1);
+    if (held) this.#countHeld(held, tenant, 1);
     if (held) this.#held.set(id, held);
     else if (heldBefore) this.#held.delete(id);
 
+    this.#requeue(stream, before, position, {
+      lag,
+      ownLag,
+      hadLag: ownLagBefore > 0,
+      wasHeld: !!heldBefore,
+      isHeld: !!held,
+    });
+    ready.tidy(tenant);
+    if (tenantBefore !== tenant) ready.tidy(tenantBefore);
+    invariant(counts.untracked >= 0 && counts.lag >= counts.untracked, 'R76', 'a group has miscounted its lag');
+    invariant(ready.size <= this.#lags.size, 'R76', 'a group has queued a stream that it does not track');
+  }
+  /** Puts a stream that has changed into its lane or its lane's backlog, or takes it out. */
+  #requeue(
+    stream: Stream,
+    before: Stream | undefined,
+    position: Position | undefined,
+    { lag, ownLag, hadLag, wasHeld, isHeld }: Standing,
+  ): void {
+    const ready = this.#ready;
+    const { id, settings, first, tail } = stream.row;
     const wasTracked = this.#lags.has(id);
-    const wasReady = wasTracked && !heldBefore;
-    const hasRoom = wasReady || this.#ready.size < this.#sizes.readyStreams;
+    const wasReady = wasTracked && !wasHeld;
+    const wasUntracked = hadLag && !wasTracked;
+    const lane = ready.laneOf(settings);
+    const laneBefore = !before || before.row.settings === settings ? lane : ready.laneOf(before.row.settings);
+    const stays = laneBefore === lane;
+    const hasRoom =
+      (wasReady && stays) || (!lane.backlog && (lane.size === 0 || ready.size < this.#sizes.readyStreams));
     const isRetry = !!position?.backoff;
     const place = position?.place ?? 0;
-    const isTracked = lag > 0 && (hasRoom || mustTrack || !!held || lag > ownLag || isRetry || place > 0);
+    const isTracked = lag > 0 && (hasRoom || isHeld || lag > ownLag || isRetry || place > 0);
+    const isUntracked = lag > 0 && !isTracked;
     if (isTracked) this.#lags.set(id, lag);
     else if (wasTracked) this.#lags.delete(id);
-    if (ownLagBefore > 0 && !wasTracked) counts.untracked--;
-    if (lag > 0 && !isTracked) counts.untracked++;
+    this.#counts.untracked += Number(isUntracked) - Number(wasUntracked);
 
-    if (isTracked && !held) this.#ready.add(id, isRetry, place);
-    else if (wasReady) this.#ready.remove(id);
-    invariant(counts.untracked >= 0 && counts.lag >= counts.untracked, 'R76', 'a group has miscounted its lag');
-    invariant(this.#ready.size <= this.#lags.size, 'R76', 'a group has queued a stream that it does not track');
+    const isReady = isTracked && !isHeld;
+    if (wasReady && !(isReady && stays)) ready.remove(laneBefore, id, !!position?.lease);
+    if (isReady) ready.add(lane, id, isRetry, place);
+    if (isUntracked && !(wasUntracked && stays)) {
+      // A row that is new to us may come from a checkpoint, and be older than the others.
+      this.#sequence = Math.max(this.#sequence + 1, tail);
+      this.#addToBacklog(stream, before ? this.#sequence : position?.offset || first);
+    }
+    if (laneBefore.backlog) this.#refill(laneBefore, 0);
   }
-  #countHeld(position: Position, sign: 1 | -1): void {
-    if (position.lease) this.#counts.leased += sign;
-    if (position.isBackingOff) this.#counts.backingOff += sign;
-    if (position.isBackingOff === 'forArchive') this.#counts.postponed += sign;
-    if (position.isPaused) this.#counts.paused += sign;
+  #countHeld({ lease, isBackingOff, isPaused }: Position, tenant: Tenant, sign: 1 | -1): void {
+    if (isBackingOff) this.#counts.backingOff += sign;
+    if (isBackingOff === 'forArchive') this.#counts.postponed += sign;
+    if (isPaused) this.#counts.paused += sign;
+    if (!lease) return;
+    const reserved = lease.isCharged ? 0 : sign * lease.size;
+    this.#counts.leased += sign;
+    this.#counts.reserved += reserved;
+    tenant.leased += sign;
+    tenant.reserved += reserved;
+    if (sign < 0) this.#ready.wake(tenant);
   }
+
+  #addToBacklog({ row }: Stream, since: number): Lane {
+    const lane = this.#ready.laneOf(row.settings);
+    lane.backlog ??= new Backlog();
+    lane.backlog.add(row.id, since);
+    if (lane.backlog.size > 2 * this.#counts.untracked + maxStaleEntries)
+      lane.backlog = lane.backlog.filtered((id) => this.#untrackedLagOf(id, lane) > 0);
+    return lane;
+  }
+  #untrackedLagOf(id: StreamId, lane: Lane): number {
+    const stream = this.#lags.has(id) ? undefined : this.#streams.get(id);
+    return stream && isSameLane(stream.row.settings, lane) ? this.#ownLagOf(stream, this.positionOf(stream)) : 0;
+  }
+  /** Tracks the next streams of a lane's backlog: one if the lane is empty, and up to `more` while there is room. Returns their number. */
+  #refill(lane: Lane, more: number): number {
+    const ready = this.#ready;
+    let count = 0;
+    while (lane.backlog && (lane.size === 0 || (count < more && ready.size < this.#sizes.readyStreams))) {
+      const id = lane.backlog.take();
+      if (lane.backlog.size === 0) lane.backlog = undefined;
+      const lag = id === undefined ? 0 : this.#untrackedLagOf(id, lane);
+      if (id === undefined || lag === 0) continue;
+      this.#lags.set(id, lag);
+      this.#counts.untracked--;
+      ready.add(lane, id, false, 0);
+      count++;
+    }
+    return count;
+  }
+
+  // --------------------------------------------------------------------------------------------------------- limits
+
+  get hasRate(): boolean {
+    const { limits } = this.row;
+    return limits !== undefined && limits.limit.max + limits.tenantLimit.max > 0;
+  }
+  /** Whether a ready stream may have to wait. */
+  isLimited(clock: number): boolean {
+    return this.row.limits !== undefined || this.limiter.heldUntil > clock;
+  }
+  /** What keeps the whole group, or a tenant, from getting a lease. */
+  obstacleOf(tenant: Readonly<Tenant> | null, clock: number): Obstacle | undefined {
+    const allowance = this.limiter.allowanceOf(tenant ? tenant.name : null, tenant ?? this.#counts, clock);
+    return typeof allowance === 'number' ? undefined : allowance;
+  }
+
+  /** Only the leader's draft may call this, because it parks the lanes that must wait. */
+  nextTurn(clock: number): Turn | undefined {
+    const ready = this.#ready;
+    if (this.row.isPaused || ready.size === 0) return undefined;
+    const ofGroup = this.limiter.allowanceOf(null, this.#counts, clock);
+    if (typeof ofGroup !== 'number') return undefined;
+    ready.wakeDue(clock);
+    for (let lane = ready.firstLane; lane; lane = ready.firstLane) {
+      const ofTenant = this.limiter.allowanceOf(lane.tenant, ready.tenantOf(lane), clock);
+      if (typeof ofTenant === 'number')
+        return { stream: lane.first as StreamId, allowance: Math.min(ofGroup, ofTenant) };
+      ready.park(lane, ofTenant.until);
+    }
+    return undefined;
+  }
+  /** When `nextTurn` may find a stream without any write, after it has found none. */
+  nextTurnAt(clock: number): number {
+    return this.ready.size === 0 ? Infinity : (this.obstacleOf(null, clock)?.until ?? this.#ready.nextAlarmAt);
+  }
+
+  setRow(row: GroupRow): void {
+    this.row = row;
+    for (const tenant of this.#ready.tenants.values()) this.#ready.wake(tenant);
+  }
+
+  // -------------------------------------------------------------------------------------------------------- letters
 
   /** Call this before the group's position in a stream is replaced. `finished` is a replayed letter that it has handled. */
   move(stream: Stream | undefined, { count }: Position, finished: Point | undefined): void {
@@ -245,7 +420,13 @@ export class Group {
     this.#refresh([...before, ...this.letters.waiting.keys()]);
   }
   /** Call this before a stream is deleted. */
-  forgetLettersOf(stream: StreamId): void {
+  forget(stream: StreamId, clock: number): void {
+    const lease = this.#held.get(stream)?.lease;
+    // Nobody will tell us when the messages of its lease start, but it cannot be after the lease would have run out.
+    if (lease && !lease.isCharged && this.hasRate) {
+      const tenant = this.#streams.get(stream)?.row.settings.tenant ?? '';
+      this.limiter.charge({ clock, tenant, count: lease.size, at: clock + this.row.leaseMs, hold: null });
+    }
     if (stream === this.letters.stream) this.replaceLetters();
     else this.letters.reopenWaitingIn(stream);
   }

@@ -1,10 +1,11 @@
 /** How a lease begins and ends: granted, acknowledged, failed or run out (R52, R53, R55). Pure. */
 import type { Lamport } from '../epoch.ts';
 import { formatOfSharedLeases, shortened } from '../streams/limits.ts';
+import type { StreamRow } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
-import type { ClaimRequest, Failure, ReceiptRequest } from './requests.ts';
+import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from './requests.ts';
 import {
   crashError,
   type GroupSettings,
@@ -21,6 +22,8 @@ export interface Moment {
   readonly now: number;
   /** The log format in which the decision is written. */
   readonly format: number;
+  /** The stream clock (R47). Like `now`, it is 0 before format 6. */
+  readonly clock: number;
 }
 
 type Decision = PositionOperation | GroupRefusalReason;
@@ -31,18 +34,21 @@ const noLetter = { ...noFailures, letter: null } as const;
 const noLease = { lease: null, place: 0 } as const;
 
 /** A replayed letter goes before the stream's next message, unless that has already failed and so holds the count of failures. */
-export function grant(group: Group, { worker, max, isShared }: ClaimRequest, at: Lamport): Decision {
-  const stream = group.ready.first;
-  if (stream === undefined) return 'nothingReady';
+export function grant(group: Group, { worker, max, isShared }: ClaimRequest, { at, clock }: Moment): Decision {
+  const turn = group.nextTurn(clock);
+  if (!turn) return 'nothingReady';
+  const { stream, allowance } = turn;
   let position = group.positionIn(stream);
   if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...noLetter };
   const [next] = group.letters.waiting.get(stream) ?? [];
   const hasFailed = position.failures > 0 || position.hasCrashed;
   const letter = hasFailed ? position.letter : next ? { offset: next.offset, count: next.count } : null;
   const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
-  const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag);
+  const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag, allowance);
   const lease: Lease = { number: at, size, worker, sharing: isShared ? 'shared' : 'unstated' };
-  return placed({ ...position, lease, letter, backoff: null });
+  const granted = placed({ ...position, lease, letter, backoff: null });
+  // If the stream is deleted during the lease, its messages are charged from this reading of the clock.
+  return group.hasRate ? { ...granted, charge: { clock, tenant: '', count: 0, at: 0, hold: null } } : granted;
 }
 
 /** The receipt of a replayed letter has the letter's offset, and counts it like the stream's next message. */
@@ -58,6 +64,49 @@ export function settle(table: StreamTable, group: Group, request: ReceiptRequest
     ? isSame(receipt, position) || isSame(receipt, pointAfterLetter(position, letter))
     : isBetween(position, receipt, { offset: stream.tail, count: stream.count });
   if (!isValid) return 'receiptInvalid';
+  const decision = decideReceipt(table, group, position, request, moment);
+  if (typeof decision === 'string' || !(group.hasRate || request.hold)) return decision;
+  const handled = Math.min(lease.size, receipt.count - position.count);
+  const coversAll =
+    request.kind === 'renew' ? request.startedMsAgo !== undefined : request.kind === 'fail' && handled === 0;
+  return charged(group, stream, position, decision, coversAll ? lease.size : handled, moment, request);
+}
+
+/** Adds what a lease's messages cost its group's rates, and the hold that its worker asks for (R84). */
+export function charged(
+  group: Group,
+  { settings }: StreamRow,
+  before: Position,
+  operation: PositionOperation,
+  started: number,
+  { clock }: Moment,
+  { startedMsAgo = 0, hold, retryAfterMs }: Pacing & Pick<Failure, 'retryAfterMs'> = {},
+): PositionOperation {
+  // No worker gets the lease of a message that has used all its tries (R56).
+  const count = group.hasRate && !before.lease?.isCharged && !hasUsedAllTries(group.row, before) ? started : 0;
+  if (count === 0 && !hold && !operation.position.lease) return operation;
+  const { position } = operation;
+  const charge = {
+    clock,
+    tenant: settings.tenant ?? '',
+    count,
+    at: Math.max(0, clock + 1 - startedMsAgo), // The clock is rounded down.
+    hold: hold ? { scope: hold, until: clock + 1 + (retryAfterMs ?? 0) } : null,
+  };
+  const lease = position.lease && count > 0 ? ({ ...position.lease, isCharged: true } as const) : position.lease;
+  return { ...operation, position: { ...position, lease }, charge };
+}
+
+function decideReceipt(
+  table: StreamTable,
+  group: Group,
+  position: Position,
+  request: ReceiptRequest,
+  moment: Moment,
+): Decision {
+  const { receipt } = request;
+  const { letter } = position;
+  const lease = position.lease as Lease;
   const namesMessage = receipt.count > position.count;
   switch (request.kind) {
     case 'renew':
@@ -75,9 +124,10 @@ export function settle(table: StreamTable, group: Group, request: ReceiptRequest
       return { kind: 'position', position: { ...position, ...noLetter, ...noLease }, finished: letter };
     case 'fail': {
       if (!namesMessage && request.isPermanent && lease.size > 1) return 'receiptInvalid';
-      if (!namesMessage || letter) return placed(afterFailure(group.row, position, lease.size, request, moment));
-      const before = movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 });
-      return placed(afterFailure(group.row, before, 1, request, moment));
+      const isKnown = namesMessage && !letter;
+      const before = isKnown ? movedTo(position, { offset: receipt.offset - 1, count: receipt.count - 1 }) : position;
+      if (request.hold) return placed({ ...before, lease: null, place: position.place || lease.number });
+      return placed(afterFailure(group.row, before, isKnown ? 1 : lease.size, request, moment));
     }
   }
 }

@@ -1,6 +1,8 @@
 /** The operations that the leader logs for consumer groups. Each holds a whole row, so applying it never needs the old one. */
+import { given } from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
 import { type LettersRow, readLettersRow, writeLettersRow } from './letters.ts';
+import { type Charge, readCharge, writeCharge } from './limits.ts';
 import {
   type GroupId,
   type GroupRow,
@@ -19,11 +21,13 @@ export interface PositionOperation {
   readonly position: Position;
   /** The replayed dead letter that has been acknowledged. */
   readonly finished?: Point | undefined;
+  /** What the operation adds to the group's rates and holds (R84). */
+  readonly charge?: Charge | undefined;
 }
 
 export type GroupOperation =
   /** `isFromNow` is only ever set when the operation creates the group. */
-  | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean }
+  | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean; readonly endsHolds?: true }
   | { readonly kind: 'ungroup'; readonly id: GroupId }
   | ({ readonly kind: 'letters'; readonly time: number } & LettersRow)
   | PositionOperation;
@@ -46,8 +50,16 @@ export const isGroupRefusal = (reason: string): reason is GroupRefusalReason =>
 export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
   group: {
     code: 9,
-    write: (out, { row, isFromNow }) => writeGroup(out.bool(isFromNow), row),
-    read: (from) => ({ kind: 'group', isFromNow: from.bool(), row: readGroup(from) }),
+    write: (out, { row, isFromNow, endsHolds }) => {
+      writeGroup(out.bool(isFromNow), row);
+      if (endsHolds) out.bool(true);
+    },
+    read: (from) => ({
+      kind: 'group',
+      isFromNow: from.bool(),
+      row: readGroup(from),
+      ...(from.left > 0 && given(from, from.bool()) && { endsHolds: true }),
+    }),
   },
   ungroup: {
     code: 10,
@@ -56,15 +68,22 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
   },
   position: {
     code: 11,
-    write: (out, { position, finished }) => {
+    write: (out, { position, finished, charge }) => {
       writePosition(out, position);
-      if (finished) writePoint(out, finished);
+      if (finished || charge) writePoint(out, finished ?? { offset: 0, count: 0 });
+      if (charge) writeCharge(out, charge);
     },
-    read: (from) => ({
-      kind: 'position',
-      position: readPosition(from),
-      finished: from.left > 0 ? readPoint(from) : undefined,
-    }),
+    read: (from) => {
+      const position = readPosition(from);
+      const finished = from.left > 0 ? readPoint(from) : undefined;
+      if (from.left === 0) return { kind: 'position', position, finished };
+      return {
+        kind: 'position',
+        position,
+        finished: finished?.offset || finished?.count ? finished : undefined,
+        charge: readCharge(from),
+      };
+    },
   },
   letters: {
     code: 12,

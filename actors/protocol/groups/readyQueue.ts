@@ -1,129 +1,142 @@
 /**
- * The streams of a group that can be leased, in the order in which they will be (R72):
+ * The streams of a group that can be leased, and whose turn it is (R83). The best priority goes first. Within it, the tenants take turns,
+ * one lease each. The streams without a tenant count as one tenant, whose name is empty.
  *
- * 1. retries, whose back-off has ended;
- * 2. streams that were given back and keep their place, in the order of their first lease;
- * 3. all others, in the order in which they became ready.
+ * Only the leader's draft checks limits. It *parks* a lane whose tenant is at its limit, so that it need not look at that lane again
+ * until one of the tenant's leases has changed, or its time has come.
  *
- * Invariant: a stream is in at most one of the three lines.
+ * Invariants:
+ * - A lane that has streams is either parked or in the turns of its priority. An empty lane is in neither, and has no backlog.
+ * - `#tenants` has only tenants with lag, leases or ready streams, besides the one without a name.
  */
+
 import type { Lamport } from '../epoch.ts';
-import type { StreamId } from '../streams/rows.ts';
+import { Heap } from '../heap.ts';
+import { defaultPriority, type Routing, type StreamId, worstPriority } from '../streams/rows.ts';
+import { Lane, type LaneImage, Line } from './lane.ts';
+import type { Usage } from './limits.ts';
 
-/** After this many retries in a row, another stream gets a turn. Otherwise streams that keep failing could starve the rest. */
-const maxRetriesInRow = 8;
+export class Tenant implements Usage {
+  readonly name: string;
+  /** By priority. */
+  readonly lanes: (Lane | undefined)[] = [];
+  lag = 0;
+  leased = 0;
+  reserved = 0;
+  /** While any lane is parked, when to look at it again. */
+  wakesAt: number | undefined;
 
-/** A new iterator of a set must skip all the entries that were deleted from its front, so a line keeps one with its current value. */
-class Line {
-  readonly streams = new Set<StreamId>();
-  #iterator: Iterator<StreamId, undefined> | undefined;
-  #first: StreamId | undefined;
-
-  get first(): StreamId | undefined {
-    if (this.streams.size === 0) return undefined;
-    this.#iterator ??= this.streams.values();
-    this.#first ??= this.#iterator.next().value;
-    return this.#first;
-  }
-  remove(id: StreamId): boolean {
-    if (id === this.#first) this.#first = undefined;
-    return this.streams.size > 0 && this.streams.delete(id);
-  }
-}
-
-/** Streams sorted by their place. Workers held all of them a moment ago, so there are few enough for an array. */
-class SortedLine {
-  readonly streams: StreamId[];
-  readonly places: Map<StreamId, Lamport>;
-
-  constructor(source?: SortedLine) {
-    this.streams = [...(source?.streams ?? [])];
-    this.places = new Map(source?.places);
-  }
-
-  add(id: StreamId, place: Lamport): void {
-    if (this.places.get(id) === place) return;
-    this.remove(id);
-    this.streams.splice(this.#countBefore(place), 0, id);
-    this.places.set(id, place);
-  }
-  remove(id: StreamId): boolean {
-    const place = this.streams.length > 0 ? this.places.get(id) : undefined;
-    if (place === undefined) return false;
-    this.streams.splice(this.streams.indexOf(id, this.#countBefore(place)), 1);
-    return this.places.delete(id);
-  }
-
-  #countBefore(place: Lamport): number {
-    let low = 0;
-    let high = this.streams.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.places.get(this.streams[middle] as StreamId) as Lamport) < place) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  constructor(name: string) {
+    this.name = name;
   }
 }
 
 export interface ReadyImage {
-  readonly retries: readonly StreamId[];
-  readonly givenBack: readonly (readonly [id: StreamId, place: Lamport])[];
-  readonly others: readonly StreamId[];
+  readonly tenants: readonly (readonly [name: string, lag: number])[];
+  readonly lanes: readonly LaneImage[];
 }
 
 export class ReadyQueue {
-  readonly #retries = new Line();
-  readonly #givenBack: SortedLine;
-  readonly #others = new Line();
-  #retriesInRow = 0;
-
-  constructor(source?: ReadyQueue) {
-    this.#givenBack = new SortedLine(source ? source.#givenBack : undefined);
-    if (!source) return;
-    for (const id of source.#retries.streams) this.#retries.streams.add(id);
-    for (const id of source.#others.streams) this.#others.streams.add(id);
-  }
+  size = 0;
+  readonly #nameless = new Tenant('');
+  readonly #tenants = new Map([['', this.#nameless]]);
+  readonly #turns = Array.from({ length: worstPriority + 1 }, () => new Line<Lane>());
+  readonly #alarms = new Heap<{ readonly tenant: Tenant; readonly at: number }>(
+    (a, b) => a.at < b.at,
+    ({ tenant, at }) => tenant.wakesAt === at,
+  );
 
   image(): ReadyImage {
-    const givenBack = [...this.#givenBack.places];
-    return { retries: [...this.#retries.streams], givenBack, others: [...this.#others.streams] };
+    const tenants = Array.from(this.#tenants.values(), ({ name, lag }) => [name, lag] as const);
+    return { tenants, lanes: Array.from(this.lanes(), (lane) => lane.image()) };
   }
-  load({ retries, givenBack, others }: ReadyImage): void {
-    for (const id of retries) this.#retries.streams.add(id);
-    for (const [id, place] of givenBack) this.#givenBack.add(id, place);
-    for (const id of others) this.#others.streams.add(id);
+  load({ tenants, lanes }: ReadyImage): void {
+    for (const [name, lag] of tenants) this.tenantOf({ tenant: name }).lag = lag;
+    for (const image of lanes) {
+      const lane = this.laneOf(image);
+      lane.load(image);
+      this.size += lane.size;
+      this.#turnsOf(lane).add(lane);
+    }
   }
 
-  has(id: StreamId): boolean {
-    return this.#others.streams.has(id) || this.#retries.streams.has(id) || this.#givenBack.places.has(id);
+  get tenants(): ReadonlyMap<string, Tenant> {
+    return this.#tenants;
   }
-  get size(): number {
-    return this.#retries.streams.size + this.#givenBack.streams.length + this.#others.streams.size;
+  /** Call `tidy` after changing what it returns. */
+  tenantOf({ tenant: name }: Routing): Tenant {
+    if (!name) return this.#nameless;
+    const known = this.#tenants.get(name);
+    const tenant = known ?? new Tenant(name);
+    if (!known) this.#tenants.set(name, tenant);
+    return tenant;
   }
-  get first(): StreamId | undefined {
-    const other = this.#givenBack.streams[0] ?? this.#others.first;
-    return this.#retriesInRow >= maxRetriesInRow && other !== undefined ? other : (this.#retries.first ?? other);
+  laneOf(routing: Routing): Lane {
+    const { name, lanes } = this.tenantOf(routing);
+    const { priority = defaultPriority } = routing;
+    lanes[priority] ??= new Lane(name, priority);
+    return lanes[priority];
+  }
+  tidy(tenant: Tenant): void {
+    if (tenant === this.#nameless || tenant.lag + tenant.leased > 0 || tenant.lanes.some((lane) => lane?.size)) return;
+    tenant.wakesAt = undefined;
+    this.#tenants.delete(tenant.name);
+  }
+
+  /** The lanes that have streams: first in the order of their turns, and then those that are parked. */
+  *lanes(): Iterable<Lane> {
+    for (const turns of this.#turns) yield* turns.items;
+    for (const { lanes, wakesAt } of this.#tenants.values())
+      if (wakesAt !== undefined)
+        for (const lane of lanes) if (lane?.size && !this.#turnsOf(lane).items.has(lane)) yield lane;
   }
   *[Symbol.iterator](): Iterator<StreamId> {
-    yield* this.#retries.streams;
-    yield* this.#givenBack.streams;
-    yield* this.#others.streams;
+    for (const lane of this.lanes()) yield* lane;
+  }
+  /** The lane whose turn it is. */
+  get firstLane(): Lane | undefined {
+    for (const turns of this.#turns) if (turns.items.size > 0) return turns.first;
+    return undefined;
+  }
+  get first(): StreamId | undefined {
+    return this.firstLane?.first;
   }
 
-  /** A stream that is in the right line already stays where it is. `place` is 0 unless the stream was given back. */
-  add(id: StreamId, isRetry: boolean, place: Lamport): void {
-    const isGivenBack = !isRetry && place > 0;
-    if (isRetry) this.#retries.streams.add(id);
-    else this.#retries.remove(id);
-    if (isGivenBack) this.#givenBack.add(id, place);
-    else this.#givenBack.remove(id);
-    if (isRetry || isGivenBack) this.#others.remove(id);
-    else this.#others.streams.add(id);
+  add(lane: Lane, id: StreamId, isRetry: boolean, place: Lamport): void {
+    const before = lane.size;
+    lane.add(id, isRetry, place);
+    this.size += lane.size - before;
+    if (before === 0) this.#turnsOf(lane).add(lane);
   }
-  remove(id: StreamId): void {
-    if (this.#others.remove(id) || this.#givenBack.remove(id)) this.#retriesInRow = 0;
-    else if (this.#retries.remove(id))
-      this.#retriesInRow = this.size > this.#retries.streams.size ? this.#retriesInRow + 1 : 0;
+  /** A lane that has got a lease goes to the back. */
+  remove(lane: Lane, id: StreamId, isLeased: boolean): void {
+    lane.remove(id);
+    this.size--;
+    const turns = this.#turnsOf(lane);
+    if (lane.size === 0) turns.remove(lane);
+    else if (isLeased && turns.items.size > 1 && turns.remove(lane)) turns.add(lane);
+  }
+
+  /** @param until On the stream clock. With Infinity, only a change of the tenant's leases wakes it. */
+  park(lane: Lane, until: number): void {
+    const tenant = this.tenantOf(lane);
+    this.#turnsOf(lane).remove(lane);
+    tenant.wakesAt = until;
+    if (until < Infinity) this.#alarms.add({ tenant, at: until });
+  }
+  wake(tenant: Tenant): void {
+    if (tenant.wakesAt === undefined) return;
+    tenant.wakesAt = undefined;
+    for (const lane of tenant.lanes) if (lane?.size) this.#turnsOf(lane).add(lane);
+  }
+  wakeDue(clock: number): void {
+    for (let next = this.#alarms.first; next && next.at <= clock; next = this.#alarms.first) this.wake(next.tenant);
+  }
+  get nextAlarmAt(): number {
+    return this.#alarms.first?.at ?? Infinity;
+  }
+
+  #turnsOf({ priority }: Lane): Line<Lane> {
+    return this.#turns[priority] as Line<Lane>;
   }
 }

@@ -1,6 +1,12 @@
 /** What a client asks of a consumer group. These travel to the leader like the requests to streams (streams/requests.ts). */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { formatOfRestoredGroups, formatOfSharedLeases, formatOfStreams, formatOfTimers } from '../streams/limits.ts';
+import {
+  formatOfLimits,
+  formatOfRestoredGroups,
+  formatOfSharedLeases,
+  formatOfStreams,
+  formatOfTimers,
+} from '../streams/limits.ts';
 import {
   given,
   readList,
@@ -14,6 +20,7 @@ import {
   writeText,
 } from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
+import { type HoldScope, holdScopes, type Limit, readHoldScope, readLimit, writeLimit } from './limits.ts';
 import {
   type GroupId,
   type GroupSettings,
@@ -34,6 +41,9 @@ export interface PutGroupRequest {
   readonly streams: string;
   readonly isFromNow: boolean;
   readonly settings: { readonly [Name in keyof GroupSettings]: number | null };
+  /** Each replaces the whole limit, if it is given. */
+  readonly limit?: Limit | undefined;
+  readonly tenantLimit?: Limit | undefined;
 }
 
 export interface ClaimRequest {
@@ -82,14 +92,24 @@ export interface PlaceRequest
   readonly retryAt: number;
 }
 
-export type ReceiptRequest =
+/** What a worker tells a group that has limits (R84). */
+export interface Pacing {
+  /** The last message that the request is about began this long ago. In `renew`, that is the last message of the lease. */
+  readonly startedMsAgo?: number | undefined;
+  /** In `fail`, this grants no leases for `retryAfterMs`, instead of counting a failure. */
+  readonly hold?: HoldScope | undefined;
+}
+
+export type ReceiptRequest = Pacing &
   /** With `keepsPlace`, it gives the lease back, and the stream returns to its place in the ready queue (R72). */
-  | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
-  /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
-  | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
-  /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
-  | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
-  | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure);
+  (
+    | { readonly kind: 'ack'; readonly group: GroupId; readonly receipt: Receipt; readonly keepsPlace?: boolean }
+    /** With `isAlone`, the worker confirms that it holds nothing else, and begins this lease (R70). */
+    | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
+    /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
+    | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
+    | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure)
+  );
 
 /** A request names an existing group by its id, because the caller's rights were checked against that group's streams. */
 export type GroupRequest =
@@ -104,9 +124,15 @@ export type GroupRequest =
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
   if (request.kind === 'place') return formatOfRestoredGroups;
+  if (hasLimits(request) || hasPacing(request)) return formatOfLimits;
   if (needsFormat7(request)) return formatOfSharedLeases;
   return needsFormat6(request) ? formatOfTimers : formatOfStreams;
 }
+
+const hasLimits = (request: GroupRequest): boolean =>
+  request.kind === 'putGroup' && !!(request.limit ?? request.tenantLimit);
+const hasPacing = (request: GroupRequest): boolean =>
+  'receipt' in request && (request.startedMsAgo ?? request.hold) !== undefined;
 
 function needsFormat7(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return request.settings.tries === 1;
@@ -127,6 +153,45 @@ function writeLastFlag(out: ByteWriter, isSet: boolean | undefined): void {
 }
 const readLastFlag = (from: ByteReader): boolean => from.left > 0 && given(from, from.bool());
 
+/** Like `writeLastFlag`, but a pacing may follow. */
+function writeFlagAndPacing(out: ByteWriter, isSet: boolean | undefined, request: ReceiptRequest): void {
+  if (!hasPacing(request)) return writeLastFlag(out, isSet);
+  writePacing(out.bool(isSet === true), request);
+}
+function writePacing(out: ByteWriter, { startedMsAgo, hold }: Pacing): void {
+  writeOptional(out, startedMsAgo ?? null, writeNumber);
+  writeOptional(out, hold ?? null, (_, scope) => out.u8(holdScopes.indexOf(scope)));
+}
+function readPacing(from: ByteReader): Pacing {
+  const startedMsAgo = readOptional(from, readNumber);
+  const hold = readOptional(from, readHoldScope);
+  if (startedMsAgo === null && hold === null) from.fail();
+  return { ...(startedMsAgo !== null && { startedMsAgo }), ...(hold && { hold }) };
+}
+const withPacing = <R extends ReceiptRequest>(from: ByteReader, request: R): R =>
+  from.left > 0 ? { ...request, ...readPacing(from) } : request;
+
+/** The last field of formats 5 and 6 is a number that may be missing. If newer fields follow, it is there, and a flag says whether it counts. */
+function writeLastNumber(out: ByteWriter, value: number | null, hasMore: boolean): void {
+  if (value !== null || hasMore) out.varint(value ?? 0);
+  if (hasMore) out.bool(value !== null);
+}
+function readLastNumber(from: ByteReader): number | null {
+  if (from.left === 0) return null;
+  const value = from.varint();
+  if (from.left === 0) return value;
+  const isGiven = from.bool();
+  if (from.left === 0 || (!isGiven && value > 0)) from.fail();
+  return isGiven ? value : null;
+}
+
+function readLimits(from: ByteReader): Pick<PutGroupRequest, 'limit' | 'tenantLimit'> {
+  const limit = readOptional(from, readLimit);
+  const tenantLimit = readOptional(from, readLimit);
+  if (!limit && !tenantLimit) from.fail();
+  return { ...(limit && { limit }), ...(tenantLimit && { tenantLimit }) };
+}
+
 /** The terms that came with log format 7 share one number. It is 0, and is left out, for a claim that any leader can decode. */
 const claimTerms = { isShared: 1, waits: 2, furtherLease: 4 };
 const claimTermsOf = ({ isShared, waits, leases = 1 }: ClaimRequest): number =>
@@ -146,10 +211,13 @@ function readClaim(from: ByteReader): ClaimRequest {
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   putGroup: {
     code: 105,
-    write: (out, { name, streams, isFromNow, settings: { leaseMs, backoffMs, tries, maxBackoffMs } }) => {
+    write: (out, request) => {
+      const { name, streams, isFromNow, limit = null, tenantLimit = null } = request;
+      const { leaseMs, backoffMs, tries, maxBackoffMs } = request.settings;
       out.text(name).text(streams).bool(isFromNow);
       for (const setting of [leaseMs, backoffMs, tries]) writeOptional(out, setting, writeNumber);
-      if (maxBackoffMs !== null) out.varint(maxBackoffMs);
+      writeLastNumber(out, maxBackoffMs, hasLimits(request));
+      if (hasLimits(request)) for (const each of [limit, tenantLimit]) writeOptional(out, each, writeLimit);
     },
     read: (from) => ({
       kind: 'putGroup',
@@ -160,8 +228,9 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
         leaseMs: readOptional(from, readNumber),
         backoffMs: readOptional(from, readNumber),
         tries: readOptional(from, readNumber),
-        maxBackoffMs: from.left > 0 ? from.varint() : null,
+        maxBackoffMs: readLastNumber(from),
       },
+      ...(from.left > 0 && readLimits(from)),
     }),
   },
   deleteGroup: {
@@ -180,27 +249,40 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
   },
   ack: {
     code: 108,
-    write: (out, { group, receipt, keepsPlace }) => {
-      writeReceipt(out.varint(group), receipt);
-      writeLastFlag(out, keepsPlace);
+    write: (out, request) => {
+      writeReceipt(out.varint(request.group), request.receipt);
+      writeFlagAndPacing(out, request.keepsPlace, request);
     },
-    read: (from) => ({ kind: 'ack', group: from.varint(), receipt: readReceipt(from), keepsPlace: readLastFlag(from) }),
+    read: (from) =>
+      withPacing(from, {
+        kind: 'ack',
+        group: from.varint(),
+        receipt: readReceipt(from),
+        keepsPlace: readLastFlag(from),
+      }),
   },
   renew: {
     code: 109,
-    write: (out, { group, receipt, isAlone }) => {
-      writeReceipt(out.varint(group), receipt);
-      writeLastFlag(out, isAlone);
+    write: (out, request) => {
+      writeReceipt(out.varint(request.group), request.receipt);
+      writeFlagAndPacing(out, request.isAlone, request);
     },
-    read: (from) => ({ kind: 'renew', group: from.varint(), receipt: readReceipt(from), isAlone: readLastFlag(from) }),
+    read: (from) =>
+      withPacing(from, {
+        kind: 'renew',
+        group: from.varint(),
+        receipt: readReceipt(from),
+        isAlone: readLastFlag(from),
+      }),
   },
   fail: {
     code: 110,
     write: (out, request) => {
       writeReceipt(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
-      if (needsFormat6(request)) out.bool(request.isPermanent === true);
-      if (typeof request.retryAfterMs === 'number') out.varint(request.retryAfterMs);
+      if (needsFormat6(request) || hasPacing(request)) out.bool(request.isPermanent === true);
+      writeLastNumber(out, request.retryAfterMs ?? null, hasPacing(request));
+      if (hasPacing(request)) writePacing(out, request);
     },
     read: (from) => ({
       kind: 'fail',
@@ -208,7 +290,8 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       receipt: readReceipt(from),
       error: readOptional(from, readText),
       isPermanent: from.left > 0 && given(from, from.bool()),
-      retryAfterMs: from.left > 0 ? from.varint() : null,
+      retryAfterMs: readLastNumber(from),
+      ...(from.left > 0 && readPacing(from)),
     }),
   },
   postpone: {

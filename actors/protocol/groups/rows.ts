@@ -2,6 +2,7 @@
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from '../streams/rows.ts';
+import { isLimit, type Limits, noLimit, readLimit, writeLimit } from './limits.ts';
 
 /** Like a stream's id, a group's id is the time of its creation. */
 export type GroupId = Lamport;
@@ -43,7 +44,10 @@ export interface GroupRow extends GroupSettings {
   /** The name of one stream, or a prefix such as `orders/*`. */
   readonly streams: string;
   readonly isPaused: boolean;
+  /** It is missing unless the group has a limit. */
+  readonly limits?: Limits;
 }
+export const noLimits: Limits = { limit: noLimit, tenantLimit: noLimit };
 
 /** Whether a group's `streams` include this name. If the name is a prefix too, whether they include all of it. */
 export const covers = (streams: string, name: string): boolean =>
@@ -71,6 +75,8 @@ export interface Lease {
   readonly size: number;
   readonly worker: string;
   readonly sharing: (typeof sharings)[number];
+  /** The worker has said that all its messages have started, and they count against the rates (R84). */
+  readonly isCharged?: true;
 }
 
 /** How far a group has come in one stream. */
@@ -142,16 +148,21 @@ export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), 
 
 /** A format uses bits that are always 0 in the earlier ones to say that more fields follow. A row without them is the same in all. */
 const groupHasMore = 128;
+const groupFlags = { isPaused: 1, hasLimits: 2 };
+const isChargedFlag = 4;
 const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64 };
 
-const needsMore = ({ isPaused, maxBackoffMs }: GroupRow): boolean =>
-  isPaused || maxBackoffMs !== defaultSettings.maxBackoffMs;
+const needsMore = ({ isPaused, maxBackoffMs, limits }: GroupRow): boolean =>
+  isPaused || !!limits || maxBackoffMs !== defaultSettings.maxBackoffMs;
 
 export function writeGroup(out: ByteWriter, row: GroupRow): void {
   const hasMore = needsMore(row);
   out.varint(row.id).text(row.name).text(row.streams).varint(row.leaseMs).varint(row.backoffMs);
   out.varint(row.tries + (hasMore ? groupHasMore : 0));
-  if (hasMore) out.varint(row.maxBackoffMs).bool(row.isPaused);
+  if (!hasMore) return;
+  const { isPaused, limits } = row;
+  out.varint(row.maxBackoffMs).u8((isPaused ? groupFlags.isPaused : 0) | (limits ? groupFlags.hasLimits : 0));
+  if (limits) for (const limit of [limits.limit, limits.tenantLimit]) writeLimit(out, limit);
 }
 export function readGroup(from: ByteReader): GroupRow {
   const [id, name, streams, leaseMs, backoffMs] = [
@@ -165,7 +176,12 @@ export function readGroup(from: ByteReader): GroupRow {
   const hasMore = code >= groupHasMore;
   const tries = hasMore ? code - groupHasMore : code;
   const maxBackoffMs = hasMore ? from.varint() : defaultSettings.maxBackoffMs;
-  const row = { id, name, streams, leaseMs, backoffMs, tries, maxBackoffMs, isPaused: hasMore && from.bool() };
+  const flags = hasMore ? from.u8() : 0;
+  const limits = flags & groupFlags.hasLimits ? { limit: readLimit(from), tenantLimit: readLimit(from) } : undefined;
+  const isPaused = (flags & groupFlags.isPaused) > 0;
+  const row = { id, name, streams, leaseMs, backoffMs, tries, maxBackoffMs, isPaused, ...(limits && { limits }) };
+  if (flags >= 2 * groupFlags.hasLimits || (limits && !isLimit(limits.limit) && !isLimit(limits.tenantLimit)))
+    from.fail();
   if (hasMore !== needsMore(row) || tries >= groupHasMore) from.fail();
   return row;
 }
@@ -174,7 +190,7 @@ const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArch
 
 /** Whether a reader of format 6 would take the position for a different one. */
 const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place }: Position): boolean =>
-  (lease !== null && lease.sharing !== 'unstated') ||
+  (lease !== null && (lease.sharing !== 'unstated' || lease.isCharged === true)) ||
   unchargedCrashes > 0 ||
   place > 0 ||
   hasCrashed !== isCrashBeforeFormat7(error);
@@ -196,7 +212,7 @@ export function writePosition(out: ByteWriter, position: Position): void {
   if (letter) writePoint(out, letter);
   if (!(flags & positionFlags.hasFormat7Fields)) return;
   out.bool(position.hasCrashed).varint(position.unchargedCrashes).varint(position.place);
-  if (position.lease) out.u8(sharings.indexOf(position.lease.sharing));
+  if (position.lease) out.u8(sharings.indexOf(position.lease.sharing) | (position.lease.isCharged ? isChargedFlag : 0));
 }
 export function readPosition(from: ByteReader): Position {
   const group = from.varint();
@@ -215,7 +231,7 @@ export function readPosition(from: ByteReader): Position {
   const hasCrashed = hasMore ? from.bool() : isCrashBeforeFormat7(error);
   const unchargedCrashes = hasMore ? from.varint() : 0;
   const place = hasMore ? from.varint() : 0;
-  const sharing = hasMore && lease ? readSharing(from) : 'unstated';
+  const terms = hasMore && lease ? from.u8() : 0;
   const position = {
     group,
     stream,
@@ -225,7 +241,7 @@ export function readPosition(from: ByteReader): Position {
     singleTo,
     isBackingOff: backoffCodes[flags % 4] ?? false,
     error,
-    lease: lease && { number: lease.number, size: lease.size, worker: lease.worker, sharing },
+    lease: lease && withTerms(from, lease, terms),
     backoff,
     isPaused: (flags & positionFlags.isPaused) > 0,
     isDead: (flags & positionFlags.isDead) > 0,
@@ -237,10 +253,11 @@ export function readPosition(from: ByteReader): Position {
   if (hasMore && !needsFormat7(position)) from.fail();
   return position;
 }
-function readSharing(from: ByteReader): Lease['sharing'] {
-  const sharing = sharings[from.u8()];
+function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'sharing'>, terms: number): Lease {
+  const sharing = sharings[terms & ~isChargedFlag];
   if (!sharing) from.fail();
-  return sharing ?? 'unstated';
+  const lease = { number, size, worker, sharing: sharing ?? 'unstated' };
+  return terms & isChargedFlag ? { ...lease, isCharged: true } : lease;
 }
 
 export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {

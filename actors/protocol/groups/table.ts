@@ -95,7 +95,7 @@ export class GroupTable {
   /** Adds a group or updates its settings. With `isFromNow`, a new group starts after the messages that its streams have. */
   put(row: GroupRow, isFromNow: boolean, at: Lamport): void {
     const known = this.#byId.get(row.id);
-    if (known) known.row = row;
+    if (known) known.setRow(row);
     // A starting node leaves an older group to the checkpoint. It has positions, and `begin` would count its lag without them.
     else if (row.id === at) this.#add(row).begin(isFromNow);
   }
@@ -103,7 +103,7 @@ export class GroupTable {
   restore(row: GroupRow, summary: GroupsSummary | null): void {
     const known = this.#byId.get(row.id);
     const group = known ?? this.#add(row);
-    group.row = row;
+    group.setRow(row);
     group.isFromNow ||= summary?.fromNow.includes(row.id) ?? false;
     if (!known) group.recount();
     group.replaceLetters(summary?.letters.find((letters) => letters.group === row.id));

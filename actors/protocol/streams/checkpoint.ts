@@ -1,14 +1,16 @@
 /**
  * A checkpoint of the stream table, written into the log in parts while clients go on writing (R49).
  *
- *   the groups --> the streams, by name --> the timers
+ *   the groups --> the streams, by name --> the timers --> the windows of the groups' rates
  *
  * Each part must be taken from the table at the end of the log, at the moment when it is appended. A row from the committed
  * table would undo the writes between the commit and that part. Streams that are created meanwhile need no part, because their
  * creation follows the first one. Timers come last: until a starting node has all streams, it may skip the write that sets one.
  */
+
 import type { Lamport } from '../epoch.ts';
 import { ByteWriter } from '../formats/bytes.ts';
+import type { WindowRow } from '../groups/limits.ts';
 import { formatOfTimers, streamSizes } from './limits.ts';
 import type { CheckpointedStream, CheckpointOperation } from './operations.ts';
 import { type Stream, streamPacking } from './packing.ts';
@@ -30,6 +32,7 @@ export class Checkpoint {
   /** What is still to be written. */
   #streams: NameRange | null = rangeBelow('');
   #timers: string | null = '';
+  #windows: Pick<WindowRow, 'group' | 'tenant'>[] | undefined;
   /** The estimated size of the current part. */
   #bytes = 0;
 
@@ -40,7 +43,7 @@ export class Checkpoint {
   }
 
   get isComplete(): boolean {
-    return this.#timers === null;
+    return this.#windows?.length === 0;
   }
 
   nextPart(): CheckpointOperation {
@@ -51,13 +54,16 @@ export class Checkpoint {
     const streams: CheckpointedStream[] = [];
     const packed = new ByteWriter();
     this.#takeStreams((stream) => (this.#isPacked ? this.#pack(packed, stream) : this.#list(streams, stream)));
+    const timers = this.#streams || this.#timers === null ? [] : this.#takeTimers();
+    const windows = this.#timers === null ? this.#takeWindows() : [];
     return {
       kind: 'checkpoint',
       groups: isFirst ? groups.all.map(({ row }) => row) : [],
       summary: isFirst && this.#isPacked ? { ...groups.summary, clock, firstTime, erasures } : null,
       streams,
       packed: packed.finish(),
-      timers: this.#streams ? [] : this.#takeTimers(),
+      timers,
+      ...(windows.length > 0 && { windows }),
     };
   }
 
@@ -101,5 +107,21 @@ export class Checkpoint {
       this.#bytes += isOld ? rowBytes + Buffer.byteLength(timer.name + timer.value) : rowBytes / 2;
     }
     return timers;
+  }
+
+  /** A window that opens after the first call has had all its starts since the checkpoint began. */
+  #takeWindows(): WindowRow[] {
+    const { groups } = this.#table;
+    this.#windows ??= groups.all.flatMap(({ row, limiter }) =>
+      limiter.tenants.map((tenant) => ({ group: row.id, tenant })),
+    );
+    const windows: WindowRow[] = [];
+    while (this.#windows.length > 0 && this.#bytes < this.#partBytes) {
+      const { group, tenant } = this.#windows.pop() as WindowRow;
+      const window = groups.get(group)?.limiter.rowOf(tenant);
+      if (window) windows.push(window);
+      this.#bytes += rowBytes + 8 * (window?.starts.length ?? 0);
+    }
+    return windows;
   }
 }

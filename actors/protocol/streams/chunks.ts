@@ -12,6 +12,8 @@ export interface StreamChunk {
   readonly messages: readonly Buffer[];
   /** When they were appended, in milliseconds, or 0 if that was before format 6. */
   readonly time: number;
+  /** If a schedule has appended its message, the time for which that was planned. */
+  readonly due?: number | undefined;
 }
 
 export const lastOffsetOf = ({ at, messages }: StreamChunk): Lamport => at + messages.length;
@@ -34,6 +36,7 @@ export function encodeChunks(chunks: readonly StreamChunk[]): Buffer {
     writeList(out.varint(at).varint(previous).varint(earlier), messages, (_, message) => out.bytes(message)),
   );
   if (chunks.some(({ time }) => time > 0)) for (const { time } of chunks) out.varint(time);
+  if (chunks.some(({ due }) => due)) for (const { due = 0 } of chunks) out.varint(due);
   return out.finish();
 }
 
@@ -49,6 +52,11 @@ export function decodeChunks(bytes: Buffer): StreamChunk[] | 'malformed' {
   if (from.left > 0) {
     for (const chunk of chunks) chunk.time = from.varint();
     if (chunks.every(({ time }) => time === 0)) from.fail();
+  }
+  if (from.left > 0) {
+    const dues = chunks.map(() => from.varint());
+    if (dues.every((due) => due === 0)) from.fail();
+    for (const [i, due] of dues.entries()) if (due > 0) Object.assign(chunks[i] as StreamChunk, { due });
   }
   return from.done ? chunks : 'malformed';
 }

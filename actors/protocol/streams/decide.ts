@@ -4,17 +4,27 @@
  * - Each request becomes one operation with the same messages, so the offsets of a write follow from its first Lamport time.
  * - A write applies whole or not at all. If one request fails, the result is a single refusal.
  */
+
 import { decideForGroup } from '../groups/decide.ts';
 import type { Moment } from '../groups/leases.ts';
 import { isGroupRequest } from '../groups/requests.ts';
-import { changeOf, deleteIfIdle, obstacleToKeeping, type StreamMoment, truncate, usedAtOf } from './lifetime.ts';
+import {
+  changeOf,
+  changesTenant,
+  deleteIfIdle,
+  obstacleToKeeping,
+  type StreamMoment,
+  truncate,
+  usedAtOf,
+} from './lifetime.ts';
 import { type StreamLimits, streamLimits } from './limits.ts';
 import type { AppendOperation, Operation, Refusal, RefusalReason } from './operations.ts';
 import { type AppendRequest, type CreateRequest, type ForkRequest, noMessage, type StreamRequest } from './requests.ts';
-import { type Fork, mediaTypeOf, type Producer, type Settings, type StreamRow } from './rows.ts';
+import { type Fork, mediaTypeOf, type Producer, type Settings, type StreamRow, withRouting } from './rows.ts';
+import { isSameSchedule, nextTimeOf } from './schedules.ts';
 import { bytesOf, type Step } from './steps.ts';
 import type { StreamTable } from './table.ts';
-import { noTimers, type Timer, type TimerChange } from './timers.ts';
+import { noTimers, type Timer, type TimerChange, type TimerRequest } from './timers.ts';
 
 const binary = 'application/octet-stream';
 
@@ -69,7 +79,11 @@ function decideOne(
   const keeps = moment.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
   const reason =
     obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, moment) : null);
-  return reason ?? appendOf(row, moment, { close, producer, seq, timers: timersOf(request, moment), keeps });
+  if (reason) return reason;
+  if (request.routing && changesTenant(row, request.routing)) return 'tenantDiffers';
+  if (request.expectedTimers?.some((name) => !table.timers.get(row.id, name))) return 'timerNotPending';
+  const timers = timersOf(request, moment, (name) => table.timers.get(row.id, name));
+  return appendOf(row, moment, { close, producer, seq, timers, keeps, routing: request.routing });
 }
 
 /** An append to a row. For a new stream, the row is what it begins with, and `fields` has its settings too. */
@@ -91,21 +105,43 @@ const appendOf = (
   usedAt: usedAtOf(settings, moment),
   timers: fields.timers ?? noTimers,
   keeps: fields.keeps ?? false,
+  routing: fields.routing,
+  due: fields.due,
 });
 
-const timersOf = ({ timers }: AppendRequest, { now }: Moment): readonly TimerChange[] =>
-  timers?.length
-    ? timers.map(({ name, value, ms, isDelay }) => ({
-        name,
-        dueAt: Math.min(isDelay ? now + ms : ms, lastDate),
-        value,
-      }))
-    : noTimers;
+const timersOf = (
+  { timers }: AppendRequest,
+  { now }: Moment,
+  pending: (name: string) => Timer | undefined,
+): readonly TimerChange[] =>
+  timers?.length ? timers.map((timer) => changeFor(timer, now, timer.schedule && pending(timer.name))) : noTimers;
+
+/** Setting the same schedule again keeps its next time, even if that is overdue (R85). */
+function changeFor(
+  { name, value, ms, isDelay, schedule }: TimerRequest,
+  now: number,
+  pending: Timer | undefined,
+): TimerChange {
+  if (!schedule) return { name, dueAt: Math.min(isDelay ? now + ms : ms, lastDate), value };
+  const lastAt = pending?.repeats?.lastAt ?? 0;
+  const isSame = pending?.repeats && isSameSchedule(pending.repeats.schedule, schedule);
+  const dueAt = isSame ? pending.dueAt : ms > lastAt ? ms : nextTimeOf(schedule, Math.max(now, lastAt), now);
+  return { name, dueAt: Math.min(dueAt, lastDate), value, repeats: { schedule, lastAt } };
+}
 const lastDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 
-/** One operation appends a timer's value and removes its row, so it fires once (R71). */
-export const firingOf = (table: StreamTable, { stream, name }: Timer, moment: StreamMoment): AppendOperation =>
-  appendOf(table.get(stream) as StreamRow, moment, { timers: [{ name, dueAt: 0, value: null }] });
+/** One operation appends a timer's value, and removes its row or gives it its next time. So each time fires once (R71, R85). */
+export function firingOf(
+  table: StreamTable,
+  { stream, name, dueAt, value, repeats }: Timer,
+  moment: StreamMoment,
+): AppendOperation {
+  const row = table.get(stream) as StreamRow;
+  if (!repeats) return appendOf(row, moment, { timers: [{ name, dueAt: 0, value: null }] });
+  const { schedule } = repeats;
+  const next = { name, dueAt: nextTimeOf(schedule, dueAt, moment.now), value, repeats: { schedule, lastAt: dueAt } };
+  return appendOf(row, moment, { timers: [next], due: dueAt });
+}
 
 // ------------------------------------------------------------------------------------------------------ appending
 
@@ -147,13 +183,15 @@ function appendToMissing(
   moment: StreamMoment,
 ): Operation | RefusalReason {
   const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq } = request;
+  if (request.expectedTimers?.length) return 'timerNotPending';
   if (!ifMissing || (expected !== null && expected !== noMessage)) return 'notFound';
   if (producer && producer.sequence > 0) return 'sequenceGap';
-  const [{ keep }, { at }, timers] = [ifMissing, moment, timersOf(request, moment)];
+  const [{ keep }, { at }, timers] = [ifMissing, moment, timersOf(request, moment, () => undefined)];
   // To cancel timers is no reason to create a stream.
   if (!hasMessages && timers.length > 0 && timers.every(({ value }) => value === null))
     return { kind: 'touch', id: 0, usedAt: 0 };
-  const settings = { contentType: contentType ?? binary, keep, ttlSeconds, expiresAt: null, fork: null };
+  const plain = { contentType: contentType ?? binary, keep, ttlSeconds, expiresAt: null, fork: null };
+  const settings = request.routing ? withRouting(plain, request.routing) : plain;
   return appendOf({ name, id: at, tail: at, count: 0, settings }, moment, { settings, close, producer, seq, timers });
 }
 

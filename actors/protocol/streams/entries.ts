@@ -33,5 +33,14 @@ export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | '
   if (step?.head.kind === 'copy' && step.messages[0]) return decodeChunks(step.messages[0]);
   if (step?.head.kind !== 'append') return 'malformed';
   const { head, messages } = step;
-  return [{ at: tail - messages.length, previous: head.previous, earlier: head.earlier, messages, time: head.time }];
+  return [
+    {
+      at: tail - messages.length,
+      previous: head.previous,
+      earlier: head.earlier,
+      messages,
+      time: head.time,
+      due: head.due,
+    },
+  ];
 }

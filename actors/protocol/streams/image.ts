@@ -5,16 +5,30 @@
  * An image is a sequence of items, cut into blocks between any two of them. It never leaves its node and is not part of the log
  * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row in the pages does.
  */
+
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import type { GroupImage } from '../groups/group.ts';
+import type { LaneImage } from '../groups/lane.ts';
 import { readLettersRow, writeLettersRow } from '../groups/letters.ts';
+import { readWindow, writeWindow } from '../groups/limits.ts';
 import { readGroup, readPosition, writeGroup, writePosition } from '../groups/rows.ts';
 import type { PageImage } from '../packedMap.ts';
 import { readErasures, writeErasures } from './erasures.ts';
-import { readList, readNumber, readProducerRow, writeList, writeNumber, writeProducerRow } from './rows.ts';
+import {
+  readList,
+  readNumber,
+  readOptional,
+  readProducerRow,
+  readText,
+  writeList,
+  writeNumber,
+  writeOptional,
+  writeProducerRow,
+  writeText,
+} from './rows.ts';
 import type { TableImage } from './table.ts';
 
-export const imageLayout = 1;
+export const imageLayout = 2;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;
@@ -51,6 +65,9 @@ class BlockReader {
   get done(): boolean {
     return this.#from.done;
   }
+  get ok(): boolean {
+    return this.#from.ok;
+  }
   *item<T>(read: (from: ByteReader) => T): Reading<T> {
     if (this.#from.done) this.#from = new ByteReader(yield);
     return read(this.#from);
@@ -69,6 +86,7 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield* blocks.list(image.streams, writePage);
   yield* blocks.list(image.timers.all, writePage);
   yield* blocks.list(image.timers.queue, writePage);
+  yield* blocks.item(image.timers.schedules, writeNumber);
   yield* blocks.list(image.forks, writePair);
   yield* blocks.list(image.producers, (out, [id, rows]) => writeList(out.varint(id), rows, writeProducerRow));
   yield* blocks.item(image.groups.length, writeNumber);
@@ -82,11 +100,12 @@ export function* decodeImage(): Reading<TableImage | 'malformed'> {
   const streams = yield* blocks.list(readPage);
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
+  const schedules = yield* blocks.item(readNumber);
   const forks = yield* blocks.list(readPair);
   const producers = yield* blocks.list((from) => [from.varint(), readList(from, readProducerRow)] as const);
   const groups: GroupImage[] = [];
   for (let left = yield* blocks.item(readNumber); left > 0; left--) groups.push(yield* decodeGroup(blocks));
-  return blocks.done ? { counts, streams, timers: { all, queue }, forks, producers, groups } : 'malformed';
+  return blocks.done ? { counts, streams, timers: { all, queue, schedules }, forks, producers, groups } : 'malformed';
 }
 
 function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
@@ -96,9 +115,16 @@ function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
   yield* blocks.list(group.held, writePosition);
   yield* blocks.list(group.tracked, writeNumber);
   yield* blocks.list(group.lags, writeNumber);
-  yield* blocks.list(group.ready.retries, writeNumber);
-  yield* blocks.list(group.ready.givenBack, writePair);
-  yield* blocks.list(group.ready.others, writeNumber);
+  yield* blocks.item(group, (out) => writeOptional(out, group.unswept, writeText));
+  yield* blocks.list(group.windows, writeWindow);
+  yield* blocks.list(group.ready.tenants, (out, [name, lag]) => void out.text(name).varint(lag));
+  yield* blocks.item(group.ready.lanes.length, writeNumber);
+  for (const lane of group.ready.lanes) {
+    yield* blocks.item(lane, (out) => out.text(lane.tenant).u8(lane.priority));
+    yield* blocks.list(lane.givenBack, writePair);
+    for (const list of [lane.retries, lane.others, lane.backlog.streams, lane.backlog.since])
+      yield* blocks.list(list, writeNumber);
+  }
 }
 function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
   return {
@@ -108,12 +134,25 @@ function* decodeGroup(blocks: BlockReader): Reading<GroupImage> {
     held: yield* blocks.list(readPosition),
     tracked: yield* blocks.list(readNumber),
     lags: yield* blocks.list(readNumber),
+    unswept: yield* blocks.item((from) => readOptional(from, readText)),
+    windows: yield* blocks.list(readWindow),
     ready: {
-      retries: yield* blocks.list(readNumber),
-      givenBack: yield* blocks.list(readPair),
-      others: yield* blocks.list(readNumber),
+      tenants: yield* blocks.list((from) => [readText(from), from.varint()] as const),
+      lanes: yield* decodeLanes(blocks),
     },
   };
+}
+function* decodeLanes(blocks: BlockReader): Reading<LaneImage[]> {
+  const lanes: LaneImage[] = [];
+  for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--)
+    lanes.push({
+      ...(yield* blocks.item((from) => ({ tenant: readText(from), priority: from.u8() }))),
+      givenBack: yield* blocks.list(readPair),
+      retries: yield* blocks.list(readNumber),
+      others: yield* blocks.list(readNumber),
+      backlog: { streams: yield* blocks.list(readNumber), since: yield* blocks.list(readNumber) },
+    });
+  return lanes;
 }
 
 function writeCounts(out: ByteWriter, counts: TableImage['counts']): void {

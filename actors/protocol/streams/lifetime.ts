@@ -6,12 +6,10 @@ import type { StreamLimits } from './limits.ts';
 import type { DeleteOperation, Operation, RefusalReason, TruncateOperation } from './operations.ts';
 import type { Stream } from './packing.ts';
 import type { ChangeRequest, TruncateRequest } from './requests.ts';
-import type { Settings, StreamId, StreamRow } from './rows.ts';
+import { type Routing, type Settings, type StreamId, type StreamRow, withRouting } from './rows.ts';
 import type { StreamTable } from './table.ts';
 
 export interface StreamMoment extends Moment {
-  /** The stream clock (R47). Like `now`, it is 0 before format 6. */
-  readonly clock: number;
   /** Messages before this time have been trimmed, or are about to be. */
   readonly start: Lamport;
 }
@@ -28,16 +26,21 @@ export function obstacleToKeeping(table: StreamTable, row: StreamRow, { start }:
   return row.count > row.cut.count && Math.max(row.first, row.cut.offset + 1) < start ? 'partlyGone' : null;
 }
 
+/** A stream that has a tenant keeps it. Otherwise its lease could take another tenant beyond its limit. */
+export const changesTenant = ({ settings }: StreamRow, { tenant }: Routing): boolean =>
+  tenant !== undefined && tenant !== (settings.tenant ?? tenant);
+
 /** A change counts as a use, so a new time to live begins now. */
 export function changeOf(
   table: StreamTable,
   row: StreamRow,
-  { keep, ttl }: ChangeRequest,
+  { keep, ttl, routing = {} }: ChangeRequest,
   moment: StreamMoment,
   limits: StreamLimits,
 ): Operation | RefusalReason {
   const expiry = ttl && { ttlSeconds: ttl.seconds, expiresAt: null };
-  const settings = { ...row.settings, ...expiry, keep: keep ?? row.settings.keep };
+  if (changesTenant(row, routing)) return 'tenantDiffers';
+  const settings = { ...withRouting(row.settings, routing), ...expiry, keep: keep ?? row.settings.keep };
   const change = { kind: 'change', id: row.id, settings, usedAt: usedAtOf(settings, moment) } as const;
   if (settings.keep === row.settings.keep) return change;
   if (!settings.keep) return sharesMessages(table, row) ? 'hasForks' : change;

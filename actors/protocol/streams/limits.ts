@@ -10,6 +10,8 @@ export const formatOfSharedLeases = 7;
 export const formatOfHeldClaims = 7;
 /** The first log format whose leaders can restore the positions of a group (R82). */
 export const formatOfRestoredGroups = 7;
+/** The first log format that can hold tenants, priorities, limits and schedules (R83 to R85). */
+export const formatOfLimits = 7;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
@@ -61,7 +63,7 @@ export interface StreamSizes {
   readonly recentBytes: number;
   /** The number of streams in one step of any work that goes through the table (R76). */
   readonly sweepRows: number;
-  /** How many of a group's ready streams wait in a queue. */
+  /** How many of a group's ready streams it tracks, besides one in each lane. */
   readonly readyStreams: number;
   /** How many rows the committed table keeps decoded. */
   readonly cachedRows: number;

@@ -6,9 +6,11 @@
  *
  * The fields of format 6 come last, and are left out while they are empty. So an operation without them is one of format 5.
  */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { type GroupsSummary, readLettersRow, writeLettersRow } from '../groups/letters.ts';
+import { readWindow, type WindowRow, writeWindow } from '../groups/limits.ts';
 import { type GroupOperation, groupOperationCodecs, groupRefusalReasons } from '../groups/operations.ts';
 import {
   type GroupRow,
@@ -26,12 +28,14 @@ import {
   given,
   type Producer,
   type ProducerRow,
+  type Routing,
   readCopy,
   readList,
   readNumber,
   readOptional,
   readProducer,
   readProducerRow,
+  readRouting,
   readRow,
   readSettings,
   readText,
@@ -44,6 +48,7 @@ import {
   writeOptional,
   writeProducer,
   writeProducerRow,
+  writeRouting,
   writeRow,
   writeSettings,
   writeText,
@@ -78,6 +83,10 @@ export interface AppendOperation {
   readonly usedAt: number;
   /** Set if this operation makes an existing stream a kept one. */
   readonly keeps: boolean;
+  /** Set if this operation changes the routing of an existing stream. */
+  readonly routing?: Routing | undefined;
+  /** If a schedule appends the message, the time for which it was planned. */
+  readonly due?: number | undefined;
 }
 
 export interface DeleteOperation {
@@ -119,6 +128,8 @@ export const refusalReasons = [
   'partlyGone',
   'hasForks',
   'notIdle',
+  'tenantDiffers',
+  'timerNotPending',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 
@@ -155,6 +166,8 @@ export interface CheckpointOperation {
   readonly summary: Summary | null;
   readonly packed: Buffer;
   readonly timers: readonly Timer[];
+  /** Only format 7 has these. */
+  readonly windows?: readonly WindowRow[];
 }
 
 export type Operation =
@@ -194,6 +207,36 @@ const readSummary = (from: ByteReader): Summary => ({
 const noBytes = Buffer.alloc(0);
 const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
 
+/** In format 6, this byte is only `keeps`. */
+const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4 };
+
+function readAppend(from: ByteReader): AppendOperation {
+  const append: AppendOperation = {
+    kind: 'append',
+    name: readText(from),
+    id: from.varint(),
+    previous: from.varint(),
+    earlier: from.varint(),
+    close: from.bool(),
+    settings: readOptional(from, readSettings),
+    producer: readOptional(from, readProducer),
+    seq: readOptional(from, readText),
+    time: readLastNumber(from),
+    usedAt: readLastNumber(from),
+    timers: from.left > 0 ? given(from, readList(from, readTimerChange)) : noTimers,
+    keeps: false,
+  };
+  if (from.left === 0) return append;
+  const flags = from.u8();
+  if (flags === 0 || flags >= 2 * appendFlags.hasDue) from.fail();
+  return {
+    ...append,
+    keeps: (flags & appendFlags.keeps) > 0,
+    ...(flags & appendFlags.hasRouting && { routing: readRouting(from) }),
+    ...(flags & appendFlags.hasDue && { due: given(from, from.varint()) }),
+  };
+}
+
 export const operationCodec = new StepCodec<Operation>({
   ...groupOperationCodecs,
   append: {
@@ -204,27 +247,17 @@ export const operationCodec = new StepCodec<Operation>({
       writeOptional(out, append.settings, writeSettings);
       writeOptional(out, append.producer, writeProducer);
       writeOptional(out, append.seq, writeText);
-      const { time, usedAt, timers, keeps } = append;
-      if (time > 0 || usedAt > 0 || timers.length > 0 || keeps) out.varint(time);
-      if (usedAt > 0 || timers.length > 0 || keeps) out.varint(usedAt);
-      if (timers.length > 0 || keeps) writeList(out, timers, writeTimerChange);
-      if (keeps) out.bool(keeps);
+      const { time, usedAt, timers, keeps, routing, due } = append;
+      const flags =
+        (keeps ? appendFlags.keeps : 0) | (routing ? appendFlags.hasRouting : 0) | (due ? appendFlags.hasDue : 0);
+      if (time > 0 || usedAt > 0 || timers.length > 0 || flags > 0) out.varint(time);
+      if (usedAt > 0 || timers.length > 0 || flags > 0) out.varint(usedAt);
+      if (timers.length > 0 || flags > 0) writeList(out, timers, writeTimerChange);
+      if (flags > 0) out.u8(flags);
+      if (routing) writeRouting(out, routing);
+      if (due) out.varint(due);
     },
-    read: (from) => ({
-      kind: 'append',
-      name: readText(from),
-      id: from.varint(),
-      previous: from.varint(),
-      earlier: from.varint(),
-      close: from.bool(),
-      settings: readOptional(from, readSettings),
-      producer: readOptional(from, readProducer),
-      seq: readOptional(from, readText),
-      time: readLastNumber(from),
-      usedAt: readLastNumber(from),
-      timers: from.left > 0 ? given(from, readList(from, readTimerChange)) : noTimers,
-      keeps: from.left > 0 && given(from, from.bool()),
-    }),
+    read: readAppend,
   },
   delete: {
     code: 2,
@@ -288,16 +321,17 @@ export const operationCodec = new StepCodec<Operation>({
   },
   checkpoint: {
     code: 6,
-    write: (out, { groups, streams, summary, packed, timers }) => {
+    write: (out, { groups, streams, summary, packed, timers, windows = [] }) => {
       writeList(out, groups, writeGroup);
       writeList(out, streams, (_, { row, producers, positions }) => {
         writeRow(out, row);
         writeList(out, producers, writeProducerRow);
         writeList(out, positions, writePosition);
       });
-      if (summary || packed.length + timers.length > 0) writeOptional(out, summary, writeSummary);
-      if (packed.length + timers.length > 0) out.bytes(packed);
-      if (timers.length > 0) writeList(out, timers, writeTimer);
+      if (summary || packed.length + timers.length + windows.length > 0) writeOptional(out, summary, writeSummary);
+      if (packed.length + timers.length + windows.length > 0) out.bytes(packed);
+      if (timers.length + windows.length > 0) writeList(out, timers, writeTimer);
+      if (windows.length > 0) writeList(out, windows, writeWindow);
     },
     read: (from) => ({
       kind: 'checkpoint',
@@ -310,6 +344,7 @@ export const operationCodec = new StepCodec<Operation>({
       summary: from.left > 0 ? given(from, readOptional(from, readSummary)) : null,
       packed: from.left > 0 ? given(from, from.bytes()) : noBytes,
       timers: from.left > 0 ? given(from, readList(from, readTimer)) : noTimers,
+      ...(from.left > 0 && { windows: given(from, readList(from, readWindow)) }),
     }),
   },
 });

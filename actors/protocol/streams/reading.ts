@@ -10,6 +10,7 @@ export interface StreamMessage {
   readonly offset: Lamport;
   readonly value: Buffer;
   readonly time: number;
+  readonly due?: number | undefined;
   /** The number of messages that were appended to its own stream, up to and including this one. */
   readonly count: number;
 }
@@ -70,8 +71,8 @@ export function messagesIn(
   upTo: Lamport,
 ): StreamMessage[] {
   const found: StreamMessage[] = [];
-  for (const { at, earlier, messages, time } of chunks)
+  for (const { at, earlier, messages, time, due } of chunks)
     for (let i = Math.max(0, after - at); i < messages.length && at + i < upTo; i++)
-      found.push({ row, offset: at + 1 + i, value: messages[i] as Buffer, time, count: earlier + 1 + i });
+      found.push({ row, offset: at + 1 + i, value: messages[i] as Buffer, time, due, count: earlier + 1 + i });
   return found;
 }

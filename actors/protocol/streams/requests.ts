@@ -3,14 +3,16 @@ import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
 import { readPoint, writePoint } from '../groups/rows.ts';
-import { formatOfStreams, formatOfTimers } from './limits.ts';
+import { formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
   type Producer,
+  type Routing,
   readList,
   readNumber,
   readOptional,
   readProducer,
+  readRouting,
   readText,
   type StreamId,
   type StreamRow,
@@ -18,6 +20,7 @@ import {
   writeNumber,
   writeOptional,
   writeProducer,
+  writeRouting,
   writeText,
 } from './rows.ts';
 import { type Step, StepCodec } from './steps.ts';
@@ -60,6 +63,10 @@ export interface AppendRequest {
   readonly expected: Lamport | null;
   /** Each name occurs once. */
   readonly timers?: readonly TimerRequest[];
+  /** It applies to an existing stream too. */
+  readonly routing?: Routing;
+  /** The timers that must be pending. */
+  readonly expectedTimers?: readonly string[];
 }
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
@@ -70,6 +77,7 @@ export interface ChangeRequest {
   readonly name: string;
   readonly keep: boolean | null;
   readonly ttl: { readonly seconds: number | null } | null;
+  readonly routing?: Routing;
 }
 
 /** The node that took the request has found the last message to drop, by reading the stream with this id (R77). */
@@ -94,8 +102,15 @@ export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
 
 function formatForOne(head: StreamRequest): number {
   if (isGroupRequest(head)) return formatForGroup(head);
+  if (needsFormat7(head)) return formatOfLimits;
   return needsFormat6(head) ? formatOfTimers : formatOfStreams;
 }
+
+function needsFormat7(head: StreamRequest): boolean {
+  if (head.kind === 'append') return hasFormat7Fields(head) || !!head.timers?.some(({ schedule }) => schedule);
+  return head.kind === 'change' && !!head.routing;
+}
+const hasFormat7Fields = ({ routing, expectedTimers }: AppendRequest): boolean => !!routing || !!expectedTimers?.length;
 
 function needsFormat6(head: StreamRequest): boolean {
   if (head.kind === 'append') return !!head.timers?.length || typeof head.ttlSeconds === 'number';
@@ -114,6 +129,27 @@ const readFork = (from: ByteReader): ForkRequest => ({
   offset: readOptional(from, readNumber),
   resolved: readOptional(from, () => ({ source: from.varint(), upTo: from.varint() })),
 });
+
+function readAppend(from: ByteReader): AppendRequest {
+  const request: AppendRequest = {
+    kind: 'append',
+    name: readText(from),
+    close: from.bool(),
+    contentType: readOptional(from, readText),
+    ifMissing: readOptional(from, () => ({ keep: from.bool() })),
+    producer: readOptional(from, readProducer),
+    seq: readOptional(from, readText),
+    expected: readOptional(from, () => from.varint() + noMessage),
+    timers: from.left > 0 ? given(from, readList(from, readTimerRequest)) : noTimers,
+    ttlSeconds: from.left > 0 ? from.varint() : null,
+  };
+  if (from.left === 0) return request;
+  const ttlSeconds = from.bool() ? (request.ttlSeconds ?? 0) : null;
+  const routing = readOptional(from, readRouting);
+  const expectedTimers = readList(from, readText);
+  if ((ttlSeconds ?? 0) !== request.ttlSeconds || (!routing && expectedTimers.length === 0)) from.fail();
+  return { ...request, ttlSeconds, ...(routing && { routing }), ...(expectedTimers.length > 0 && { expectedTimers }) };
+}
 
 /** The codes differ from those of operations, so that a request can never pass for an operation. */
 export const requestCodec = new StepCodec<StreamRequest>({
@@ -149,22 +185,15 @@ export const requestCodec = new StepCodec<StreamRequest>({
       writeOptional(out, request.producer, writeProducer);
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
-      const { timers = noTimers, ttlSeconds = null } = request;
-      if (timers.length > 0 || ttlSeconds !== null) writeList(out, timers, writeTimerRequest);
-      if (ttlSeconds !== null) out.varint(ttlSeconds);
+      const { timers = noTimers, ttlSeconds = null, routing = null, expectedTimers = [] } = request;
+      const hasMore = hasFormat7Fields(request);
+      if (timers.length > 0 || ttlSeconds !== null || hasMore) writeList(out, timers, writeTimerRequest);
+      if (ttlSeconds !== null || hasMore) out.varint(ttlSeconds ?? 0);
+      if (!hasMore) return;
+      writeOptional(out.bool(ttlSeconds !== null), routing, writeRouting);
+      writeList(out, expectedTimers, writeText);
     },
-    read: (from) => ({
-      kind: 'append',
-      name: readText(from),
-      close: from.bool(),
-      contentType: readOptional(from, readText),
-      ifMissing: readOptional(from, () => ({ keep: from.bool() })),
-      producer: readOptional(from, readProducer),
-      seq: readOptional(from, readText),
-      expected: readOptional(from, () => from.varint() + noMessage),
-      timers: from.left > 0 ? given(from, readList(from, readTimerRequest)) : noTimers,
-      ttlSeconds: from.left > 0 ? from.varint() : null,
-    }),
+    read: readAppend,
   },
   delete: {
     code: 103,
@@ -177,15 +206,17 @@ export const requestCodec = new StepCodec<StreamRequest>({
   },
   change: {
     code: 120,
-    write: (out, { name, keep, ttl }) => {
+    write: (out, { name, keep, ttl, routing }) => {
       writeOptional(out.text(name), keep, (_, value) => out.bool(value));
       writeOptional(out, ttl, (_, { seconds }) => writeOptional(out, seconds, writeNumber));
+      if (routing) writeRouting(out, routing);
     },
     read: (from) => ({
       kind: 'change',
       name: readText(from),
       keep: readOptional(from, () => from.bool()),
       ttl: readOptional(from, () => ({ seconds: readOptional(from, readNumber) })),
+      ...(from.left > 0 && { routing: readRouting(from) }),
     }),
   },
   truncate: {

@@ -22,8 +22,26 @@ export interface Fork {
   readonly subOffset: number;
 }
 
-/** What a stream is created with. Only `keep` and the expiry can change later. */
-export interface Settings {
+export const defaultPriority = 3;
+/** Priority 1 goes first. */
+export const worstPriority = 5;
+export const maxTenantBytes = 128;
+
+/** Where a stream waits in the ready queues of its groups (R83). Most streams have neither field. */
+export interface Routing {
+  readonly tenant?: string | undefined;
+  readonly priority?: number | undefined;
+}
+export const hasRouting = ({ tenant, priority }: Routing): boolean => tenant !== undefined || priority !== undefined;
+/** The settings with the fields that `routing` gives. */
+export const withRouting = (settings: Settings, { tenant, priority }: Routing): Settings => ({
+  ...settings,
+  ...(tenant !== undefined && { tenant }),
+  ...(priority !== undefined && { priority }),
+});
+
+/** What a stream is created with. Only `keep`, the expiry and the routing can change later. */
+export interface Settings extends Routing {
   readonly contentType: string;
   /** The stream expires after this long without a read or write (R47). */
   readonly ttlSeconds: number | null;
@@ -127,23 +145,49 @@ const readFork = (from: ByteReader): Fork => ({
   subOffset: from.varint(),
 });
 
-export function writeSettings(out: ByteWriter, { contentType, ttlSeconds, expiresAt, keep, fork }: Settings): void {
-  out.text(contentType).bool(keep);
+export function writeRouting(out: ByteWriter, { tenant = '', priority = 0 }: Routing): void {
+  out.text(tenant).u8(priority);
+}
+export function readRouting(from: ByteReader): Routing {
+  const tenant = from.text(maxTenantBytes);
+  const priority = from.u8();
+  if (priority > worstPriority || (tenant === '' && priority === 0)) from.fail();
+  return { ...(tenant !== '' && { tenant }), ...(priority > 0 && { priority }) };
+}
+
+/** Before format 7, this byte is only `keep`. */
+const settingsFlags = { keep: 1, hasRouting: 2 };
+
+export function writeSettings(out: ByteWriter, settings: Settings): void {
+  const { contentType, ttlSeconds, expiresAt, keep, fork } = settings;
+  out.text(contentType).u8((keep ? settingsFlags.keep : 0) | (hasRouting(settings) ? settingsFlags.hasRouting : 0));
   writeOptional(out, ttlSeconds, writeNumber);
   writeOptional(out, expiresAt, writeText);
   writeOptional(out, fork, writeFork);
+  if (hasRouting(settings)) writeRouting(out, settings);
 }
 export function readSettings(from: ByteReader): Settings {
   const contentType = readText(from);
-  const keep = from.bool();
+  const flags = from.u8();
+  if (flags >= 2 * settingsFlags.hasRouting) from.fail();
+  const keep = (flags & settingsFlags.keep) > 0;
   const ttlSeconds = readOptional(from, readNumber);
   const expiresAt = readOptional(from, readText);
   const fork = readOptional(from, readFork);
   const settings = { contentType, keep, ttlSeconds, expiresAt, fork };
+  if (flags & settingsFlags.hasRouting) return Object.assign(settings, readRouting(from));
   return isUsual(settings) ? usualSettings[keep ? 'kept' : 'plain'] : settings;
 }
-export const isUsual = ({ contentType, ttlSeconds, expiresAt, fork }: Settings): boolean =>
-  contentType === 'application/json' && ttlSeconds === null && expiresAt === null && fork === null;
+export function isUsual(settings: Settings): boolean {
+  const { contentType, ttlSeconds, expiresAt, fork } = settings;
+  return (
+    contentType === 'application/json' &&
+    ttlSeconds === null &&
+    expiresAt === null &&
+    fork === null &&
+    !hasRouting(settings)
+  );
+}
 /** Most streams have one of these, so their rows share them. */
 const plain = { contentType: 'application/json', keep: false, ttlSeconds: null, expiresAt: null, fork: null };
 export const usualSettings = { plain, kept: { ...plain, keep: true } };

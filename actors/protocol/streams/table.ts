@@ -29,7 +29,15 @@ import type {
   TruncateOperation,
 } from './operations.ts';
 import { packedIn, type Stream } from './packing.ts';
-import { type Copy, type ProducerRow, type Settings, type StreamId, type StreamRow, uncut } from './rows.ts';
+import {
+  type Copy,
+  type ProducerRow,
+  type Settings,
+  type StreamId,
+  type StreamRow,
+  uncut,
+  withRouting,
+} from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
 import { DraftStreams, PackedStreams, SortedStreams, type StreamMap } from './streamMap.ts';
 import { type Timer, type TimersImage, TimerTable } from './timers.ts';
@@ -197,6 +205,7 @@ export class StreamTable {
         this.#erased(at, head.time);
         return this.#truncate(head);
       case 'touch':
+        if (head.id === 0) for (const { limiter } of this.groups.all) limiter.tidy(head.usedAt);
         return this.#used(head.id, head.usedAt, () => ({}));
       case 'change':
         return this.#used(head.id, head.usedAt, ({ copy }) => ({
@@ -210,6 +219,7 @@ export class StreamTable {
           copy: settings.keep ? after(head.copy, cut.offset) : null,
         }));
       case 'group':
+        if (head.endsHolds) this.groups.get(head.row.id)?.limiter.endHolds();
         return this.groups.put(head.row, head.isFromNow, at);
       case 'ungroup':
         return this.groups.remove(head.id);
@@ -236,7 +246,7 @@ export class StreamTable {
       tail: hasMessages ? at + messages.length : row.tail,
       count: row.count + messages.length,
       bytes: row.bytes + bytesOf(messages),
-      settings: append.keeps ? { ...row.settings, keep: true } : row.settings,
+      settings: settingsAfter(row.settings, append),
       usedAt,
       copy: row.copy,
       cut: row.cut,
@@ -246,16 +256,16 @@ export class StreamTable {
     };
     this.#replace(before, { row: appended, positions: before ? this.groups.positionsIn(before) : [] });
     if (producer) this.#setProducer(id, { ...producer, writtenAt: at });
-    for (const { name, dueAt, value } of append.timers)
+    for (const { name, dueAt, value, repeats } of append.timers)
       if (value === null) this.timers.remove(id, name);
-      else this.timers.set({ stream: id, name, dueAt, value, setAt: at });
+      else this.timers.set({ stream: id, name, dueAt, value, setAt: at, ...(repeats && { repeats }) });
     if (append.close) this.timers.removeAll(id);
   }
 
   #delete({ id, removed }: DeleteOperation): void {
     this.#dropProducers(id);
     this.timers.removeAll(id);
-    for (const group of this.groups.all) group.forgetLettersOf(id);
+    for (const group of this.groups.all) group.forget(id, this.clock);
     const before = removed.includes(id) ? undefined : this.streams.get(id);
     if (before) this.#replace(before, { row: { ...before.row, isDeleted: true }, positions: [] });
     for (const each of removed) this.#replace(this.streams.get(each), undefined);
@@ -265,9 +275,13 @@ export class StreamTable {
     this.#update(id, ({ copy }) => ({ cut, bytes, copy: copy && after(copy, cut.offset) }));
   }
 
-  #place({ position, finished }: PositionOperation): void {
+  #place({ position, finished, charge }: PositionOperation): void {
     const group = this.groups.get(position.group);
     const before = this.streams.get(position.stream);
+    if (charge) {
+      this.clock = Math.max(this.clock, charge.clock);
+      group?.limiter.charge(charge);
+    }
     group?.move(before, position, finished);
     if (group && before)
       this.#replace(before, { row: before.row, positions: this.groups.positionsIn(before, position) });
@@ -282,7 +296,7 @@ export class StreamTable {
     if (time > 0) this.erasures = withErasure(this.erasures, at, time);
   }
 
-  #restoreAll({ groups, summary, streams, packed, timers }: CheckpointOperation): void {
+  #restoreAll({ groups, summary, streams, packed, timers, windows = [] }: CheckpointOperation): void {
     for (const row of groups) this.groups.restore(row, summary);
     if (summary) {
       this.clock = summary.clock;
@@ -299,6 +313,7 @@ export class StreamTable {
     }
     // Without the stream, a node would skip the write that fires or cancels the timer, and keep it for ever.
     for (const timer of timers) if (own.has(timer.stream)) this.timers.set(timer);
+    for (const window of windows) this.groups.get(window.group)?.limiter.restore(window);
   }
   #restore(stream: Stream, producers: readonly ProducerRow[], encoded?: Buffer): void {
     const { id, name } = stream.row;
@@ -349,6 +364,11 @@ export class StreamTable {
     this.producerCount -= this.producersOf(id).size;
     this.#producers.delete(id);
   }
+}
+
+function settingsAfter(settings: Settings, { keeps, routing }: AppendOperation): Settings {
+  const kept = keeps ? { ...settings, keep: true } : settings;
+  return routing ? withRouting(kept, routing) : kept;
 }
 
 /** The parts of a copy that have messages after an offset. */

@@ -5,7 +5,17 @@ import { Overlay } from '../overlay.ts';
 import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../packedMap.ts';
 import { timerLimits } from './limits.ts';
 import { compareTextAt, textAt } from './packing.ts';
-import { readOptional, readText, type StreamId, writeOptional, writeText } from './rows.ts';
+import { readText, type StreamId, writeOptional } from './rows.ts';
+
+/** When a timer fires again (R85). */
+export type Schedule = { readonly cron: string; readonly timeZone: string } | { readonly everyMs: number };
+
+/** Only a timer with a schedule has these. */
+export interface Repetition {
+  readonly schedule: Schedule;
+  /** The planned time of its last run, or 0. */
+  readonly lastAt: number;
+}
 
 export interface Timer {
   readonly stream: StreamId;
@@ -16,6 +26,7 @@ export interface Timer {
   readonly value: string;
   /** The time of the write that set it. Timers that are due together fire in this order. */
   readonly setAt: Lamport;
+  readonly repeats?: Repetition;
 }
 
 /** What a write does to one timer. Without a value, it removes the timer. */
@@ -23,6 +34,7 @@ export interface TimerChange {
   readonly name: string;
   readonly value: string | null;
   readonly dueAt: number;
+  readonly repeats?: Repetition;
 }
 
 /** A change as a client asks for it. The leader turns a delay into a time, so that a repeated request has the same bytes. */
@@ -31,6 +43,8 @@ export interface TimerRequest {
   readonly value: string | null;
   readonly ms: number;
   readonly isDelay: boolean;
+  /** With a schedule, `ms` is the time of its first run, or 0 to let the leader choose that. */
+  readonly schedule?: Schedule;
 }
 
 export const noTimers: readonly never[] = [];
@@ -56,13 +70,17 @@ const timerPacking: Packing<string, Timer> = {
   keyOf: timerKeyOf,
   keyAt: textAt,
   compareAt: compareTextAt,
-  write: (out, timer) => void out.text(timerKeyOf(timer)).varint(timer.dueAt).varint(timer.setAt).text(timer.value),
+  write: (out, timer) => {
+    out.text(timerKeyOf(timer)).varint(timer.dueAt).varint(timer.setAt).text(timer.value);
+    writeOptional(out, timer.repeats ?? null, writeRepetition);
+  },
   read: (from) => {
     const key = from.text();
     const nameAt = 1 + Number.parseInt(key[0] as string, 36);
     const stream = Number.parseInt(key.slice(1, nameAt), 36);
     const name = key.slice(nameAt);
-    return { stream, name, dueAt: from.varint(), setAt: from.varint(), value: from.text() };
+    const timer = { stream, name, dueAt: from.varint(), setAt: from.varint(), value: from.text() };
+    return from.bool() ? { ...timer, repeats: readRepetition(from) } : timer;
   },
 };
 const queuePacking: Packing<string, QueueEntry> = {
@@ -83,7 +101,7 @@ export function* timersOf(timers: SortedMap<string, Timer>, stream: StreamId, fi
 export const timerCountOf = (timers: SortedMap<string, Timer>, stream: StreamId): number =>
   timers.sum(sortable(stream), sortable(stream + 1))[0] ?? 0;
 
-export type TimersImage = Readonly<Record<'all' | 'queue', readonly PageImage[]>>;
+export type TimersImage = Readonly<Record<'all' | 'queue', readonly PageImage[]>> & { readonly schedules: number };
 
 /** Each timer has one row in `all` and one in the queue, and `size` counts them. */
 export class TimerTable {
@@ -91,12 +109,15 @@ export class TimerTable {
   readonly all: SortedMap<string, Timer>;
   readonly #queue: SortedMap<string, QueueEntry>;
   size: number;
+  /** How many of them have a schedule. */
+  schedules: number;
 
   /** With `base`, this is a draft of that table. */
   constructor(base?: TimerTable) {
     this.all = base ? new Overlay(base.all, timerPacking) : new PackedMap(timerPacking);
     this.#queue = base ? new Overlay(base.#queue, queuePacking) : new PackedMap(queuePacking);
     this.size = base?.size ?? 0;
+    this.schedules = base?.schedules ?? 0;
   }
   begin(at: Lamport, appliedTo: Lamport): void {
     if (this.all instanceof Overlay) this.all.begin(at, appliedTo);
@@ -111,9 +132,10 @@ export class TimerTable {
       all.release();
       queue.release();
     };
-    return { image: { all: all.pages, queue: queue.pages }, release };
+    return { image: { all: all.pages, queue: queue.pages, schedules: this.schedules }, release };
   }
-  load({ all, queue }: TimersImage): void {
+  load({ all, queue, schedules }: TimersImage): void {
+    this.schedules = schedules;
     (this.all as PackedMap<string, Timer>).load(all);
     (this.#queue as PackedMap<string, QueueEntry>).load(queue);
     this.size = all.reduce((sum, { size }) => sum + size, 0);
@@ -136,6 +158,7 @@ export class TimerTable {
     if (known?.setAt === timer.setAt) return;
     if (known) this.#queue.delete(queueEntryOf(known).key);
     else this.size++;
+    this.schedules += Number(!!timer.repeats) - Number(!!known?.repeats);
     this.all.set(timer);
     this.#queue.set(queueEntryOf(timer));
   }
@@ -143,6 +166,7 @@ export class TimerTable {
     const known = this.get(stream, name);
     if (!known) return;
     this.size--;
+    if (known.repeats) this.schedules--;
     this.all.delete(timerKeyOf(known));
     this.#queue.delete(queueEntryOf(known).key);
   }
@@ -155,32 +179,69 @@ export class TimerTable {
 
 const readValue = (from: ByteReader): string => from.text(timerLimits.valueBytes);
 
-export function writeTimer(out: ByteWriter, { stream, name, dueAt, value, setAt }: Timer): void {
+function writeSchedule(out: ByteWriter, schedule: Schedule): void {
+  if ('everyMs' in schedule) out.varint(schedule.everyMs);
+  else out.varint(0).text(schedule.cron).text(schedule.timeZone);
+}
+function readSchedule(from: ByteReader): Schedule {
+  const everyMs = from.varint();
+  return everyMs > 0 ? { everyMs } : { cron: readText(from), timeZone: readText(from) };
+}
+function writeRepetition(out: ByteWriter, { lastAt, schedule }: Repetition): void {
+  writeSchedule(out.varint(lastAt), schedule);
+}
+const readRepetition = (from: ByteReader): Repetition => ({ lastAt: from.varint(), schedule: readSchedule(from) });
+
+/** No stream has the id 0, so that marks a timer with a schedule. */
+export function writeTimer(out: ByteWriter, { stream, name, dueAt, value, setAt, repeats }: Timer): void {
+  if (repeats) writeRepetition(out.varint(0), repeats);
   out.varint(stream).text(name).varint(dueAt).text(value).varint(setAt);
 }
-export const readTimer = (from: ByteReader): Timer => ({
-  stream: from.varint(),
-  name: readText(from),
-  dueAt: from.varint(),
-  value: readValue(from),
-  setAt: from.varint(),
-});
-
-export function writeTimerChange(out: ByteWriter, { name, dueAt, value }: TimerChange): void {
-  writeOptional(out.text(name).varint(dueAt), value, writeText);
+export function readTimer(from: ByteReader): Timer {
+  const first = from.varint();
+  const repeats = first === 0 ? readRepetition(from) : undefined;
+  const stream = repeats ? from.varint() : first;
+  return {
+    stream,
+    name: readText(from),
+    dueAt: from.varint(),
+    value: readValue(from),
+    setAt: from.varint(),
+    ...(repeats && { repeats }),
+  };
 }
-export const readTimerChange = (from: ByteReader): TimerChange => ({
-  name: readText(from),
-  dueAt: from.varint(),
-  value: readOptional(from, readValue),
-});
 
-export function writeTimerRequest(out: ByteWriter, { name, ms, isDelay, value }: TimerRequest): void {
-  writeOptional(out.text(name).varint(ms).bool(isDelay), value, writeText);
+/** Before format 7, this byte only says whether a value follows. */
+const valueCodes = { none: 0, once: 1, scheduled: 2 };
+function writeCodedValue(out: ByteWriter, value: string | null, isScheduled: boolean): void {
+  if (value === null) out.u8(valueCodes.none);
+  else out.u8(isScheduled ? valueCodes.scheduled : valueCodes.once).text(value);
 }
-export const readTimerRequest = (from: ByteReader): TimerRequest => ({
-  name: readText(from),
-  ms: from.varint(),
-  isDelay: from.bool(),
-  value: readOptional(from, readValue),
-});
+function readCodedValue(from: ByteReader): { readonly value: string | null; readonly isScheduled: boolean } {
+  const code = from.u8();
+  if (code > valueCodes.scheduled) from.fail();
+  return { value: code === valueCodes.none ? null : readValue(from), isScheduled: code === valueCodes.scheduled };
+}
+
+export function writeTimerChange(out: ByteWriter, { name, dueAt, value, repeats }: TimerChange): void {
+  writeCodedValue(out.text(name).varint(dueAt), value, !!repeats);
+  if (repeats) writeRepetition(out, repeats);
+}
+export function readTimerChange(from: ByteReader): TimerChange {
+  const name = readText(from);
+  const dueAt = from.varint();
+  const { value, isScheduled } = readCodedValue(from);
+  return isScheduled ? { name, dueAt, value, repeats: readRepetition(from) } : { name, dueAt, value };
+}
+
+export function writeTimerRequest(out: ByteWriter, { name, ms, isDelay, value, schedule }: TimerRequest): void {
+  writeCodedValue(out.text(name).varint(ms).bool(isDelay), value, !!schedule);
+  if (schedule) writeSchedule(out, schedule);
+}
+export function readTimerRequest(from: ByteReader): TimerRequest {
+  const name = readText(from);
+  const ms = from.varint();
+  const isDelay = from.bool();
+  const { value, isScheduled } = readCodedValue(from);
+  return isScheduled ? { name, ms, isDelay, value, schedule: readSchedule(from) } : { name, ms, isDelay, value };
+}

@@ -54,7 +54,17 @@ export class Claims {
   }
   #isDue({ request }: HeldClaim): boolean {
     const group = request.waits ? this.#streams.table.groups.get(request.group) : undefined;
-    return !group || group.ready.size > 0;
+    return !group || group.nextTurn(this.#streams.clock) !== undefined;
+  }
+  /** How long it is until a limit may let a claim through that is not due now (R84). */
+  get idleMs(): number {
+    let idleMs = Infinity;
+    for (const { request } of this.#held) {
+      const group = this.#streams.table.groups.get(request.group);
+      const { clock } = this.#streams;
+      if (group) idleMs = Math.min(idleMs, Math.max(1, group.nextTurnAt(clock) - clock));
+    }
+    return idleMs;
   }
 
   /** Decides the claims that are due. The first of their writes gets the Lamport time `firstAt`. */

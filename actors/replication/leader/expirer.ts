@@ -2,7 +2,7 @@
  * Runs the stream clock at the leader, and tells `Expiry` what is logged (R47).
  *
  * The clock goes on from the newest reading in the log, counted from the moment when this node saw that committed. A node that
- * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream can expire.
+ * restarts forgets that moment, so the leader logs a reading now and then for as long as any stream can expire, or a rate or a hold depends on the clock (R84).
  */
 import { Expiry } from '../../protocol/streams/expiry.ts';
 import type { Operation } from '../../protocol/streams/operations.ts';
@@ -39,7 +39,9 @@ export class Expirer {
   }
 
   get needsTick(): boolean {
-    if (!this.isLogged || this.#table.expiring === 0) return false;
+    const table = this.#table;
+    if (!this.isLogged || this.clock - table.clock < tick.minMs) return false;
+    if (table.expiring === 0 && table.groups.all.every(({ limiter }) => limiter.openUntil <= table.clock)) return false;
     const everyMs = Math.min(tick.maxMs, Math.max(tick.minMs, (this.clock - this.#firstReading) * tick.shareOfTerm));
     return this.clock - this.#table.clock >= everyMs;
   }

@@ -189,7 +189,7 @@ export class Leader {
     const entry = isClientsTurn || this.#uncommitted.isFull ? null : (this.streams.next() ?? this.#dueClaims(hasTable));
     this.#wasOwnTurn = entry !== null;
     // Heartbeats look too, and so notice when the wall clock has jumped.
-    const { idleMs } = this.streams;
+    const idleMs = Math.min(this.streams.idleMs, hasTable ? this.#claims.idleMs : Infinity);
     if (idleMs > 0 && Number.isFinite(idleMs))
       this.#nextDue.by(this.#core.clock.now() + Math.min(Math.ceil(idleMs), maxAlarmMs));
     return entry;

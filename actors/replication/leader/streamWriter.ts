@@ -19,7 +19,7 @@ import { Deadlines } from '../../protocol/groups/deadlines.ts';
 import { decideForGroup } from '../../protocol/groups/decide.ts';
 import { claimBytes, expectedBytesOf } from '../../protocol/groups/delivery.ts';
 import type { Group } from '../../protocol/groups/group.ts';
-import { afterDeadline } from '../../protocol/groups/leases.ts';
+import { afterDeadline, charged } from '../../protocol/groups/leases.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { Position } from '../../protocol/groups/rows.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
@@ -39,6 +39,8 @@ const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 
 const maxOwnWrites = 1_000;
 /** A node applies all that one commit covers at once. With thousands of timers in flight, its peers would take it for dead. */
 const maxFirings = 250;
+/** Finding the next match of a cron pattern takes as long as firing this many timers. */
+const firingsPerCron = 5;
 const maxBurstsInFlight = 2;
 
 /** A write of the leader's own. Its operation is computed once its time is known and the previous one has been applied. */
@@ -84,6 +86,10 @@ export class StreamWriter {
     if (this.#expirer?.isLogged !== isLogged) this.#expirer = new Expirer(this.#core, this.table, isLogged);
     return this.#expirer;
   }
+  /** The stream clock (R47). */
+  get clock(): number {
+    return this.#expiry.clock;
+  }
   /** Its times are 0 while the log format has no place for them. */
   #momentAt(at: Lamport): StreamMoment {
     const { wallClock, configuration } = this.#core;
@@ -115,7 +121,7 @@ export class StreamWriter {
     let bytes = bytesOf(first.position);
     while (steps.length < (claim.leases ?? 1)) {
       const at = moment.at + steps.length;
-      const head = decideForGroup(table, claim, { at, now: moment.now, format: moment.format });
+      const head = decideForGroup(table, claim, { ...moment, at });
       if (typeof head === 'string' || head.kind !== 'position') return;
       bytes += bytesOf(head.position);
       if (bytes > claimBytes) return;
@@ -182,8 +188,13 @@ export class StreamWriter {
   }
 
   #endOf(position: Position): OwnWrite {
-    const { row } = this.table.groups.get(position.group) as Group;
-    return { head: (moment) => ({ kind: 'position', position: afterDeadline(row, position, moment) }) };
+    const group = this.table.groups.get(position.group) as Group;
+    const stream = this.table.get(position.stream) as StreamRow;
+    const head = (moment: StreamMoment): Operation => {
+      const ended = { kind: 'position', position: afterDeadline(group.row, position, moment) } as const;
+      return charged(group, stream, position, ended, position.lease?.size ?? 0, moment);
+    };
+    return { head };
   }
 
   #firings(): OwnWrite[] {
@@ -193,12 +204,14 @@ export class StreamWriter {
     if (this.#bursts.length >= maxBurstsInFlight) return own;
     const wallNow = wallClock.now();
     let bytes = 0;
+    let cost = 0;
     for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
-      if (timer.dueAt > wallNow || own.length === maxFirings || bytes >= this.#core.streamSizes.partBytes) break;
+      if (timer.dueAt > wallNow || cost >= maxFirings || bytes >= this.#core.streamSizes.partBytes) break;
       own.push({ head: (moment) => firingOf(this.table, timer, moment), messages: [Buffer.from(timer.value)] });
       bytes += Buffer.byteLength(timer.value);
+      cost += timer.repeats && 'cron' in timer.repeats.schedule ? firingsPerCron : 1;
     }
-    if (own.length === maxFirings) this.#bursts.push(log.last.index + 1);
+    if (cost >= maxFirings) this.#bursts.push(log.last.index + 1);
     return own;
   }
 

@@ -1,0 +1,44 @@
+/** What a group's status says about its limits and tenants. Pure. */
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { isLimit, type Limit, type Obstacle } from '../../actors/protocol/groups/limits.ts';
+
+export type LimitCause = Obstacle['kind'] | `tenant_${Obstacle['kind']}`;
+
+/** If this many lanes in a row must wait, we take it that all must. */
+const maxExaminedLanes = 10_000;
+
+export const limitJsonOf = (limit: Limit | undefined): object | undefined =>
+  limit && isLimit(limit)
+    ? {
+        concurrency: limit.concurrency || undefined,
+        rate: limit.max > 0 ? { max: limit.max, per_ms: limit.perMs } : undefined,
+      }
+    : undefined;
+
+/** The limit that keeps all ready streams waiting, if there is one, and the earliest time at which that may end by itself. */
+export function waitOf(
+  group: Group,
+  clock: number,
+): { readonly cause: LimitCause; readonly until: number } | undefined {
+  if (group.ready.size === 0 || !group.isLimited(clock)) return undefined;
+  const own = group.obstacleOf(null, clock);
+  if (own) return { cause: own.kind, until: own.until };
+  let first: Obstacle | undefined;
+  let examined = 0;
+  for (const { tenant } of group.ready.lanes()) {
+    const obstacle = group.obstacleOf(group.tenants.get(tenant) ?? null, clock);
+    if (!obstacle) return undefined;
+    if (!first || obstacle.until < first.until) first = obstacle;
+    if (++examined === maxExaminedLanes) break;
+  }
+  return first && { cause: `tenant_${first.kind}`, until: first.until };
+}
+export const limitCauseOf = (group: Group, clock: number): LimitCause | undefined => waitOf(group, clock)?.cause;
+
+/** The messages that count against a rate now, if there is one. */
+export const rateUseOf = (
+  { limiter }: Group,
+  tenant: string | null,
+  reserved: number,
+  clock: number,
+): number | undefined => (limiter.limitOf(tenant).max > 0 ? limiter.startsOf(tenant, clock) + reserved : undefined);
