@@ -1,6 +1,7 @@
 /** Parses the requested period: `since=3h`, or the timestamps `from` and `to`. Pure. */
 import { type HttpError, invalid } from '../answer/errors.ts';
 import type { Query } from '../request/query.ts';
+import { normalizeTime, restoreZonePlus } from '../request/times.ts';
 import type { Span } from './leaderTerms.ts';
 
 const units: Readonly<Record<string, number>> = { s: 1000, min: 60_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -15,17 +16,18 @@ export function lengthIn(text: string): number | null {
   return ms > 0 ? ms : null;
 }
 
-/** Parses a timestamp into Unix milliseconds. The time zone is required, or each machine would read the time differently. */
+/** Parses a time, or a number of milliseconds since 1970. Returns null if it is invalid. */
 export function momentIn(text: string): number | null {
   if (/^\d{10,14}$/.test(text)) return Number(text);
-  const isWhole = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/.test(text);
-  const at = isWhole ? Date.parse(text) : Number.NaN;
+  const at = Date.parse(normalizeTime(text) ?? '');
   return Number.isNaN(at) ? null : at;
 }
 
 /** The default period is the last hour. `to` defaults to now. */
 export function spanIn(query: Query, now: number): Span | HttpError {
-  const [since, from, to] = ['since', 'from', 'to'].map((name) => query.get(name));
+  const since = query.get('since');
+  const from = restoreZonePlus(query.get('from'));
+  const to = restoreZonePlus(query.get('to'));
   const bad = (detail: string): HttpError => invalid(detail);
   if (since !== undefined && (from ?? to) !== undefined) return bad('since stands alone, without from and to');
   const ms = since === undefined ? hourMs : lengthIn(since);

@@ -11,3 +11,9 @@ export function parseOffset(text: string): Lamport | undefined {
   const offset = /^\d{16}_0{16}$/.test(text) ? Number(text.slice(0, digits)) : Number.NaN;
   return Number.isSafeInteger(offset + 1) ? offset : undefined;
 }
+
+/**
+ * Parses the position after which a read or a fork continues. Some clients, such as the protocol's Yjs server, add 1 to the second
+ * half of an offset to say "after this". No message lies between the two, so both mean the same position.
+ */
+export const parsePosition = (text: string): Lamport | undefined => parseOffset(text.replace(/1$/, '0'));

@@ -9,8 +9,9 @@ import {
 } from '../../actors/protocol/streams/requests.ts';
 import type { Producer } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
-import { parseOffset } from '../request/offsets.ts';
+import { parseOffset, parsePosition } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
+import { normalizeTime } from '../request/times.ts';
 
 export const streamsPath = '/v1/stream/';
 
@@ -71,14 +72,11 @@ const booleans = new Map([
   ['false', false],
 ]);
 const anOffset = 'an offset from an earlier response';
-const rfc3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:[Zz]|[+-]\d\d:\d\d)$/;
-const parseTime = (text: string): string | undefined =>
-  rfc3339.test(text) && !Number.isNaN(Date.parse(text)) ? text : undefined;
 
 export function createRequestOf(name: string, given: IncomingHttpHeaders): CreateRequest | HttpError {
   const headers = new Headers(given);
   const ttlSeconds = headers.integer('Stream-TTL');
-  const expiresAt = headers.parsed('Stream-Expires-At', parseTime, 'a time such as 2030-01-31T12:00:00Z');
+  const expiresAt = headers.parsed('Stream-Expires-At', normalizeTime, 'a time such as 2030-01-31T12:00:00Z');
   if (ttlSeconds !== null && expiresAt !== null) headers.fail('send Stream-TTL or Stream-Expires-At, but not both');
   const { contentType, close } = headers;
   if (contentType !== null && !/^[\w.+-]+\/[\w.+-]+\s*(?:;|$)/.test(contentType))
@@ -90,7 +88,7 @@ export function createRequestOf(name: string, given: IncomingHttpHeaders): Creat
 
 function forkOf(headers: Headers): ForkRequest | null {
   const path = headers.raw('Stream-Forked-From');
-  const offset = headers.parsed('Stream-Fork-Offset', parseOffset, anOffset);
+  const offset = headers.parsed('Stream-Fork-Offset', parsePosition, anOffset);
   const subOffset = headers.integer('Stream-Fork-Sub-Offset');
   if (path === null)
     return offset === null && subOffset === null ? null : headers.fail('a fork needs Stream-Forked-From');

@@ -1,9 +1,9 @@
 /** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
-import { parseOffset } from '../request/offsets.ts';
+import { parseOffset, parsePosition } from '../request/offsets.ts';
 import { booleanOf, integerOf, type Query } from '../request/query.ts';
-import { aTime, parseTime } from '../request/times.ts';
+import { aTime, parseTime, restoreZonePlus } from '../request/times.ts';
 
 export interface ReadQuery {
   readonly offset: Lamport | 'first' | 'last' | 'now';
@@ -24,13 +24,12 @@ const maxLast = 1_000;
 
 export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpError {
   const text = query.get('offset') ?? '-1';
-  const offset = text === '-1' ? 0 : text === 'first' || text === 'last' || text === 'now' ? text : parseOffset(text);
+  const offset = text === '-1' ? 0 : text === 'first' || text === 'last' || text === 'now' ? text : parsePosition(text);
   if (offset === undefined)
     return invalid('offset must be -1, first, last, now, or an offset from an earlier response');
   const live = query.get('live');
   if (live !== undefined && live !== 'long-poll' && live !== 'sse') return invalid('live must be long-poll or sse');
-  // An unescaped plus in a time's zone arrives as a space.
-  const [since, until] = ['since', 'until'].map((name) => parseTime(query.get(name)?.replace(' ', '+')));
+  const [since, until] = ['since', 'until'].map((name) => parseTime(restoreZonePlus(query.get(name))));
   if ((query.has('since') && since === undefined) || (query.has('until') && until === undefined))
     return invalid(`since and until must each be ${aTime}`);
   if (since !== undefined && (query.has('offset') || query.has('last')))

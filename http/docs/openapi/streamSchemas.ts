@@ -8,6 +8,9 @@ export const offsetOr = (...words: readonly string[]): Schema => ({
   type: 'string',
   pattern: `^(${[offsetForm, ...words].join('|')})$`,
 });
+/** Where a read or a fork continues: an offset, which may have 1 added to its second half, or one of the given words. */
+export const positionOr = (...words: readonly string[]): Schema => offsetOr('\\d{16}_0{15}1', ...words);
+export const timeForms = 'RFC 3339, or a shorter form such as `2030-01-31 09:00+0530`';
 export const streamName: Schema = { type: 'string', minLength: 1, maxLength: maxTextBytes };
 export const notKept: Schema = {
   type: 'array',
@@ -62,7 +65,7 @@ export const streamSchemas = {
     'A message to append later, with either `at` or `after_ms`.',
     { value: { description: `The message, of at most ${timerLimits.valueBytes} bytes.` } },
     {
-      at: time('When it is due.'),
+      at: { type: 'string', description: `When it is due (${timeForms}).` },
       after_ms: { ...whole('How long after this write it is due.'), maximum: timerLimits.delayMs },
     },
   ),

@@ -20,7 +20,7 @@ import {
   timeout,
 } from './parameters.ts';
 import { schema } from './schemas.ts';
-import { offsetOr, streamName } from './streamSchemas.ts';
+import { offsetOr, positionOr, streamName, timeForms } from './streamSchemas.ts';
 import {
   type Answer,
   eventStream,
@@ -97,14 +97,14 @@ const create: Operation = {
     name,
     header('Stream-Keep', boolean, 'Makes the messages outlive retention. A fork inherits this from its source.'),
     header('Stream-TTL', whole, 'Deletes the stream after this many seconds without a read or write.'),
-    header('Stream-Expires-At', string, 'Deletes the stream at this time (RFC 3339). It excludes `Stream-TTL`.'),
+    header('Stream-Expires-At', string, `Deletes the stream at this time (${timeForms}). It excludes \`Stream-TTL\`.`),
     closed,
     header(
       'Stream-Forked-From',
       string,
       `Starts with the messages of another stream, given as a path like \`${tea}\`.`,
     ),
-    header('Stream-Fork-Offset', offsetOr(), 'The offset up to which the fork inherits. The default is the tail.'),
+    header('Stream-Fork-Offset', positionOr(), 'The offset up to which the fork inherits. The default is the tail.'),
     header('Stream-Fork-Sub-Offset', whole, 'Also inherits this many JSON messages, or bytes of the next message.'),
     ...writeParameters,
   ],
@@ -206,7 +206,7 @@ const read: Operation = {
     },
     query(
       'offset',
-      { ...offsetOr('-1', 'first', 'last', 'now'), default: '-1' },
+      { ...positionOr('-1', 'first', 'last', 'now'), default: '-1' },
       '`-1` is the beginning, `first` the oldest message that is left, `last` the newest one, and `now` the tail.',
     ),
     query('live', { type: 'string', enum: ['long-poll', 'sse'] }, 'Waits for new messages. It needs `offset`.'),
@@ -218,7 +218,7 @@ const read: Operation = {
       'Returns this many of the newest messages, oldest first. It needs `envelope`, and excludes `offset`. A prefix may return fewer, or none: continue before its `Stream-Previous-Offset`, until that header is absent.',
     ),
     query('before', offsetOr(), 'Makes `last` count back from this offset.'),
-    query('since', string, 'Starts at the first message from this time (RFC 3339), in place of `offset`.'),
+    query('since', string, `Starts at the first message from this time (${timeForms}), in place of \`offset\`.`),
     query('until', string, 'Ends before the first message from this time. It excludes `live` and `last`.'),
     query('touch', boolean, 'With `false`, the read does not restart the `Stream-TTL`.'),
     ifNoneMatch,

@@ -15,6 +15,7 @@ import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
 import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.ts';
 import { timersIn } from '../../../http/request/timers.ts';
+import { normalizeTime } from '../../../http/request/times.ts';
 import { isJson } from '../../../http/streams/values.ts';
 import { counted } from '../shared/counted.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
@@ -62,9 +63,13 @@ export const wordsOfUnsavedGroups = (names: readonly string[]): string =>
 
 export const jsonLine = (fields: Header | StreamLine | Totals): string => `${JSON.stringify(fields)}\n`;
 
+/** Nodes before 0.10.0 accepted days such as February 30, and read them as days of the next month. A restore must send the real day. */
+const repairExpiry = (text: string): string => normalizeTime(text) ?? new Date(text).toJSON() ?? text;
+
 /** Leaves out the fields of a listing that a restore does not keep. */
 export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {
-  const { stream, content_type, keep, closed, ttl_seconds, expires_at } = row;
+  const { stream, content_type, keep, closed, ttl_seconds } = row;
+  const expires_at = row.expires_at && repairExpiry(row.expires_at);
   const truncated = row.truncated || row.truncated_to ? true : undefined;
   return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated };
 }

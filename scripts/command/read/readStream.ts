@@ -2,8 +2,8 @@
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import type { StreamSource } from '../../../client/streams/calls.ts';
 import { readStream } from '../../../client/streams/reader.ts';
-import { parseOffset } from '../../../http/request/offsets.ts';
-import { aTime, parseTime } from '../../../http/request/times.ts';
+import { parsePosition } from '../../../http/request/offsets.ts';
+import { aTime, normalizeTime, parseTime } from '../../../http/request/times.ts';
 import type { Arguments } from '../../arguments.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
@@ -21,13 +21,13 @@ interface Range {
 export function planStreamRead(name: string, given: Arguments): (context: CommandContext) => Promise<void> {
   const fault = name === '*' ? null : nameError(name.replace(/\/\*$/, ''));
   if (fault !== null) given.faults.push(`--stream: ${fault}`);
-  const isOffset = { test: (text: string) => parseOffset(text) !== undefined };
+  const isOffset = { test: (text: string) => parsePosition(text) !== undefined };
   const after = given.matching('after', 'an offset, as read --stream NAME --json prints it', isOffset);
   const [last, limit = Number.POSITIVE_INFINITY] = ['last', 'limit'].map((option) => given.integer(option));
   given.exclude('after', 'last');
   if (last !== undefined && name.endsWith('*')) given.faults.push('--last: needs a single stream');
   const isTime = { test: (text: string) => parseTime(text) !== undefined };
-  const [since, until] = ['since', 'until'].map((option) => given.matching(option, aTime, isTime));
+  const [since, until] = ['since', 'until'].map((option) => normalizeTime(given.matching(option, aTime, isTime)));
   for (const option of ['after', 'last']) given.exclude('since', option);
   for (const option of ['follow', 'last']) given.exclude('until', option);
   const range = { after, last, since, until, follows: given.has('follow') };

@@ -1,7 +1,7 @@
 /** `distributed-log timers STREAM`: lists, sets or cancels the timers of a stream. */
 import { nameError, timerLimits } from '../../../actors/protocol/streams/limits.ts';
 import { timersIn } from '../../../http/request/timers.ts';
-import { aTime, parseTime } from '../../../http/request/times.ts';
+import { aTime, normalizeTime, parseTime } from '../../../http/request/times.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { orUnsure, type SavedTimer, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
@@ -31,7 +31,7 @@ export const timers = clientCommand({
     given.exclude('set', 'cancel');
     given.exclude('at', 'after-ms');
     const value = given.matching('value', 'JSON, such as {"type":"expired"}', { test: isJsonText });
-    const at = given.matching('at', aTime, { test: (text) => parseTime(text) !== undefined });
+    const at = normalizeTime(given.matching('at', aTime, { test: (text) => parseTime(text) !== undefined }));
     const delay = given.integer('after-ms', { min: 0, max: timerLimits.delayMs });
     const hasAll = given.has('value') && (given.has('at') || given.has('after-ms'));
     if (given.has('set') ? !hasAll : ['value', 'at', 'after-ms'].some((option) => given.has(option)))

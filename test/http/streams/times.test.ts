@@ -51,6 +51,7 @@ Times(
     await put(node, 'stream/fork', [], { 'Stream-Forked-From': '/v1/stream/t/plain' });
     for (const stream of ['t/plain', 't/*', 'fork']) await findsAllRanges(node, stream);
     assert.equal(await get(node, `stream/t/plain?since=2030-01-31T01:00:20+01:00&until=${timeAt(20_001)}`), [20_000]);
+    assert.equal(await get(node, 'stream/t/plain?since=2030-01-31%2005:31+0530'), [60_000]);
     assert.equal(await get(node, `stream/t/plain?since=${timeAt(60_000)}&live=long-poll`), [60_000]);
     const [since, until] = [`since=${timeAt(2)}`, `until=${timeAt(1)}`];
     for (const query of ['since=2030-01-31', 'until=', `${since}&${until}`, `${since}&offset=-1`, `${until}&live=sse`])
