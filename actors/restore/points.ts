@@ -2,8 +2,8 @@
 import { ArchiveError, type Task } from '../archive/tasks.ts';
 import type { Boundary } from '../protocol/archive/object.ts';
 import type { Index } from '../protocol/epoch.ts';
-import type { Found, TimelineReader } from './timelineReader.ts';
-import { orDamage } from './timelines.ts';
+import { type Found, TimelineReader } from './timelineReader.ts';
+import { orDamage, type Source } from './timelines.ts';
 
 /** A restore stops before the first batch that has this id or timestamp, or a later one. */
 export type Before = { readonly id: number } | { readonly seconds: number };
@@ -51,32 +51,53 @@ export function* earliestPoint(reader: TimelineReader): Task<Boundary> {
   );
 }
 
-/** The earliest id, and the earliest whole millisecond, with which a restore includes this point. */
-export const justAfter = ({ nextId: id, seconds }: Boundary): Before[] =>
-  seconds > 0 ? [{ id }, { seconds: (Math.round(seconds * 1000) + 1) / 1000 }] : [{ id }];
+/** The time of the oldest write in a timeline, in seconds. It is 0 if there is none, or if damage hides it. */
+export function* firstWriteOf(source: Source, timeline: string): Task<number> {
+  const reader = yield* orDamage(TimelineReader.open(source, timeline));
+  if (reader instanceof ArchiveError) return 0;
+  const found = yield* orDamage(reader.seek(({ seconds }) => seconds > 0));
+  return found instanceof ArchiveError ? 0 : (found.next?.seconds ?? 0);
+}
+
+/** Messages in streams have no ids. In a log that has no others, an id cannot tell one point from another. */
+export const hasIds = (point: Boundary): boolean => lastIdAt(point) > 0;
+
+const millisecondAfter = ({ seconds }: Boundary): number => (Math.round(seconds * 1000) + 1) / 1000;
+
+/** The earliest id, and the earliest whole millisecond, with which a restore includes this point. `end` is the timeline's end. */
+export const justAfter = (point: Boundary, end: Boundary): Before[] => [
+  ...(hasIds(end) ? [{ id: point.nextId }] : []),
+  ...(point.seconds > 0 ? [{ seconds: millisecondAfter(point) }] : []),
+];
+
+/** Whether damage ended the search short of what was asked for. The millisecond of the last readable write counts as reached. */
+function fallsShort({ last, fault }: Found, before: Before | null): boolean {
+  if (!fault) return false;
+  if (!before) return true;
+  return 'id' in before ? before.id > last.nextId : before.seconds > millisecondAfter(last);
+}
 
 /** Adds to the error how to restore what precedes the damage. `soundTo` is the last entry that could be read. */
 export function* withAdvice(reader: TimelineReader, damage: ArchiveError, soundTo: Index): Task<ArchiveError> {
-  const found = yield* orDamage(reader.seek(({ index }) => index > soundTo));
-  if (!(found instanceof ArchiveError)) {
-    // An id loses nothing before the damage. But if only stream messages follow, it would stop too late.
-    const { nextId: id, seconds } = found.last;
-    for (const before of [{ id }, { seconds: Math.floor(seconds * 1000) / 1000 }]) {
-      const { last } = yield* seekBefore(reader, before);
-      if (last.index <= soundTo && isRestorable(reader, last))
+  const sound = yield* orDamage(reader.seek(({ index }) => index > soundTo));
+  if (!(sound instanceof ArchiveError)) {
+    // Stopping just after the last sound batch loses nothing. But that is too late if what follows has no id, or the same time.
+    const earlier = { seconds: Math.floor(sound.last.seconds * 1000) / 1000 };
+    for (const before of [...justAfter(sound.last, reader.end), earlier]) {
+      const found = yield* seekBefore(reader, before);
+      if (found.last.index <= soundTo && isRestorable(reader, found.last) && !fallsShort(found, before))
         return new PointRefused(damage.kind, `${damage.message}. To restore what precedes it, use`, [before]);
     }
   }
   return new ArchiveError(damage.kind, `${damage.message}. Nothing before it can be restored from this timeline`);
 }
 
-/** The result has a `fault` only if the point was asked for by id, and all earlier ids precede the damage. */
+/** The result has a `fault` only if the point that was asked for lies right before the damage. */
 export function* findPoint(reader: TimelineReader, before: Before | null): Task<Found> {
   const found = yield* seekBefore(reader, before);
   const { last, fault } = found;
-  if (fault && !(before && 'id' in before && last.nextId >= before.id))
-    throw yield* withAdvice(reader, fault, last.index);
+  if (fault && fallsShort(found, before)) throw yield* withAdvice(reader, fault, last.index);
   if (isRestorable(reader, last)) return found;
   const message = 'this timeline does not reach back that far. The earliest point to restore is';
-  throw new PointRefused('conflict', message, justAfter(yield* earliestPoint(reader)));
+  throw new PointRefused('conflict', message, justAfter(yield* earliestPoint(reader), reader.end));
 }

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { maxNodeId, type NodeId } from '../../../actors/protocol/epoch.ts';
 import { type Before, lastIdAt } from '../../../actors/restore/points.ts';
 import { type Restored, restore } from '../../../actors/restore/restore.ts';
-import { momentIn } from '../../../http/incidents/span.ts';
+import { parseTime } from '../../../http/request/times.ts';
 import { explainDiskError } from '../../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../../storage/fileSystem.ts';
@@ -32,7 +32,8 @@ history stays in the archive, where the new cluster reads it. Stop the old clust
 
 ${urlHelp}
 
-  --before ID|TIME      stop before this id, or before a time such as 2026-03-01T15:00:00Z (default: restore everything)
+  --before ID|TIME      stop before this id, or before a time such as 2026-03-01T15:00:00Z (default: restore everything).
+                        Messages in streams have no ids, so use a time for those.
   --node-id ID          the node that will run on DIR (default: NODE_ID)`,
   run: async (args, io) => {
     const given = new Arguments(args, {
@@ -84,8 +85,8 @@ function beforeOf(given: Arguments): Before | null {
   if (text === undefined) return null;
   const isNumber = /^\d+$/.test(text);
   if (isNumber && Number(text) >= 1 && Number.isSafeInteger(Number(text))) return { id: Number(text) };
-  const ms = isNumber ? null : momentIn(text);
-  if (ms !== null && ms > 0) return { seconds: ms / 1000 };
+  const ms = parseTime(text);
+  if (ms !== undefined && ms > 0) return { seconds: ms / 1000 };
   given.refuse('before', 'a message id, or a time with its zone such as 2026-03-01T15:00:00Z');
   return null;
 }

@@ -3,7 +3,7 @@ import { Bucket } from '../../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../../actors/archive/tasks.ts';
 import type { ObjectStore, StoreCallback } from '../../../actors/ports.ts';
 import { clusterOfTimeline } from '../../../actors/protocol/archive/state.ts';
-import { PointRefused } from '../../../actors/restore/points.ts';
+import { firstWriteOf, PointRefused } from '../../../actors/restore/points.ts';
 import { type Outline, outlineOf, type Source, timelinesIn } from '../../../actors/restore/timelines.ts';
 import {
   type ArchiveLocation,
@@ -17,7 +17,7 @@ import { messageOf } from '../../node/messageOf.ts';
 import type { Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { Progress } from '../shared/progress.ts';
-import { tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
+import { type ListedTimeline, tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
 
 export const urlHelp = `URL is the cluster's ARCHIVE_URL (default: that variable), or one timeline below it. If it holds several timelines, the command
 lists them and stops. The store's credentials come from the environment, as for a node.`;
@@ -72,10 +72,13 @@ function* chooseTimeline(source: Source, url: string, named: string | null): Tas
   if (!only)
     throw new ArchiveError('missing', `there is no archive at ${url}. Check the URL against the cluster's ARCHIVE_URL`);
   if (named === null && !other) return only.timeline;
+  const listed: ListedTimeline[] = [];
+  for (const outline of written)
+    listed.push({ ...outline, firstWriteSeconds: yield* firstWriteOf(source, outline.timeline) });
   const why = named === null ? `${url} holds ${written.length} timelines` : `${url} has no timeline ${named}`;
   throw new ArchiveError(
     'conflict',
-    `${why}. Name one of these as ${url}/TIMELINE:\n\n${tableOfTimelines(written).trimEnd()}`,
+    `${why}. Name one of these as ${url}/TIMELINE:\n\n${tableOfTimelines(listed).trimEnd()}`,
   );
 }
 

@@ -30,10 +30,13 @@ ${urlHelp}`,
         verify(source, timeline, (done, share) => progress.tell(() => wordsOfProgress('Verifying', done, share))),
       );
       const existing = earlier.length > 0 ? await run(timelinesIn(source)) : [];
+      const choices = justAfter(earliest, end);
       return [
         `The timeline ${timeline} is intact: ${sizeOf(bytes)} in ${counted(chunks, 'chunk')} and the deltas.`,
         `At its end, ${wordsOfPoint(end)}.`,
-        `The earliest point to restore is ${wordsOfBefore(justAfter(earliest))}.`,
+        choices.length > 0
+          ? `The earliest point to restore is ${wordsOfBefore(choices)}.`
+          : 'It can be restored to any time since its first write.',
         ...earlier.map((other) =>
           existing.includes(other)
             ? `Reads of older history need the timeline ${other}. Keep it, and verify it separately.`

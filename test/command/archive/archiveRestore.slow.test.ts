@@ -8,7 +8,8 @@ import * as assert from 'uvu/assert';
 import type { ObjectStore, StoreOutcome } from '../../../actors/ports.ts';
 import { withRetries } from '../../../scripts/command/archive/archiveSource.ts';
 import { lockFolder } from '../../../storage/folderLock.ts';
-import { anArchive, type Objects } from '../../actors/restore/world.ts';
+import { anArchive, type Objects, Site } from '../../actors/restore/world.ts';
+import { append } from '../../support/streamWorld.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { advanceUntil, filesIn, withLocalNode } from '../localNode.ts';
 import { type Ran, run } from '../running.ts';
@@ -103,6 +104,33 @@ Command('list several timelines and stop, unless the URL names one', async () =>
   assert.not.ok(existsSync(folder));
   const chosen = ['restore', `${shared}/${timeline}/`, folder, '--node-id', '1', '--before', '2030-01-01T00:00Z'];
   assertExit(await archive(chosen), 0, 'the last id is 1205', 'all of it was restored');
+});
+
+Command('describe a log that has only streams by its times', async () => {
+  const streams = new Site().begin();
+  for (let i = 0; i < 5; i++) {
+    streams.toStreams(append('a', { ifMissing: { keep: false } }, `${i}`));
+    streams.run(3000);
+  }
+  const intact = aBucket('streams', streams.objects);
+  assertExit(await archive(['verify', intact]), 0, 'the log has only streams', 'any time since its first write');
+  const both = aBucket('both', new Map([...site.objects, ...streams.objects]));
+  const listed = await archive(['verify', both]);
+  const [, firstWrite = '', lastWrite = ''] = / - +- +(\S+Z) +(\S+Z) +yes/.exec(listed.err) ?? [];
+  assert.ok(Date.parse(lastWrite) - Date.parse(firstWrite) >= 12_000, listed.err);
+
+  const name = streams.cluster.bucket.names('/deltas/').at(-1)!;
+  const damaged = aBucket('damaged-streams', new Map(streams.objects).set(name, Buffer.from('rubbish')));
+  const restore = ['restore', damaged, join(root, 'streams-part'), '--node-id', '1'];
+  const refused = await archive(restore);
+  assertExit(refused, 1, `${name} is corrupt`, /use --before \S+Z/);
+  const [, time = ''] = /--before (\S+)/.exec(refused.err) ?? [];
+  assertExit(await archive([...restore, '--before', lastWrite]), 1, `use --before ${time}`);
+  assertExit(await archive([...restore, '--before', time.replace('T', ' ')]), 0, 'only streams', 'ends at damage');
+  await withLocalNode(async (node) => {
+    await node.restart(filesIn(join(root, 'streams-part')));
+    assert.is(await (await fetch(`${node.url}/v1/stream/a`)).text(), '0123');
+  });
 });
 
 Command('write nothing without an archive, the data disk, or the lock', async () => {
