@@ -146,7 +146,8 @@ function importsThatRun(file: string, source: string): string[] {
 /** Global time, randomness, timers and environment. Actors must use ports for these (ports.ts). */
 const ambient: readonly (readonly [name: string, pattern: RegExp])[] = [
   ['Date.now', /\bDate\s*\.\s*now\b/],
-  ['new Date', /\bnew\s+Date\b/],
+  // With an argument, it reads no clock.
+  ['new Date', /\bnew\s+Date\b(?!\s*\(\s*[^\s)])/],
   ['performance', /(?<![.\w])performance\s*\./],
   ['Math.random', /\bMath\s*\.\s*random\b/],
   // Matches only calls of the global. `clock.setTimeout(…)` and its declaration are the port.
@@ -279,6 +280,8 @@ Arrows('are not the only check: forbidden globals in an actor are detected too',
   const planted: readonly (readonly [source: string, found: readonly string[]])[] = [
     ['const t = Date.now();', ['Date.now']],
     ['const t = new Date();', ['new Date']],
+    ['const t = new Date;', ['new Date']],
+    ['const t = new Date(now);', []],
     ['const t = performance.now();', ['performance']],
     ['const r = Math . random();', ['Math.random']],
     ['setTimeout(() => {}, 5);', ['a global timer']],

@@ -33,7 +33,7 @@ export function historyOf(plan: readonly (readonly (readonly [number, number])[]
     const stream = streams.get(name) ?? { id: at, chunks: [], tail: at, count: 0 };
     const messages = Array.from({ length }, (_, i) => Buffer.from(`${at + 1 + i}`.padStart(20)));
     const before = { previous: stream.tail, earlier: stream.count };
-    stream.chunks.push({ at, ...before, messages, time: at });
+    stream.chunks.push({ at, ...before, messages, time: at, due: undefined });
     streams.set(name, Object.assign(stream, { tail: at + length, count: stream.count + length }));
     at += 1 + length;
     const unset = { settings: null, close: false, producer: null, seq: null, timers: [], usedAt: 0, keeps: false };

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { holdScopes } from '../../actors/protocol/groups/limits.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { crashError, groupLimits, sharings } from '../../actors/protocol/groups/rows.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
@@ -32,9 +33,28 @@ const maybe = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(v
 const list = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(value, { maxLength: 2 });
 const kind = <const K extends string>(name: K): fc.Arbitrary<K> => fc.constant(name);
 
+/** The fields of format 7 are left out while they are not set. */
+const sometimes = <Base extends object, More extends object>(
+  base: fc.Arbitrary<Base>,
+  more: fc.Arbitrary<More>,
+): fc.Arbitrary<Base> =>
+  fc.tuple(base, fc.option(more, { freq: 2 })).map(([fields, others]) => ({ ...fields, ...others }));
+const positive = number.filter((each) => each > 0);
+const tenant = fc.constantFrom('a', 'b');
+const priority = fc.integer({ min: 1, max: 5 });
+const routing = fc.oneof(record({ tenant }), record({ priority }), record({ tenant, priority }));
+const schedule = fc.oneof(
+  record({ everyMs: positive }),
+  record({ cron: fc.oneof(text, fc.constant('* * * * *')), timeZone: text }),
+);
+const repeating = record({ value: text, repeats: record({ schedule, lastAt: number }) });
+const limit = record({ concurrency: number, max: positive, perMs: positive });
+const hold = fc.constantFrom(...holdScopes);
+const pacing = record({ startedMsAgo: number, hold });
+
 const fork = record({ source: number, upTo: number, first: number, offset: number, subOffset: number });
 const lifetime = { ttlSeconds: maybe(number), expiresAt: maybe(text), keep: flag };
-const settings = record({ contentType: text, ...lifetime, fork: maybe(fork) });
+const settings = sometimes(record({ contentType: text, ...lifetime, fork: maybe(fork) }), routing);
 const producerFields = { id: text, epoch: number, sequence: number };
 const producer = maybe(record(producerFields));
 const copy = record({ upTo: number, parts: list(record({ at: number, last: number })) });
@@ -44,7 +64,10 @@ const point = { offset: number, count: number };
 const cut = fc.oneof(fc.constant(uncut), record({ offset: number, count: number.filter((count) => count > 0) }));
 const row = record({ id: number, name: text, settings, ...extent, ...state, cut, time: number, usedAt: number });
 const waits = { leaseMs: number, backoffMs: number, maxBackoffMs: fc.oneof(number, fc.constant(600_000)) };
-const group = record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag });
+const group = sometimes(
+  record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag }),
+  record({ limits: record({ limit, tenantLimit: limit }) }),
+);
 const takenLetters = {
   group: number,
   stream: number,
@@ -63,7 +86,12 @@ const position = record({
   hasCrashed: flag,
   unchargedCrashes: fc.nat(2),
   place: fc.oneof(fc.constant(0), number),
-  lease: maybe(record({ number, size: number, worker: text, sharing: fc.constantFrom(...sharings) })),
+  lease: maybe(
+    sometimes(
+      record({ number, size: number, worker: text, sharing: fc.constantFrom(...sharings) }),
+      record({ isCharged: fc.constant(true) }),
+    ),
+  ),
   backoff: maybe(record({ ms: number, until: number })),
   isPaused: flag,
   isDead: flag,
@@ -107,18 +135,21 @@ type Draws<Head extends { readonly kind: string }> = { readonly [K in Head['kind
 
 const appended = { name: text, close: flag, producer, seq: maybe(text) };
 const operations: Draws<Operation> = {
-  append: record({
-    kind: kind('append'),
-    ...appended,
-    id: number,
-    previous: number,
-    earlier: number,
-    settings: maybe(settings),
-    time: number,
-    usedAt: number,
-    keeps: flag,
-    timers: list(record({ name: text, dueAt: number, value: maybe(text) })),
-  }),
+  append: sometimes(
+    record({
+      kind: kind('append'),
+      ...appended,
+      id: number,
+      previous: number,
+      earlier: number,
+      settings: maybe(settings),
+      time: number,
+      usedAt: number,
+      keeps: flag,
+      timers: list(sometimes(record({ name: text, dueAt: number, value: maybe(text) }), repeating)),
+    }),
+    record({ routing, due: positive }),
+  ),
   delete: record({ kind: kind('delete'), id: number, removed: list(number), time: number }),
   truncate: record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
   change: record({ kind: kind('change'), id: number, settings, usedAt: number }),
@@ -133,17 +164,41 @@ const operations: Draws<Operation> = {
   }),
   copy: record({ kind: kind('copy') }),
   copied: record({ kind: kind('copied'), id: number, copy }),
-  checkpoint: record({
-    kind: kind('checkpoint'),
-    groups: list(group),
-    streams: list(listed),
-    summary: maybe(summary),
-    packed,
-    timers: list(record({ stream: number, name: text, dueAt: number, value: text, setAt: number })),
-  }),
+  checkpoint: sometimes(
+    record({
+      kind: kind('checkpoint'),
+      groups: list(group),
+      streams: list(listed),
+      summary: maybe(summary),
+      packed,
+      timers: list(
+        sometimes(record({ stream: positive, name: text, dueAt: number, value: text, setAt: number }), repeating),
+      ),
+    }),
+    record({
+      windows: fc.tuple(
+        record({ group: number, tenant: maybe(tenant), heldUntil: number, starts: fc.tuple(number, number) }),
+      ),
+    }),
+  ),
   group: record({ kind: kind('group'), row: group, isFromNow: flag }),
   ungroup: record({ kind: kind('ungroup'), id: number }),
-  position: record({ kind: kind('position'), position, finished: fc.option(record(point), { nil: undefined }) }),
+  position: sometimes(
+    record({
+      kind: kind('position'),
+      position,
+      finished: fc.option(record({ ...point, count: positive }), { nil: undefined }),
+    }),
+    record({
+      charge: record({
+        clock: number,
+        tenant,
+        count: number,
+        at: number,
+        hold: maybe(record({ scope: hold, until: number })),
+      }),
+    }),
+  ),
   letters: record({ kind: kind('letters'), time: number, ...takenLetters }),
 };
 
@@ -159,15 +214,23 @@ const requests: Draws<StreamRequest> = {
     fork: maybe(record({ source: text, offset: maybe(offset), subOffset: number, resolved })),
     close: flag,
   }),
-  append: record({
-    kind: kind('append'),
-    ...appended,
-    contentType: maybe(text),
-    ifMissing: maybe(record({ keep: flag })),
-    ttlSeconds: maybe(number),
-    expected: maybe(fc.oneof(offset, fc.constant(noMessage))),
-    timers: list(record({ name: text, ms: number, isDelay: flag, value: maybe(text) })),
-  }),
+  append: sometimes(
+    record({
+      kind: kind('append'),
+      ...appended,
+      contentType: maybe(text),
+      ifMissing: maybe(record({ keep: flag })),
+      ttlSeconds: maybe(number),
+      expected: maybe(fc.oneof(offset, fc.constant(noMessage))),
+      timers: list(
+        sometimes(
+          record({ name: text, ms: number, isDelay: flag, value: maybe(text) }),
+          record({ value: text, schedule }),
+        ),
+      ),
+    }),
+    fc.oneof(record({ routing }), record({ expectedTimers: fc.tuple(text) })),
+  ),
   delete: record({ kind: kind('delete'), name: text, idleSince: number }),
   change: record({
     kind: kind('change'),
@@ -177,18 +240,21 @@ const requests: Draws<StreamRequest> = {
   }),
   truncate: record({ kind: kind('truncate'), name: text, id: number, cut }),
   touch: record({ kind: kind('touch'), id: number }),
-  putGroup: record({
-    kind: kind('putGroup'),
-    name: text,
-    streams: text,
-    isFromNow: flag,
-    settings: record({
-      leaseMs: maybe(number),
-      backoffMs: maybe(number),
-      tries: maybe(number),
-      maxBackoffMs: maybe(number),
+  putGroup: sometimes(
+    record({
+      kind: kind('putGroup'),
+      name: text,
+      streams: text,
+      isFromNow: flag,
+      settings: record({
+        leaseMs: maybe(number),
+        backoffMs: maybe(number),
+        tries: maybe(number),
+        maxBackoffMs: maybe(number),
+      }),
     }),
-  }),
+    fc.oneof(record({ limit }), record({ tenantLimit: limit })),
+  ),
   deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
   claim: record({
     kind: kind('claim'),
@@ -199,17 +265,20 @@ const requests: Draws<StreamRequest> = {
     leases: fc.integer({ min: 1, max: groupLimits.claimLeases }),
     waits: flag,
   }),
-  ack: record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }),
-  renew: record({ kind: kind('renew'), group: number, receipt, isAlone: flag }),
+  ack: sometimes(record({ kind: kind('ack'), group: number, receipt, keepsPlace: flag }), pacing),
+  renew: sometimes(record({ kind: kind('renew'), group: number, receipt, isAlone: flag }), pacing),
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
-  fail: record({
-    kind: kind('fail'),
-    group: number,
-    receipt,
-    error: maybe(text),
-    isPermanent: flag,
-    retryAfterMs: maybe(number),
-  }),
+  fail: sometimes(
+    record({
+      kind: kind('fail'),
+      group: number,
+      receipt,
+      error: maybe(text),
+      isPermanent: flag,
+      retryAfterMs: maybe(number),
+    }),
+    pacing,
+  ),
   control: record({
     kind: kind('control'),
     group: number,

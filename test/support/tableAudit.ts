@@ -49,11 +49,19 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
       const position = group.positionOf(stream);
       const ownLag = name === dead ? 0 : count - (position?.count ?? 0);
       const lag = ownLag + sumOf(waiting, ({ waitsIn }) => waitsIn === id);
-      return { id, position, ownLag, lag, isHeld: !!(position?.lease || position?.isBackingOff || position?.isPaused) };
+      return {
+        id,
+        tenant: stream.row.settings.tenant ?? '',
+        position,
+        ownLag,
+        lag,
+        isHeld: !!(position?.lease || position?.isBackingOff || position?.isPaused),
+      };
     });
   const held = streams.filter(({ isHeld }) => isHeld);
   const lagging = streams.filter(({ lag }) => lag > 0);
   const tracked = lagging.filter(({ id, isHeld }) => isHeld || group.lags.has(id));
+  const tenants = [...new Set(streams.map(({ tenant }) => tenant))];
   const ready = group.row.isPaused ? [] : lagging.filter(({ isHeld }) => !isHeld);
   return {
     lag: [group.lag, sumOf(streams, ({ ownLag }) => ownLag) + waiting.length],
@@ -64,6 +72,24 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
     backingOff: [group.backingOff, sumOf(held, ({ position }) => !!position?.isBackingOff)],
     postponed: [group.postponed, sumOf(held, ({ position }) => position?.isBackingOff === 'forArchive')],
     paused: [group.pausedStreams, sumOf(held, ({ position }) => !!position?.isPaused)],
+    reserved: [
+      group.reserved,
+      sumOf(held, ({ position }) => !position?.lease?.isCharged && (position?.lease?.size ?? 0)),
+    ],
+    tenants: [
+      tenants.map((name) => [
+        group.needsSweep || (group.tenants.get(name)?.lag ?? 0),
+        group.tenants.get(name)?.leased ?? 0,
+      ]),
+      tenants.map((name) => {
+        const own = streams.filter(({ tenant }) => tenant === name);
+        return [
+          group.needsSweep || sumOf(own, ({ ownLag }) => ownLag),
+          sumOf(own, ({ position }) => !!position?.lease),
+        ];
+      }),
+    ],
+    canGrant: [group.ready.size > 0 || group.needsSweep, ready.length > 0 || group.needsSweep],
     readyCount: [group.readyCount, ready.length],
     ready: [[...group.ready].sort(), ready.flatMap(({ id }) => (group.lags.has(id) ? id : [])).sort()],
   };

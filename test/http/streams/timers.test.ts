@@ -66,7 +66,7 @@ test('a bad timer is refused with its cause, and the write changes nothing', asy
   for (const [fields, error] of [
     ...dates.map((at) => [one({ at, value: 1 }), /^400.*as "at" a time/] as const),
     ...[-1, 4e11, '5'].map((after_ms) => [one({ after_ms, value: 1 }), /^400.*0 to ten years/] as const),
-    ...[{ after_ms: 1 }, { ...at(1), after_ms: 1 }, 5].map((t) => [one(t), /^400.*either "at" or/] as const),
+    ...[{ after_ms: 1 }, { ...at(1), after_ms: 1 }, 5].map((t) => [one(t), /^400.*one of "at", "after_ms"/] as const),
     ...['', 'é'.repeat(128), '\n'].map((name) => [{ timers: { [name]: null } }, /^400.*needs a name/] as const),
     [one(at(1, 'x'.repeat(4095))), /^400.*4097 bytes/],
     [{ timers: [] }, /^400.*must be an object/],

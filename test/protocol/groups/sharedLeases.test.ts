@@ -275,9 +275,9 @@ Places('a new leader has the same order, also if it started from a checkpoint', 
 
 Places('a full queue has room for them', () => {
   const { world, a, b, c } = aQueue({ readyStreams: 1 });
-  assert.is(orderIn(world.table), 'def', 'one step of a sweep has filled the queue beyond its limit');
+  assert.is(orderIn(world.table), 'd', 'the others wait in the backlog');
   for (const receipt of [b, c, a]) world.giveBack(receipt);
-  assert.equal([orderIn(world.table), world.group.readyCount], ['abcdef', 6]);
+  assert.equal([orderIn(world.table), world.group.readyCount], ['abcd', 6]);
 });
 
 Places('a receipt that names a message cannot keep the place', () => {

@@ -238,7 +238,7 @@ Table('has an image whose bytes change only together with the number of its layo
   world.write(create('p/b', forkOf('p/a'), 'two'));
   world.write(toGroup({ kind: 'claim', group: 1, worker: 'w', max: 1 }));
   const bytes = Buffer.concat([...encodeImage(world.table.image().image, 300)]);
-  assert.equal([imageLayout, crc32(bytes)], [1, 713_057_122]);
+  assert.equal([imageLayout, crc32(bytes)], [2, 3_946_976_316]);
 });
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
