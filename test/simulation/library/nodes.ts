@@ -1,8 +1,10 @@
 /** A simulated cluster whose nodes have their real HTTP servers. It also follows the leases through the committed log. */
+
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -20,6 +22,7 @@ export interface LostLease {
 
 export interface NodesWatch {
   granted(): void;
+  logged?(head: Operation): void;
   ranOut(lease: LostLease): void;
   ended(id: NodeId, how: Ending): void;
 }
@@ -93,6 +96,7 @@ export class Nodes {
     this.#commit = batch.endIndex;
     for (const { tag, steps } of batch.type === 'streams' ? streamWritesOf(batch.copy()) : [])
       for (const { head } of steps) {
+        this.#watch.logged?.(head);
         if (head.kind === 'append') this.#streamNames.set(head.id, head.name);
         if (head.kind === 'position') this.#placed(head.position, tag.origin === 0);
       }

@@ -45,6 +45,8 @@ export interface Plan {
   readonly hasReplicas: boolean;
   readonly hasWorkflows: boolean;
   readonly hasJointWrites: boolean;
+  /** Whether a group with limits and two schedules run too. */
+  readonly hasLimits: boolean;
   /** Whether workflows of a generated machine run too. */
   readonly hasGeneratedWorkflows: boolean;
   /** The latency between the nodes. */
@@ -74,5 +76,6 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     peerLatencyMs: random.pick([0.25, 2, 15]),
     hasJointWrites: random.chance(0.4),
     hasGeneratedWorkflows: random.chance(0.3),
+    hasLimits: random.chance(0.3),
   };
 }

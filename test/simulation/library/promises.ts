@@ -20,6 +20,9 @@ export const promises = {
   L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
   L15: 'each part of a joint write ends as it would have alone, and is in the log at most once, where its answer says',
   L16: "a workflow's states are XState's for the same events, no recorded step changes, and no task begins after its outcome",
+  L17: 'no limit on concurrency or rate is ever passed',
+  L18: "a tenant's backlog delays another tenant by one lease at most, and a better priority not at all",
+  L19: 'a schedule fires at most once for each planned time, does not drift, and never stops by itself',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -41,6 +44,8 @@ export const noCounts = {
   /** The steps of generated machines that were compared with XState's, and the instances that were restored. */
   comparedSteps: 0,
   restoredInstances: 0,
+  limitedStarts: 0,
+  scheduledRuns: 0,
   closes: 0,
 };
 export type Counts = typeof noCounts;

@@ -20,6 +20,7 @@ import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
 import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
 import { JointWrites } from './jointWrites.ts';
+import { Limits, limitedGroup } from './limits.ts';
 import { type AppProcess, Machine, recoveryMs } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { Operator } from './operator.ts';
@@ -58,6 +59,14 @@ const startMs = 3_000;
 /** After healing, the group's lag must fall within this time. A call may still wait on a dead connection, and a lease after that. */
 const stallMs = 3 * recoveryMs;
 const newestVersion = 2;
+/** With these, a short run has backlogs, checkpoints and images. */
+const smallStreamSizes = {
+  readyStreams: 5,
+  sweepRows: 20,
+  partBytes: 20_000,
+  checkpointGapBytes: 64 * 1024,
+  imageGapBytes: 48 * 1024,
+};
 
 export const runLibrary = (options: LibraryOptions): Promise<LibraryResult> => new Run(options).run();
 
@@ -69,6 +78,7 @@ class Run implements Application, Target {
   readonly jobs: Jobs;
   readonly replicas: Replicas;
   readonly workflows: Workflows;
+  readonly limits: Limits;
   readonly generated: GeneratedWorkflows;
   readonly workers: WorkerMachine[] = [];
   readonly machines: Machine[] = [];
@@ -91,10 +101,19 @@ class Run implements Application, Target {
     this.random = this.#root.fork('faults');
     const sizes = { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
     this.nodes = new Nodes(
-      { ...sizes, seed: this.#root.seed, latencyMs: this.plan.peerLatencyMs },
+      {
+        ...sizes,
+        ...(this.plan.hasLimits && { streamSizes: smallStreamSizes }),
+        seed: this.#root.seed,
+        latencyMs: this.plan.peerLatencyMs,
+      },
       {
         granted: () => this.journal.counts.leases++,
-        ranOut: (lease) => this.#checks.ranOut(lease),
+        logged: (head) => this.limits.logged(head),
+        ranOut: (lease) => {
+          this.limits.ranOut(lease);
+          this.#checks.ranOut(lease);
+        },
         ended: (id, how) => {
           const { cluster } = this.nodes;
           const downMs = this.random.between(100, 3000);
@@ -110,6 +129,7 @@ class Run implements Application, Target {
     this.replicas = new Replicas(this.journal);
     this.workflows = new Workflows(this.journal);
     this.generated = new GeneratedWorkflows(this.journal, this.#root.fork('machine'));
+    this.limits = new Limits(this.journal, this.plan.settings.leaseMs, this.#root.fork('limits'));
     this.#jointWrites = new JointWrites(this.journal);
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
@@ -174,6 +194,7 @@ class Run implements Application, Target {
         ...plan.arrivals.map((arrival) => jobs.produce(process, arrival, goesOn)),
         plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
         plan.hasGeneratedWorkflows && this.generated.use(process, () => this.version, goesOn),
+        plan.hasLimits && this.limits.produce(process, goesOn),
         plan.hasReplicas && this.replicas.use(process, goesOn),
         plan.hasJointWrites && this.#jointWrites.produce(process, goesOn),
       ]);
@@ -221,16 +242,16 @@ class Run implements Application, Target {
   }
 
   /** L10. Waits until the group has no lag. */
-  async #finishes({ log, host }: AppProcess): Promise<boolean> {
+  async #finishes({ log, host }: AppProcess, name = group): Promise<boolean> {
     const { journal } = this;
     let least = { lag: Number.POSITIVE_INFINITY, at: journal.now };
     while (journal.now < least.at + stallMs) {
-      const { lag = Number.POSITIVE_INFINITY } = (await log.listGroups()).find((each) => each.group === group) ?? {};
+      const { lag = Number.POSITIVE_INFINITY } = (await log.listGroups()).find((each) => each.group === name) ?? {};
       if (lag === 0) return true;
       if (lag < least.lag) least = { lag, at: journal.now };
       await host.sleep(500);
     }
-    journal.report('L10', `the lag has not fallen below ${least.lag} for ${stallMs} ms`);
+    journal.report('L10', `the lag of ${name} has not fallen below ${least.lag} for ${stallMs} ms`);
     return false;
   }
 
@@ -255,6 +276,7 @@ class Run implements Application, Target {
     );
     this.#checks.checkOrder(operator);
     if (this.plan.hasJointWrites) await this.#jointWrites.check(observer);
+    if (this.plan.hasLimits && (await this.#finishes(observer, limitedGroup))) await this.limits.check(observer);
     if (this.plan.hasReplicas) await this.replicas.check(observer);
     if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
     if (this.plan.hasGeneratedWorkflows) await this.generated.check(observer, stallMs);

@@ -22,6 +22,7 @@ Scenarios('a seed replays exactly', async () => {
     faultEveryMs: 700,
     hasReplicas: true,
     hasWorkflows: true,
+    hasLimits: true,
     hasGeneratedWorkflows: true,
     arrivals: ['trickle'],
   } as const;

@@ -36,6 +36,7 @@ export class LibraryTotals {
       `calls        ${n('calls')} with a deadline, ${n('jointParts')} of them made side by side, ${n('closes')} clients closed`,
       `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
       `generated    ${n('comparedSteps')} steps compared with XState's, ${n('restoredInstances')} instances restored`,
+      `pacing       ${n('limitedStarts')} starts under limits, ${n('scheduledRuns')} runs of schedules`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];
   }

@@ -4,6 +4,7 @@ import { LogError } from '../../../client/errors.ts';
 import type { Consumer } from '../../../client/types.ts';
 import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';
+import type { Limits } from './limits.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
 import type { Replicas } from './replicas.ts';
@@ -14,6 +15,7 @@ export interface Application {
   readonly jobs: Jobs;
   readonly replicas: Replicas;
   readonly workflows: Workflows;
+  readonly limits: Limits;
   readonly generated: GeneratedWorkflows;
   /** The version of the code that a new process runs. */
   readonly version: number;
@@ -63,7 +65,7 @@ export class WorkerMachine {
   }
 
   #main(process: AppProcess): void {
-    const { plan, jobs, replicas, workflows, generated } = this.#application;
+    const { plan, jobs, replicas, workflows, generated, limits } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
@@ -74,6 +76,7 @@ export class WorkerMachine {
     watch(process.log.consume<JobValue>(group, settings, (job) => jobs.handle(process, job, () => this.kill(process))));
     if (plan.hasWorkflows) watch(workflows.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasGeneratedWorkflows) watch(generated.work(process, this.version, plan.settings.leaseMs));
+    if (plan.hasLimits) watch(limits.work(process));
     if (plan.hasReplicas) void replicas.use(process, goesOn);
     void this.#makeSmallCalls(process, goesOn);
   }

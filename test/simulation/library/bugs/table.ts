@@ -121,6 +121,7 @@ const small = {
   hasReplicas: false,
   hasWorkflows: false,
   hasGeneratedWorkflows: false,
+  hasLimits: false,
   hasJointWrites: false,
 };
 
