@@ -288,8 +288,9 @@ const panels = [
     [[rate('dlog_copied_bytes_total{%}', 'instance'), node]],
     { width: 6 },
   ),
-  lines('Timers', 'Timers that are pending, and how many fire each second.', 'short', [
+  lines('Timers', 'Timers that are pending, how many of them are schedules, and how many fire each second.', 'short', [
     ['max(dlog_timers{%})', 'pending'],
+    ['max(dlog_schedules{%})', 'schedules'],
     [`max(${rate('dlog_timers_fired_total{%}', 'instance')})`, 'fired'],
   ]),
 
@@ -316,6 +317,13 @@ const panels = [
     byGroup('dlog_group_paused_streams', ' paused streams'),
     byGroup('dlog_group_paused', ' paused'),
   ]),
+  lines('Limited groups', 'This is 1 while all ready streams of a group wait for a limit or a hold.', 'short', [
+    byGroup('dlog_group_limited'),
+  ]),
+  lines('Use of rate limits', "Messages that count against each group's rate limit.", 'short', [
+    byGroup('dlog_group_rate_used'),
+  ]),
+  lines('Tenants', 'Tenants that have lag or leases in each group.', 'short', [byGroup('dlog_group_tenants')]),
 
   row('HTTP'),
   lines('Requests', 'By method and route.', 'reqps', [

@@ -1,4 +1,5 @@
 /** The schemas of consumer groups. */
+import { holdScopes, limitBounds } from '../../../actors/protocol/groups/limits.ts';
 import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
 import { namePattern } from '../../auth/tokenFile.ts';
@@ -6,7 +7,7 @@ import { defaultLeaseMessages, positionsInWrite } from '../../groups/bodies.ts';
 import { lettersInWrite } from '../../groups/letters.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
-import { envelopeContent, envelopePlace, notKept, streamName, time } from './streamSchemas.ts';
+import { envelopeContent, envelopePlace, listedRouting, notKept, streamName, tenant, time } from './streamSchemas.ts';
 
 export const groupName: Schema = { type: 'string', pattern: namePattern.source };
 
@@ -52,6 +53,29 @@ const settings = {
   ...tunable,
   paused: flag('Whether the whole group is paused.'),
 };
+const limits = {
+  limit: { ...ref('Limit'), description: 'The limit for all workers of the group together.' },
+  tenant_limit: {
+    ...ref('Limit'),
+    description: 'The limit for each tenant. It does not apply to streams without a tenant.',
+  },
+};
+const obstacles = ['concurrency', 'rate', 'hold'];
+const limitStatus: Properties = {
+  ...limits,
+  waits_for: {
+    type: 'string',
+    enum: [...obstacles, ...obstacles.map((obstacle) => `tenant_${obstacle}`)],
+    description: 'The limit or hold that keeps all ready streams waiting, if there is one.',
+  },
+  rate_used: whole('The number of messages that count against the rate of `limit` now.'),
+};
+const startedMsAgo = between(
+  0,
+  limitBounds.maxPerMs,
+  'For a lease with `rate_ms`, how long ago its newest handler began. In `renew`, send it only after the last message has begun. ' +
+    'Without it, the messages count against the rate as if they began when the lease ended.',
+);
 const summary = {
   ...settings,
   lag: whole('The number of unacknowledged messages.'),
@@ -61,11 +85,18 @@ const summary = {
   replaying: whole('The number of dead letters that wait to be handled again. They count as lag.'),
   paused_streams: whole('The number of streams that are paused one by one.'),
 };
-const stalled = object('The group has had lag for 30 seconds without passing a message.', {
-  seconds: whole('How long this node has seen no progress.'),
-  oldest_seconds: whole('The oldest waiting message is at least this old.'),
-  cause: { type: 'string', enum: ['paused', 'leased', 'unclaimed', 'backing_off'], description: 'What it waits for.' },
-});
+const stalled = object(
+  'The group has had lag for 30 seconds without passing a message, and does not wait for a rate or a hold.',
+  {
+    seconds: whole('How long this node has seen no progress.'),
+    oldest_seconds: whole('The oldest waiting message is at least this old.'),
+    cause: {
+      type: 'string',
+      enum: ['paused', 'leased', 'unclaimed', 'backing_off'],
+      description: 'What it waits for.',
+    },
+  },
+);
 const history = object('The last ten minutes, as far as this node has seen them.', {
   per_second: { type: 'number', description: 'The messages passed per second, over the last ten seconds.' },
   step_ms: whole('The time between two lags.'),
@@ -97,6 +128,29 @@ const positionState = {
 };
 
 export const groupSchemas = {
+  Limit: object(
+    'A limit of a consumer group. It replaces the previous one as a whole, so `{}` removes that. It needs log format 7.',
+    {},
+    {
+      concurrency: between(1, limitBounds.concurrency, 'The most streams that are leased at once.'),
+      rate: object('No window of `per_ms` has more than `max` starts of a message.', {
+        max: between(1, limitBounds.max, 'The most messages in a window.'),
+        per_ms: between(limitBounds.minPerMs, limitBounds.maxPerMs, 'The length of the window.'),
+      }),
+    },
+  ),
+  GroupTenant: object(
+    "A group's progress in the streams of one tenant.",
+    { tenant: tenant('The name of the tenant.'), lag: summary.lag, leased: summary.leased },
+    {
+      rate_used: whole('The number of messages that count against the rate of `tenant_limit` now.'),
+      waits_for: {
+        type: 'string',
+        enum: obstacles,
+        description: 'The limit or hold that keeps its ready streams waiting.',
+      },
+    },
+  ),
   NewGroup: object(
     'A consumer group. An existing group keeps the settings that are left out.',
     { streams },
@@ -108,10 +162,12 @@ export const groupSchemas = {
         description: 'With `now`, a new group skips the messages that exist already.',
       },
       ...tunable,
+      ...limits,
     },
   ),
-  GroupSettings: object('The settings of a consumer group.', settings),
+  GroupSettings: object('The settings of a consumer group.', settings, limits),
   GroupSummary: object('A consumer group and its progress.', summary, {
+    ...limitStatus,
     stalled,
     history,
     position: ref('GroupPosition'),
@@ -126,7 +182,16 @@ export const groupSchemas = {
       backoffs: positions(shownPositions, 'The streams that are backing off. The most failures come first.'),
       pauses: positions(shownPositions, 'The streams that are paused.'),
     },
-    { stalled },
+    {
+      ...limitStatus,
+      stalled,
+      tenants: {
+        type: 'array',
+        items: ref('GroupTenant'),
+        maxItems: shownStreams,
+        description: 'The tenants with the most lag, if any has lag.',
+      },
+    },
   ),
   GroupPosition: object(
     "A group's progress in one stream.",
@@ -137,6 +202,7 @@ export const groupSchemas = {
       failures,
     },
     {
+      ...listedRouting,
       error: { type: 'string', description: 'The error of the last failure.' },
       waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
       retry_at: time('When its back-off ends.'),
@@ -176,6 +242,10 @@ export const groupSchemas = {
           'Its message may have killed earlier workers. Handle it while you hold no other lease. If it is shared, first confirm that in `renew`.',
       },
       replayed: { const: true, description: 'Its message is a dead letter that an operator has replayed.' },
+      tenant: listedRouting.tenant,
+      rate_ms: whole(
+        "The shortest window of the group's rates, if it has any. Send `started_ms_ago`, so that the rate is fully used.",
+      ),
       more: {
         type: 'array',
         items: { type: 'object' },
@@ -200,6 +270,7 @@ export const groupSchemas = {
         'Confirms that your process holds no other lease, and begins this one. If it then runs out, it costs a try, and so do the shared leases that ran out before it. ' +
           'If its work has been paused or removed, the answer is `LEASE_LOST`, and you should give the lease back. It needs log format 7.',
       ),
+      started_ms_ago: startedMsAgo,
     },
   ),
   Acknowledgement: object(
@@ -210,6 +281,7 @@ export const groupSchemas = {
       keep_place: flag(
         "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
       ),
+      started_ms_ago: startedMsAgo,
     },
   ),
   Failure: object(
@@ -219,6 +291,13 @@ export const groupSchemas = {
       error: cutText('What went wrong.'),
       retry_after_ms: between(0, groupLimits.maxBackoffMs, 'Waits exactly this long, in place of the back-off.'),
       permanent: flag('Makes the message a dead letter at once.'),
+      hold: {
+        type: 'string',
+        enum: holdScopes,
+        description:
+          "Grants no lease in the whole group, or to the stream's tenant, for `retry_after_ms`. The failure then costs no try. It needs `retry_after_ms` and log format 7.",
+      },
+      started_ms_ago: startedMsAgo,
       appends,
     },
   ),
@@ -236,14 +315,18 @@ export const groupSchemas = {
     groups: {
       type: 'array',
       description: 'Their settings, and the dead letters that are no longer open.',
-      items: object('A consumer group.', {
-        ...settings,
-        letters: object('Offsets in `dead/GROUP`.', {
-          finished_to: { ...ref('Offset'), description: 'All letters up to this one are finished.' },
-          finished: letters('The later letters that are finished.'),
-          replaying: letters('The letters that wait for their replay.'),
-        }),
-      }),
+      items: object(
+        'A consumer group.',
+        {
+          ...settings,
+          letters: object('Offsets in `dead/GROUP`.', {
+            finished_to: { ...ref('Offset'), description: 'All letters up to this one are finished.' },
+            finished: letters('The later letters that are finished.'),
+            replaying: letters('The letters that wait for their replay.'),
+          }),
+        },
+        limits,
+      ),
     },
   }),
   ListedPosition: object(

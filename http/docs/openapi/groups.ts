@@ -34,6 +34,7 @@ const resultErrors: readonly ErrorCode[] = [
   ...appendErrors,
   'STREAM_LIMIT',
   'TIMER_LIMIT',
+  'TIMER_NOT_PENDING',
   'GROUP_NOT_FOUND',
   'LEASE_LOST',
 ];
@@ -90,7 +91,8 @@ const claim: Operation = {
   path: `${path}/claim`,
   summary: { en: 'Claim messages', es: 'Reclamar mensajes' },
   description:
-    'Leases the next messages of a stream whose back-off has ended, or else of the one that has waited longest. No other worker gets that stream until the lease ends. ' +
+    'Leases the next messages of one stream. The best priority that is within the limits goes first, and within it, tenants take turns. ' +
+    "Of a tenant's streams, one whose back-off has ended goes first, or else the one that has waited longest. No other worker gets that stream until the lease ends. " +
     'A claim may write to `dead/GROUP`, and returns the error if that is refused.',
   parameters: [
     groupParameter,

@@ -82,7 +82,8 @@ export const controlOperations: readonly Operation[] = [
   control('resume', {
     id: 'resumeGroup',
     summary: { en: 'Resume a group or a stream', es: 'Reanudar un grupo o un flujo' },
-    description: 'Ends a pause. Resuming the group does not resume the streams that were paused one by one.',
+    description:
+      'Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one.',
   }),
   control('retry', {
     id: 'retryStream',

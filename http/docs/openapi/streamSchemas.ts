@@ -1,5 +1,7 @@
 /** The schemas of named streams. */
 import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../../actors/protocol/streams/limits.ts';
+import { defaultPriority, maxTenantBytes, worstPriority } from '../../../actors/protocol/streams/rows.ts';
+import { scheduleLimits } from '../../../actors/protocol/streams/schedules.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 
 const offsetForm = '\\d{16}_0{16}';
@@ -28,6 +30,43 @@ const ttl = (description: string): Schema => ({
   description,
 });
 
+export const tenant = (description: string): Schema => ({
+  type: 'string',
+  minLength: 1,
+  maxLength: maxTenantBytes,
+  description,
+});
+const priority = (description: string): Schema => ({
+  type: 'integer',
+  minimum: 1,
+  maximum: worstPriority,
+  description,
+});
+export const listedRouting = {
+  tenant: tenant('The tenant of the stream, if it has one.'),
+  priority: priority(`The priority of the stream, if one was set. Otherwise it is ${defaultPriority}.`),
+};
+const newRouting = {
+  tenant: tenant(
+    `Whose stream this is, in up to ${maxTenantBytes} bytes. In each group, tenants take turns. Once a stream has a tenant, another one is refused with \`STREAM_CONFLICT\`. It needs log format 7.`,
+  ),
+  priority: priority(
+    `Groups serve the streams with priority 1 first. A new stream has ${defaultPriority}. It needs log format 7.`,
+  ),
+};
+const schedule = {
+  cron: {
+    type: 'string',
+    description: 'The pattern of a schedule, with five fields, or six if the first is the seconds.',
+  },
+  time_zone: { type: 'string', description: 'The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.' },
+  every_ms: {
+    ...whole('The interval of a schedule.'),
+    minimum: scheduleLimits.minEveryMs,
+    maximum: timerLimits.delayMs,
+  },
+} as const;
+
 export const envelopePlace = { stream, offset: ref('Offset') };
 export const time = (description: string): Schema => ({
   type: 'string',
@@ -35,6 +74,7 @@ export const time = (description: string): Schema => ({
 });
 export const envelopeContent = {
   time: time('When the leader appended it, unless that was before log format 6.'),
+  due: time('If a schedule appended it, the time for which that run was planned.'),
   value: { description: 'The message, in a JSON stream.' },
   base64: { type: 'string', description: 'The message, in any other stream.' },
 } as const;
@@ -57,24 +97,38 @@ export const streamSchemas = {
       timers: {
         type: 'object',
         additionalProperties: { anyOf: [ref('NewTimer'), { type: 'null' }] },
-        description: `The timers to set, by name; null cancels one. A write changes at most ${timerLimits.inWrite}.`,
+        description: `The timers to set, by name; null cancels one. A write changes at most ${timerLimits.inWrite}, and sets at most ${scheduleLimits.cronsInWrite} with \`cron\`.`,
       },
+      expected_timers: {
+        ...list(
+          { type: 'string' },
+          'The timers that must be pending. Otherwise the answer is `TIMER_NOT_PENDING`. It needs log format 7.',
+        ),
+        maxItems: timerLimits.inWrite,
+      },
+      ...newRouting,
     },
   ),
   NewTimer: object(
-    'A message to append later, with either `at` or `after_ms`.',
+    'A message to append later: once with `at` or `after_ms`, or on a schedule with `cron` or `every_ms`. Setting the same schedule ' +
+      'again keeps its next time. Schedules need log format 7.',
     { value: { description: `The message, of at most ${timerLimits.valueBytes} bytes.` } },
     {
-      at: { type: 'string', description: `When it is due (${timeForms}).` },
+      at: { type: 'string', description: `When it is due, or when a schedule first runs (${timeForms}).` },
       after_ms: { ...whole('How long after this write it is due.'), maximum: timerLimits.delayMs },
+      ...schedule,
     },
   ),
-  Timer: object('A pending timer.', {
-    stream,
-    timer: { type: 'string', description: 'The name of the timer.' },
-    at: time('When it is due.'),
-    value: { description: 'The message that it will append.' },
-  }),
+  Timer: object(
+    'A pending timer.',
+    {
+      stream,
+      timer: { type: 'string', description: 'The name of the timer.' },
+      at: time('When it is due.'),
+      value: { description: 'The message that it will append.' },
+    },
+    { ...schedule, last_at: time('The planned time of the last run, if the schedule has had one.') },
+  ),
   StreamAppends: object('An atomic write to several streams.', {
     appends: { ...list(ref('StreamAppend'), 'Each stream is named once.'), maxItems: maxStreamsInWrite },
   }),
@@ -102,6 +156,7 @@ export const streamSchemas = {
     {
       ttl_seconds: whole('Its `Stream-TTL`.'),
       expires_at: { type: 'string', description: 'Its `Stream-Expires-At`.' },
+      ...listedRouting,
       forked_from: { ...streamName, description: 'The source of a fork, if the caller may read it.' },
       timers: whole('The number of its pending timers, if it has any.'),
       truncated_to: { ...ref('Offset'), description: 'The offset of the last truncated message.' },
@@ -112,7 +167,11 @@ export const streamSchemas = {
   StreamChange: object(
     'The settings to change. At least one must be given.',
     {},
-    { keep, ttl_seconds: ttl('The new time to live, which begins now. With null, the stream never expires.') },
+    {
+      keep,
+      ttl_seconds: ttl('The new time to live, which begins now. With null, the stream never expires.'),
+      ...newRouting,
+    },
   ),
   Truncation: object('The messages to drop.', {
     stream,

@@ -180,7 +180,7 @@ const appendAll: Operation = {
   parameters: [...writeParameters, ...keyParameters],
   body: jsonContent(schema('StreamAppends')),
   answers: [jsonAnswer(200, 'All messages are committed.', schema('StreamOffsets'), 'Lamport-Time')],
-  errors: [...appendErrors, 'STREAM_LIMIT', 'TIMER_LIMIT'],
+  errors: [...appendErrors, 'STREAM_LIMIT', 'TIMER_LIMIT', 'TIMER_NOT_PENDING'],
   examples: [
     {
       path: '/v1/append',
@@ -316,7 +316,8 @@ const listTimers: Operation = {
   id: 'listTimers',
   path: '/v1/timers/*name',
   summary: { en: 'List timers', es: 'Listar los temporizadores' },
-  description: 'Returns the pending timers of a stream, sorted by name. Set them with `POST /v1/append`.',
+  description:
+    'Returns the pending timers and the schedules of a stream, sorted by name. Set them with `POST /v1/append`.',
   parameters: [
     name,
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
