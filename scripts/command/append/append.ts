@@ -1,5 +1,6 @@
 /** `distributed-log append`: appends lines as messages, in order. */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
+import { defaultPriority, hasRouting, worstPriority } from '../../../actors/protocol/streams/rows.ts';
 import { LogError } from '../../../client/node.ts';
 import { quoted } from '../../cluster/shell.ts';
 import { called } from '../shared/called.ts';
@@ -7,26 +8,30 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { isPipe, linesOf, nameOf, type Reading } from '../shared/inputs.ts';
 import { firstIn } from '../shared/missing.ts';
+import { routingFeature, routingIn, routingOptions } from '../shared/routing.ts';
 import { withUpgradeHint } from '../shared/streamCalls.ts';
 import { jsonTexts, jsonValues, plainTexts, type TextReader } from '../shared/texts.ts';
 import { inSession, inWrites, type Job, toMessages, toStream } from './appending.ts';
 
 const sessionPattern = /^[\x21-\x7e]{1,100}$/;
+const streamOptions = ['ttl', ...routingOptions];
 
 export const append = clientCommand({
   word: 'append',
   summary: 'append lines from files or standard input as messages',
-  usage: '[FILE …] [--session NAME | --stream NAME [--ttl SECONDS]]',
+  usage: '[FILE …] [--session NAME | --stream NAME [--ttl SECONDS] [--tenant NAME] [--priority N]]',
   help: `Appends each line as one message. Empty lines at the end of a file are ignored.
 
   --ndjson              parse each line as JSON: "text" or {"message": "text"}
   --stream NAME         append to a named stream, which is created if it is missing; with --ndjson, a line is any JSON value
   --ttl SECONDS         if this creates the stream, delete it after this long without a read or a write
+  --tenant NAME         whose stream this is; tenants take turns in each group, and a stream's tenant cannot change
+  --priority N          the stream's priority in its groups, from 1, which goes first, to ${worstPriority} (a new stream has ${defaultPriority})
   --session NAME        name this import, so that running it again after an interruption creates no duplicates
   --from N              start at message N of the input
   --json                print a line of JSON for each write: {"count":12,"first_id":45}`,
   flags: ['ndjson'],
-  values: ['session', 'stream', 'ttl', 'from'],
+  values: ['session', 'stream', ...streamOptions, 'from'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const session = given.text('session');
@@ -36,11 +41,12 @@ export const append = clientCommand({
     const fault = stream === undefined ? null : nameError(stream);
     if (fault !== null) given.faults.push(`--stream: ${fault}`);
     given.exclude('session', 'stream');
-    const ttlSeconds = given.integer('ttl');
-    if (given.has('ttl') && stream === undefined) given.faults.push('--ttl: needs --stream');
-    const feature = ttlSeconds === undefined ? undefined : '--ttl';
+    const settings = { ttlSeconds: given.integer('ttl'), ...routingIn(given) };
+    for (const option of streamOptions)
+      if (given.has(option) && stream === undefined) given.faults.push(`--${option}: needs --stream`);
+    const feature = hasRouting(settings) ? routingFeature : given.has('ttl') ? '--ttl' : undefined;
     const files = given.files.length === 0 ? ['-'] : given.files;
-    const kept = ['urls', 'session', 'stream', 'ttl'].flatMap((name) =>
+    const kept = ['urls', 'session', 'stream', ...streamOptions].flatMap((name) =>
       given.has(name) ? [`--${name}`, given.text(name) ?? ''] : [],
     );
     const isNdjson = given.has('ndjson');
@@ -59,7 +65,7 @@ export const append = clientCommand({
       await awaitLeader(context);
       const job: Job = { texts: textsOf({ files, readerOf, from }, context), from, total, again };
       if (stream !== undefined)
-        await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson, ttlSeconds), context), feature);
+        await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson, settings), context), feature);
       else
         await (session === undefined
           ? inWrites(job, toMessages(context.log), context)

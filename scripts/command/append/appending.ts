@@ -4,6 +4,7 @@
  * Messages are appended in order, so what has been written is always a prefix of the input.
  */
 import { type Log, LogError, type Tally } from '../../../client/node.ts';
+import type { StreamSettings } from '../../../client/types.ts';
 import { quoted } from '../../cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, wordsOf } from '../shared/clientCommand.ts';
@@ -43,13 +44,13 @@ export function toMessages(log: Log<string>): Destination {
   };
 }
 
-export function toStream(log: Log<string>, name: string, areJson: boolean, ttlSeconds?: number): Destination {
+export function toStream(log: Log<string>, name: string, areJson: boolean, settings: StreamSettings): Destination {
   let offset = '';
   return {
     read: `read --stream ${quoted(name)}`,
     write: async (texts, signal) => {
       offset = await log
-        .stream(name, { ttlSeconds })
+        .stream(name, settings)
         .append(areJson ? texts.map((text) => JSON.parse(text)) : texts, { signal });
       return { offset };
     },

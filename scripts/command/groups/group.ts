@@ -1,6 +1,7 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
+import { tooOld } from '../../../client/streams/calls.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
 import { streamsError } from '../../../http/groups/bodies.ts';
 import { called } from '../shared/called.ts';
@@ -8,9 +9,10 @@ import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { actions, planAction } from './groupActions.ts';
+import { changedLimit, type LimitChange, limitChangeIn, limitOptions } from './groupLimits.ts';
 import { checkGroupName, type GroupSettings, wordsOfSettings } from './groups.ts';
 
-const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'max-backoff-ms', 'tries'];
+const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'max-backoff-ms', 'tries', ...limitOptions];
 const { minLeaseMs, maxWaitMs, minTries, maxTries } = groupLimits;
 
 export const group = clientCommand({
@@ -28,9 +30,16 @@ export const group = clientCommand({
   --delete              permanently delete the group and its positions, but not its streams or dead letters
   --json                print the settings as JSON, as PUT /v1/groups/NAME does
 
+A limit is a setting that holds for all workers together. With "none", each of these options removes its limit:
+
+  --concurrency N       lease at most N streams at a time
+  --rate N/TIME         start at most N messages in any such time: 10/s, 5/250ms, 100/15min, 1000/h or 5000/d
+  --tenant-concurrency N, --tenant-rate N/TIME
+                        the same for each tenant
+
 An ACTION applies to the whole group, unless you choose a stream or a letter:
 
-  --pause, --resume     stop or start granting leases
+  --pause, --resume     stop or start granting leases; resuming the group also ends its holds
   --retry               end a stream's back-off now
   --replay              deliver dead letters again, to this group only
   --discard             permanently give up on dead letters
@@ -62,11 +71,14 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
       backoff_ms: given.integer('backoff-ms', { min: 0, max: maxWaitMs }),
       max_backoff_ms: given.integer('max-backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
       tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
+      limit: limitChangeIn(given, ''),
+      tenant_limit: limitChangeIn(given, 'tenant-'),
     };
+    const needsJobControl = act || given.has('max-backoff-ms');
+    const feature = wanted.limit || wanted.tenant_limit ? 'limits' : needsJobControl ? 'job control' : undefined;
     return async (context) => {
       try {
         const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
-        const feature = act || given.has('max-backoff-ms') ? 'job control' : undefined;
         await orUnsure(change, `${called} groups ${name}`, context, feature);
       } catch (error) {
         if (hasCode(error, 'GROUP_NOT_FOUND'))
@@ -80,19 +92,40 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
 interface Wanted {
   readonly streams: string | undefined;
   readonly from: string | undefined;
+  readonly limit: LimitChange | undefined;
+  readonly tenant_limit: LimitChange | undefined;
+}
+
+/** Adds what a node needs beside the changes: the group's streams, and the parts of its limits that stay. */
+async function bodyOf(name: string, wanted: Wanted, calls: StreamCalls): Promise<string> {
+  const { streams, limit, tenant_limit } = wanted;
+  if (streams !== undefined && !limit && !tenant_limit) return JSON.stringify(wanted);
+  const existing = await calls.describeGroup(name).catch((error: unknown): undefined => {
+    if (streams === undefined || !hasCode(error, 'GROUP_NOT_FOUND')) throw error;
+  });
+  return JSON.stringify({
+    ...wanted,
+    streams: streams ?? existing?.streams,
+    limit: limit && changedLimit(existing?.limit, limit),
+    tenant_limit: tenant_limit && changedLimit(existing?.tenant_limit, tenant_limit),
+  });
+}
+
+/** Nodes of older releases have no code of their own for a setting that they do not know. */
+function rethrowAsTooOld(error: unknown): never {
+  throw hasCode(error, 'PARAMETER_INVALID') && error.message.includes('is not a field') ? tooOld(error.outcome) : error;
 }
 
 async function put(name: string, wanted: Wanted, context: CommandContext): Promise<void> {
   const calls = new StreamCalls(context);
-  const body = JSON.stringify({ ...wanted, streams: wanted.streams ?? (await calls.describeGroup(name)).streams });
+  const body = await bodyOf(name, wanted, calls);
   const headers = { 'Content-Type': 'application/json' };
-  const { settings, isNew } = await calls.write(
-    { method: 'PUT', path: groupPathOf(name), headers, body },
-    ({ status }, text) => {
+  const { settings, isNew } = await calls
+    .write({ method: 'PUT', path: groupPathOf(name), headers, body }, ({ status }, text) => {
       const settings: GroupSettings = objectIn(text);
       return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
-    },
-  );
+    })
+    .catch(rethrowAsTooOld);
   if (wanted.from !== undefined && !isNew) context.warn('The group exists already, so --from does not move it.\n');
   const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
   await context.report(settings, words);

@@ -11,6 +11,7 @@ import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { visible } from '../shared/visible.ts';
 import { staleCallsTo } from '../streams/streams.ts';
+import { tableOfTenants, wordsOfLimits, wordsOfLimitUse } from './groupLimits.ts';
 
 export type GroupSettings = Omit<GroupSummary, 'lag' | 'leased' | 'backing_off' | 'dead'>;
 
@@ -23,7 +24,8 @@ export const groups = clientCommand({
   summary: 'show consumer groups and their lag',
   usage: '[NAME [--dead]]',
   help: `Lists the groups. "lag" counts unacknowledged messages, "leased" and "backing off" count streams, and "dead" the dead
-letters that are neither replayed nor discarded. With NAME, it also shows that group's settings and the 20 streams with the most lag.
+letters that are neither replayed nor discarded. With NAME, it also shows that group's settings and limits, the limit
+that it waits for, and the 20 tenants and 20 streams with the most lag.
 
   --dead                list that group's dead letters instead
   --json                print a line of JSON for each group, as GET /v1/groups does`,
@@ -51,10 +53,11 @@ async function show(name: string, context: CommandContext): Promise<void> {
   const group = await context.log.describeGroup(name, { signal: context.signal });
   if (context.isJson) return context.out.say(`${JSON.stringify(group)}\n`);
   await context.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
-  for (const line of wordsOfStall(group)) await context.out.say(`${line}\n`);
+  for (const line of [...wordsOfLimitUse(group), ...wordsOfStall(group)]) await context.out.say(`${line}\n`);
   for (const { stream } of group.pauses ?? []) await context.out.say(`${stream} is paused.\n`);
   for (const { stream, retry_at } of group.behind)
     if (retry_at) await context.out.say(`${stream} backs off until ${retry_at}.\n`);
+  if (group.tenants) await context.out.say(`\n${tableOfTenants(group.tenants)}`);
   const rows = group.behind.map(({ stream, lag, failures, worker, error = '' }) => [
     stream,
     `${lag}`,
@@ -86,12 +89,14 @@ const tableOf = (rows: readonly GroupSummary[]): string =>
     ),
   ]);
 
-export function wordsOfSettings({ group, lease_ms, backoff_ms, tries }: GroupSettings): string {
+export function wordsOfSettings(settings: GroupSettings): string {
+  const { group, lease_ms, backoff_ms, tries } = settings;
   const end =
     tries === 0
       ? 'A message is tried until it succeeds.'
       : `After ${tries} failures, a message goes to ${deadLettersOf(group)}.`;
-  return `A lease lasts ${lease_ms} ms, and the first back-off ${backoff_ms} ms. ${end}`;
+  const times = `A lease lasts ${lease_ms} ms, and the first back-off ${backoff_ms} ms.`;
+  return [`${times} ${end}`, ...wordsOfLimits(settings)].join('\n');
 }
 
 function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {

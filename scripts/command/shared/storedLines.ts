@@ -35,10 +35,10 @@ export function storedLine(message: StoredMessage, { isJson, out }: CommandConte
   return `${out.isTerminal ? visible(line, isJson) : line}\n`;
 }
 
-function jsonOf({ stream, offset, time, value }: StoredMessage): string {
+function jsonOf({ stream, offset, time, due, value }: StoredMessage): string {
   const content =
     typeof value === 'string' ? `"value":${oneLine(value)}` : `"base64":"${Buffer.from(value).toString('base64')}"`;
-  return `{"stream":${JSON.stringify(stream)},"offset":"${offset}",${time ? `"time":"${time.toISOString()}",` : ''}${content}}`;
+  return `${JSON.stringify({ stream, offset, time, due }).slice(0, -1)},${content}}`;
 }
 
 function textOf(value: Stored): string {

@@ -4,6 +4,7 @@
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
 import { randomUUID } from 'node:crypto';
+import type { Routing } from '../../../actors/protocol/streams/rows.ts';
 import { Attempts } from '../../../client/connection/attempts.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { Call } from '../../../client/connection/nodes.ts';
@@ -29,7 +30,7 @@ import { ExitError } from './exitError.ts';
 import { tokenAdvice } from './nodeCall.ts';
 import { parseWithStoredValues, type Stored, storedIn } from './storedLines.ts';
 
-export interface StreamSettings {
+export interface StreamSettings extends Routing {
   readonly stream: string;
   readonly content_type: string;
   readonly keep: boolean;
@@ -39,15 +40,25 @@ export interface StreamSettings {
   /** Its oldest messages were truncated, so a read from its beginning must fail. */
   readonly truncated?: true | undefined;
 }
+/** When a timer fires next, and if it is a schedule, when it fires again. */
+export interface Timing {
+  readonly at?: string | undefined;
+  readonly cron?: string | undefined;
+  readonly time_zone?: string | undefined;
+  readonly every_ms?: number | undefined;
+}
 /** A pending timer. Its value is the JSON text that was stored. */
-export interface SavedTimer {
+export interface SavedTimer extends Timing {
   readonly timer: string;
   readonly at: string;
+  readonly last_at?: string;
   readonly value: string;
 }
 export interface RawMessage {
   readonly offset: string;
   readonly value: Buffer;
+  /** Only a message that a schedule has appended has this. */
+  readonly due?: Date | undefined;
 }
 export interface Page {
   readonly messages: readonly RawMessage[];
@@ -76,6 +87,12 @@ export const isMissing = (error: unknown): boolean =>
   hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE', 'STREAM_REPLACED');
 
 export const byDueTime = (a: SavedTimer, b: SavedTimer): number => Date.parse(a.at) - Date.parse(b.at);
+
+export const isSchedule = ({ cron, every_ms }: Timing): boolean => cron !== undefined || every_ms !== undefined;
+
+/** The JSON of an object with these fields and a `value`, which is JSON text already. */
+export const jsonWithValue = (fields: object, value: string): string =>
+  `${JSON.stringify({ ...fields, value: 0 }).slice(0, -2)}${value}}`;
 
 export class StreamCalls {
   readonly source: StreamSource;
@@ -190,7 +207,7 @@ export class StreamCalls {
     const firstPage = async (): Promise<Page> => {
       for await (const page of readPages<Stored>(this.source, stream, { after, signal: this.#caller.signal }, false)) {
         if (Number(page.headers.get('Stream-Id')) !== id) break;
-        const messages = page.messages.map(({ offset, value }) => ({ offset, value: Buffer.from(value) }));
+        const messages = page.messages.map(({ offset, due, value }) => ({ offset, due, value: Buffer.from(value) }));
         return { messages, next: page.next, isLast: page.headers.has('Stream-Up-To-Date') };
       }
       throw new LogError('STREAM_REPLACED', `the stream ${JSON.stringify(stream)} was deleted`);
@@ -205,7 +222,12 @@ export class StreamCalls {
       for await (const { messages, next } of readPages<Stored>(this.source, '*', { after, signal }, false))
         yield {
           next,
-          messages: messages.map(({ stream, offset, value }) => ({ stream, offset, value: Buffer.from(value) })),
+          messages: messages.map(({ stream, offset, due, value }) => ({
+            stream,
+            offset,
+            due,
+            value: Buffer.from(value),
+          })),
         };
     } catch (error) {
       signal.throwIfAborted();
@@ -242,9 +264,14 @@ export class StreamCalls {
   }
 
   /** Sends JSON in a write that is safe to repeat. A node confirms every write with its time. */
-  async send(method: 'PUT' | 'POST', path: string, body: object): Promise<void> {
+  async send(method: 'PUT' | 'POST' | 'PATCH', path: string, body: object): Promise<void> {
     const call = { method, path, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
     await this.write(call, ({ headers }) => headers.get('Lamport-Time') ?? undefined);
+  }
+
+  /** Rejects with FORMAT_TOO_OLD before log format 7, which this call needs. With an empty body, it changes nothing. */
+  requireFormat7(): Promise<void> {
+    return this.send('POST', '/v1/restore', {});
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */

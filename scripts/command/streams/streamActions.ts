@@ -1,5 +1,6 @@
 /** The part of `distributed-log streams` that changes, truncates and deletes. */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
+import { hasRouting } from '../../../actors/protocol/streams/rows.ts';
 import { parseOffset } from '../../../http/request/offsets.ts';
 import type { Arguments } from '../../arguments.ts';
 import { quoted } from '../../cluster/shell.ts';
@@ -8,11 +9,19 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { secondsInDay } from '../shared/limits.ts';
 import { confirm } from '../shared/question.ts';
+import { routingFeature, routingIn, routingOptions } from '../shared/routing.ts';
 import { orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { erase } from './erase.ts';
 
 export const actions = ['change', 'truncate', 'delete', 'erase', 'delete-prefix'] as const;
-const actionOfOption = { keep: 'change', ttl: 'change', before: 'truncate', 'idle-days': 'delete-prefix' };
+const actionOfOption = {
+  keep: 'change',
+  ttl: 'change',
+  tenant: 'change',
+  priority: 'change',
+  before: 'truncate',
+  'idle-days': 'delete-prefix',
+};
 
 type Work = (context: CommandContext) => Promise<void>;
 
@@ -51,16 +60,21 @@ function planChange(stream: string, check: string, given: Arguments): Work {
   const keep = given.has('keep') ? given.oneOf('keep', ['yes', 'no']) === 'yes' : undefined;
   const ttl = given.matching('ttl', 'a number of seconds, or none', /^(\d{1,15}|none)$/);
   const ttlSeconds = ttl === 'none' ? null : ttl === undefined ? undefined : Number(ttl);
-  if (!given.has('keep') && !given.has('ttl')) given.faults.push('--change: needs --keep or --ttl');
+  const routing = routingIn(given);
+  if (!['keep', 'ttl', ...routingOptions].some((option) => given.has(option)))
+    given.faults.push('--change: needs --keep, --ttl, --tenant or --priority');
+  const feature = hasRouting(routing) ? routingFeature : 'changes of settings';
   const facts = [
     keep !== undefined && (keep ? 'is kept' : 'is not kept'),
     ttl && (ttl === 'none' ? 'does not expire' : `expires after ${ttlSeconds} s without use`),
+    routing.tenant && `belongs to the tenant ${routing.tenant}`,
+    routing.priority && `has priority ${routing.priority}`,
   ];
   return async (context) => {
     const { log, signal } = context;
-    await orUnsure(log.stream(stream).configure({ keep, ttlSeconds, signal }), check, context, 'changes of settings');
+    await orUnsure(log.stream(stream).configure({ keep, ttlSeconds, ...routing, signal }), check, context, feature);
     const words = `The stream ${stream} ${facts.filter(Boolean).join(', and ')}.`;
-    await context.report({ stream, keep, ttl_seconds: ttlSeconds }, words);
+    await context.report({ stream, keep, ttl_seconds: ttlSeconds, ...routing }, words);
   };
 }
 

@@ -1,11 +1,13 @@
 /** `distributed-log streams`: lists named streams, or changes, truncates or deletes them. */
 import { covers } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfStreams } from '../../../actors/protocol/streams/limits.ts';
+import { defaultPriority, worstPriority } from '../../../actors/protocol/streams/rows.ts';
 import { type ListedStream, LogError } from '../../../client/node.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';
 import type { NodeAnswer } from '../shared/nodes.ts';
+import { routingOptions } from '../shared/routing.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { actions, planAction } from './streamActions.ts';
@@ -20,6 +22,8 @@ not those that were truncated or that a fork inherits. Only --delete-prefix asks
   --change NAME         change the settings of this stream:
     --keep yes|no       whether it keeps its messages when the log is trimmed
     --ttl SECONDS|none  delete it after this long without a read or a write
+    --tenant NAME       whose stream it is; once it has a tenant, that cannot change
+    --priority N        its priority in its groups, from 1, which goes first, to ${worstPriority} (a new stream has ${defaultPriority})
   --truncate NAME       permanently delete the oldest messages of this stream:
     --before OFFSET|now those before this offset, or all
   --delete NAME         permanently delete this stream and its messages
@@ -29,7 +33,7 @@ not those that were truncated or that a fork inherits. Only --delete-prefix asks
     --yes               do not ask for confirmation
   --json                print a line of JSON for each stream, as GET /v1/streams does`,
   flags: ['yes'],
-  values: [...actions, 'keep', 'ttl', 'before', 'idle-days'],
+  values: [...actions, 'keep', 'ttl', ...routingOptions, 'before', 'idle-days'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
     const [prefix = '', ...more] = given.files;
@@ -60,6 +64,8 @@ function cellsOf(row: ListedStream): readonly string[] {
     row.keep && 'kept',
     row.closed && 'closed',
     row.truncated_to && 'truncated',
+    row.tenant && `tenant ${row.tenant}`,
+    row.priority && `priority ${row.priority}`,
     row.timers && counted(row.timers, 'timer'),
     row.ttl_seconds !== undefined && `expires after ${row.ttl_seconds} s without use`,
     row.expires_at && `expires at ${row.expires_at}`,

@@ -29,10 +29,34 @@ Timers('timers sets, lists and cancels, and read chooses by time', async (user) 
   assert.is(await outOf(user, `read --stream mail --since ${since} --follow --limit 2`), '2\n3\n');
 });
 
+Timers('timers sets and lists schedules, and says whether a cancelled one was pending', async (user) => {
+  const nightly = ['--cron', '30 2 * * *', '--time-zone', 'Europe/Berlin', '--at', at];
+  const { out } = await user.succeeds(['timers', 'jobs', '--set', 'nightly', '--value', big, ...nightly]);
+  assert.is(out, 'The schedule nightly is set.\n');
+  await user.succeeds('timers jobs --set poll --value 1 --every-ms 1000');
+  await user.node.cluster.advance(1_500);
+  const [head, poll, night] = (await outOf(user, 'timers jobs')).split('\n');
+  assert.match(`${head}`, /^timer +due +schedule +last run +value$/);
+  assert.match(`${poll}`, /^poll +\S+Z +every 1 s +\S+Z +1$/);
+  assert.equal(night?.split(/ {2,}/), ['nightly', at, '30 2 * * * (Europe/Berlin)', big]);
+  const linesOf = (text: string | Buffer): string[] => `${text}`.split('\n').sort();
+  assert.equal(linesOf(await outOf(user, 'timers jobs --json')), linesOf(await user.call('GET', '/v1/timers/jobs')));
+  assert.match(await outOf(user, 'read --stream jobs --json'), /"due":"\S+Z","value":1}/);
+  assert.is(await outOf(user, 'timers jobs --cancel poll'), 'The timer poll is cancelled.\n');
+  assert.is(await outOf(user, 'timers jobs --cancel poll'), 'The timer poll was not pending.\n');
+  assert.is(JSON.parse(await outOf(user, 'timers missing --cancel poll --json')).was_pending, false);
+});
+
 Timers('invalid arguments are named', async (user) => {
   const faults = {
     'timers s --set t --value { --at 2030-02-30T09:00:00Z': /--value: .*\n *--at: /,
-    'timers s --set t --value 1': /give all three/,
+    'timers s --set t --value 1': /--set: needs --at, --after-ms, --cron or --every-ms/,
+    'timers s --set t --after-ms 1': /--set: needs --value/,
+    'timers s --cron @daily': /--cron: needs --set/,
+    'timers s --set t --value 1 --cron never': /invalid pattern "never"/,
+    'timers s --set t --value 1 --cron @daily --time-zone Mars': /unknown time zone "Mars"/,
+    'timers s --set t --value 1 --every-ms 99 --time-zone UTC': /--every-ms: 99.*\n *--time-zone: needs --cron/,
+    'timers s --set t --value 1 --cron @daily --every-ms 100 --after-ms 1': /--after-ms cannot.*--cron and --every-ms/s,
     [`timers s --set t --after-ms 1 --value "${'x'.repeat(4_096)}"`]: /the limit is 4096/,
     [`read --since ${at}`]: /--since: needs --stream/,
     [`read --stream s --since today --until ${at} --follow`]: /--since: today.*\n *--until/,

@@ -1,0 +1,103 @@
+/** The commands for tenants, priorities and limits. */
+import * as assert from 'uvu/assert';
+import type { GroupStatus } from '../../../client/node.ts';
+import { useFormat5 } from '../../formats/format5.ts';
+import { behindProxy } from '../proxy.ts';
+import { run } from '../running.ts';
+import { json, type User, userSuite } from '../user.ts';
+
+const Limits = userSuite('commands for tenants, priorities and limits');
+
+async function limitsOf({ node }: User): Promise<unknown[]> {
+  const { limit, tenant_limit } = await node.json<GroupStatus>('GET', '/v1/groups/g');
+  return [limit, tenant_limit];
+}
+
+Limits('append and streams --change set the tenant and the priority, and streams shows them', async (user) => {
+  await user.succeeds('append --stream a --tenant acme --priority 1', 'one\n');
+  await user.succeeds('append --stream b', 'one\n');
+  const { out } = await user.succeeds('streams --change b --tenant bolt --priority 5');
+  assert.is(out, 'The stream b belongs to the tenant bolt, and has priority 5.\n');
+  await user.fails('append --stream a --tenant bolt', /belongs to another tenant/, 'two\n');
+  await user.fails('streams --change a --tenant bolt --priority 2', /belongs to another tenant/);
+  assert.match(
+    (await user.succeeds('streams')).out,
+    /^a +1 .* tenant acme, priority 1\nb .* tenant bolt, priority 5$/m,
+  );
+});
+
+Limits('group sets and removes each part of a limit, and keeps the others', async (user) => {
+  const { out } = await user.succeeds('group g --streams jobs/* --concurrency 50 --rate 10/s --tenant-rate 1/250ms');
+  assert.match(out, 'The group is limited to 50 streams at a time, and 10 messages in 1 s.\n');
+  assert.match(out, 'Each tenant is limited to 1 message in 250 ms.\n');
+  await user.succeeds('group g --rate 100/15min --tenant-concurrency 2');
+  const rate = { max: 100, per_ms: 900_000 };
+  assert.equal(await limitsOf(user), [
+    { concurrency: 50, rate },
+    { concurrency: 2, rate: { max: 1, per_ms: 250 } },
+  ]);
+  await user.succeeds('group g --streams jobs/* --concurrency none --tenant-concurrency none --tenant-rate none');
+  assert.equal(await limitsOf(user), [{ rate }, undefined]);
+  await user.fails('group missing --rate 1/s', /There is no group missing/);
+});
+
+Limits('groups NAME shows the limit that the group waits for, and the tenants that lag most', async (user) => {
+  await user.succeeds('group g --streams jobs/* --rate 9/h --tenant-rate 1/h');
+  await user.succeeds('append --stream jobs/a --tenant acme', '1\n');
+  await user.succeeds('append --stream jobs/b --tenant bolt', '1\n2\n');
+  await user.succeeds('append --stream jobs/c --tenant bolt', '1\n');
+  await user.node.call('POST', '/v1/groups/g/claim?leases=3', {});
+  const { out } = await user.succeeds('groups g');
+  assert.match(
+    out,
+    'It has used 2 of the 9 that its rate allows.\nIts ready streams wait for the rate limit of their tenants.',
+  );
+  assert.match(out, /^tenant +lag +leased +rate used +waits for\nbolt +3 +1 +1 +rate\nacme +1 +1 +1$/m);
+});
+
+Limits('invalid arguments are named, and change nothing', async (user) => {
+  const faults = {
+    'append --tenant acme --priority 1': /--tenant: needs --stream\n *--priority: needs --stream/,
+    [`append --stream s --tenant ${'é'.repeat(65)} --priority 6`]: /1 to 128 bytes.*\n *--priority: 6; .*1\.\.5/,
+    'streams --tenant acme': /--tenant: needs --change/,
+    'streams --change s --priority 0': /--priority: 0/,
+    'group g --streams s --concurrency 0 --tenant-concurrency 1.5': /--concurrency: 0.*\n *--tenant-concurrency: 1.5/,
+    'group g --streams s --rate 10 --tenant-rate 0/s': /--rate: 10; .*such as 10\/s.*\n *--tenant-rate: 0\/s/,
+    'group g --streams s --rate 1/9ms --tenant-rate 1/32d': /--rate: 1\/9ms.*\n *--tenant-rate: 1\/32d/,
+    'group g --streams s --rate 1/m': /--rate: 1\/m/,
+    'group g --pause --rate 1/s': /cannot be used together/,
+  };
+  for (const [line, fault] of Object.entries(faults)) assert.match((await user.exits(2, line, 'x\n')).err, fault);
+  for (const path of ['/v1/streams', '/v1/groups']) assert.is(`${await user.call('GET', path)}`, '');
+});
+
+Limits('an older log format gets the upgrade hint', async (user) => {
+  await useFormat5(user.node.cluster);
+  await user.node.change({ format: 6 });
+  await user.succeeds('timers s --set t --value 1 --after-ms 60000');
+  const features = {
+    'append --stream s --tenant acme': 'tenants and priorities',
+    'streams --change s --priority 1': 'tenants and priorities',
+    'timers s --set t --value 1 --every-ms 100': 'schedules',
+    'group g --streams s --rate 1/s': 'limits',
+  };
+  for (const [line, feature] of Object.entries(features))
+    await user.fails(line, new RegExp(`does not support ${feature} yet.* upgrade`), 'x\n');
+  assert.is((await user.succeeds('timers s --cancel t')).out, 'The timer t is not pending any more.\n');
+});
+
+Limits('so does a node that does not know limits', async (user) => {
+  const refusal = {
+    code: 'PARAMETER_INVALID',
+    error: 'Invalid parameter',
+    detail: '"limit" is not a field of this call',
+  };
+  const { code, err } = await behindProxy(
+    user.node.url,
+    ({ method }, res) => method === 'PUT' && res.writeHead(400, json).end(JSON.stringify(refusal)),
+    (url) => run([url], ['group', 'g', '--streams', 's', '--rate', '1/s']),
+  );
+  assert.match(`${code} ${err}`, /^1 This cluster does not support limits yet/);
+});
+
+Limits.run();
