@@ -31,6 +31,8 @@ export interface Placement {
 }
 
 const restorePath = '/v1/restore';
+/** A group keeps the limits that a request leaves out, so those that the backup does not have must be removed. */
+const noLimits = { limit: {}, tenant_limit: {} };
 
 export class GroupsRestore {
   readonly notes = new LossNotes();
@@ -65,7 +67,7 @@ export class GroupsRestore {
   /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
   async check(): Promise<void> {
     if (this.count === 0) return;
-    await withUpgradeHint(this.#calls.send('POST', restorePath, {}), 'restoring consumer groups');
+    await withUpgradeHint(this.#calls.requireFormat7(), 'restoring consumer groups');
     const hasStreams = (await this.#calls.listPage({ limit: 1 })).length > 0;
     const existing = await this.#existing();
     for (const { group, streams } of this.#groups) {
@@ -93,7 +95,7 @@ export class GroupsRestore {
     if (this.#stage !== 'new') return;
     for (const { group, paused, letters, ...settings } of this.#groups) {
       try {
-        await this.#calls.send('PUT', groupPathOf(group), settings);
+        await this.#calls.send('PUT', groupPathOf(group), { ...noLimits, ...settings });
         await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
       } catch (error) {
         if (!(error instanceof LogError)) throw error;

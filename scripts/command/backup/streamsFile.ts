@@ -5,15 +5,18 @@
  *   {"stream":"chat/7","content_type":"application/json","keep":false,"closed":false}
  *   {"offset":"<offset>","value":{"text":"hello"}}                              a message of the stream above
  *   {"timer":"idle","at":"2030-01-31T09:00:00.000Z","value":"bye"}              its timers, the next to fire first
+ *   {"schedule":"poll","at":"2030-01-31T09:05:00.000Z","every_ms":60000,"value":1}
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
  * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams.
+ * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
 import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.ts';
+import { routingOf } from '../../../http/request/routing.ts';
 import { timersIn } from '../../../http/request/timers.ts';
 import { normalizeTime } from '../../../http/request/times.ts';
 import { isJson } from '../../../http/streams/values.ts';
@@ -21,7 +24,14 @@ import { counted } from '../shared/counted.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault, type Line } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
-import type { RawMessage, SavedTimer, StreamSettings } from '../shared/streamCalls.ts';
+import {
+  isSchedule,
+  jsonWithValue,
+  type RawMessage,
+  type SavedTimer,
+  type StreamSettings,
+  type Timing,
+} from '../shared/streamCalls.ts';
 import type { NameSet } from './nameSet.ts';
 import { areGroups, arePositions, type SavedPosition, savedPositionOf } from './savedGroups.ts';
 
@@ -68,10 +78,10 @@ const repairExpiry = (text: string): string => normalizeTime(text) ?? new Date(t
 
 /** Leaves out the fields of a listing that a restore does not keep. */
 export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_to'>): StreamSettings {
-  const { stream, content_type, keep, closed, ttl_seconds } = row;
+  const { stream, content_type, keep, closed, ttl_seconds, tenant, priority } = row;
   const expires_at = row.expires_at && repairExpiry(row.expires_at);
   const truncated = row.truncated || row.truncated_to ? true : undefined;
-  return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated };
+  return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated, tenant, priority };
 }
 
 export function messageLines({ content_type }: StreamSettings, messages: readonly RawMessage[]): string {
@@ -83,12 +93,17 @@ export function messageLines({ content_type }: StreamSettings, messages: readonl
   return messages.map(({ offset, value }) => `{"offset":"${offset}",${contentOf(value)}}\n`).join('');
 }
 
-export const timerLines = (timers: readonly SavedTimer[]): string =>
-  timers.map(({ timer, at, value }) => `${JSON.stringify({ timer, at }).slice(0, -1)},"value":${value}}\n`).join('');
+const timingOf = ({ at, cron, time_zone, every_ms }: Timing): Timing => ({ at, cron, time_zone, every_ms });
+
+function timerLine(saved: SavedTimer): string {
+  const name = isSchedule(saved) ? { schedule: saved.timer } : { timer: saved.timer };
+  return `${jsonWithValue({ ...name, ...timingOf(saved) }, saved.value)}\n`;
+}
+export const timerLines = (timers: readonly SavedTimer[]): string => timers.map(timerLine).join('');
 
 /** The `timers` of an append. */
 export const timersJson = (timers: readonly SavedTimer[]): string =>
-  `{${timers.map(({ timer, at, value }) => `${JSON.stringify(timer)}:{"at":${JSON.stringify(at)},"value":${value}}`)}}`;
+  `{${timers.map((saved) => `${JSON.stringify(saved.timer)}:${jsonWithValue(timingOf(saved), saved.value)}`)}}`;
 
 /** Returns undefined if the file does not begin like a backup of streams. */
 export async function headerOf(path: string, reading: Reading): Promise<Header | undefined> {
@@ -182,11 +197,13 @@ class StreamsParser {
     if (number === 1) this.#groups = new Set((objectIn(text) as Header).saved_groups?.map(({ group }) => group));
     if (number === 1 || text.trim() === '') return undefined;
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
-    const fields: Partial<StreamLine & Totals & SavedTimer & { offset: unknown }> = objectIn(text);
+    const fields: Partial<StreamLine & Totals & SavedTimer & { offset: unknown; schedule: unknown }> = objectIn(text);
     if (isSettings(fields)) {
       if (this.#names?.add(fields.stream) === false) throw this.#fault('this stream is in the file twice');
       if (!arePositions(fields.positions ?? [], this.#groups))
         throw this.#fault('the positions of groups in this line are damaged');
+      const routing = routingOf(fields.tenant, fields.priority);
+      if (typeof routing === 'string') throw this.#fault(routing);
       this.#streams++;
       this.#lastOffset = '';
       return fields;
@@ -202,9 +219,10 @@ class StreamsParser {
       this.#isComplete = true;
       return undefined;
     }
-    const { offset, timer, at } = fields;
+    const { offset, at } = fields;
+    const timer = isSchedule(fields) ? fields.schedule : fields.timer;
     if (typeof timer === 'string' && typeof at === 'string' && this.#streams > 0) {
-      const saved = { timer, at, value: `${storedIn(text.trim()) ?? ''}` };
+      const saved = { ...timingOf(fields), timer, at, value: `${storedIn(text.trim()) ?? ''}` };
       const checked = saved.value ? timersIn(timersJson([saved])) : 'a timer needs a value';
       if (typeof checked === 'string') throw this.#fault(checked);
       this.#timers++;

@@ -7,7 +7,8 @@
  * Small, ordinary streams are created up to 100 in a write, each with all its messages and timers.
  *
  * The timers of any other stream are set right after its messages, because they keep it from expiring. They are set in the order of the file, so
- * its pending timers and its extra messages together tell how many an earlier run has set.
+ * its pending timers and its extra messages together tell how many an earlier run has set. A schedule stays pending when it fires,
+ * so its messages, which have `due`, are left out of that count.
  *
  * The file is read three times, to check, write and verify. Only a hash of each name stays in memory.
  *
@@ -16,6 +17,8 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { maxStreamsInWrite } from '../../../actors/protocol/streams/limits.ts';
+import { hasRouting } from '../../../actors/protocol/streams/rows.ts';
+import { scheduleLimits } from '../../../actors/protocol/streams/schedules.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { Call } from '../../../client/connection/nodes.ts';
 import { type ListedStream, LogError } from '../../../client/node.ts';
@@ -29,9 +32,11 @@ import { isPipe } from '../shared/inputs.ts';
 import {
   hasCode,
   isMissing,
+  isSchedule,
   offsetsPerRequest,
   parallelStreams,
   type RawMessage,
+  type SavedTimer,
   StreamCalls,
   type StreamSettings,
   withUpgradeHint,
@@ -70,9 +75,12 @@ const notNew = (name: string): ExitError =>
 const haveSameSettings = (one: StreamSettings, other: StreamSettings): boolean =>
   jsonLine(settingsOf(one)) === jsonLine(settingsOf(other));
 const addTo = (digest: Hash, value: Buffer): Hash => digest.update(`${value.length} `).update(value);
-/** How many of a stream's timers are pending or have fired, if the backup has `count` messages of it. */
+/** How many of a stream's timers are pending or have fired, if `count` of its messages are from the backup or from schedules. */
 const timersSetIn = ({ messages, timers = 0 }: ListedStream, count: number): number =>
   timers + Math.max(messages - count, 0);
+/** Whether a schedule has appended this message, early enough for the row to count it. */
+const isRunIn = ({ tail }: ListedStream, { offset, due }: RawMessage): boolean => due !== undefined && offset <= tail;
+const cronsIn = (timers: readonly SavedTimer[]): number => timers.filter(({ cron }) => cron !== undefined).length;
 /** A write of this many timers stays below the limit for its size. */
 const timersInWrite = 500;
 /** The restore verifies this many streams at a time, and may hold those of at most `smallBytes` in memory meanwhile. */
@@ -114,11 +122,13 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const groups = new GroupsRestore(header.saved_groups ?? [], calls, job);
   const plan = { calls, names, groups, overdue, isStale: header.stale === true };
   const finder = new RowFinder(calls);
+  let needsFormat7 = false;
   for await (const piece of piecesIn(path, job, names)) {
     const { settings, isLast, timers, positions } = piece;
     groups.learn(piece);
     if (!isLast) continue;
-    const { stream, expires_at, closed, truncated } = settings;
+    needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
+    const { stream, expires_at } = settings;
     const row = await finder.find(stream);
     // Only its timers or a pause have kept such a stream alive. Created with that time, it would expire before they are set.
     const isPinned = timers.length > 0 || positions.some(({ paused }) => paused);
@@ -126,9 +136,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
       overdue.add(stream);
       job.warn(`${stream} is past its expiry time but has timers or is paused, so it is restored without that time.\n`);
     }
-    // An earlier run may have stopped before it truncated or closed the stream.
-    if (row && !haveSameSettings({ ...row, closed: row.closed || closed, truncated }, wantedOf(settings, plan)))
-      throw notNew(stream);
+    if (row && !haveSameSettings(completed(row, settings), wantedOf(settings, plan))) throw notNew(stream);
     job.progress.tell(() => `checking stream ${names.size}`);
   }
   for (const stream of groups.notes.streams) names.add(stream);
@@ -137,8 +145,18 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   if (names.size === 0 && groups.count === 0) return undefined;
   await checkNothingElse(plan);
   await groups.check();
+  if (needsFormat7) await withUpgradeHint(calls.requireFormat7(), 'schedules, tenants and priorities');
   return { ...plan, beganAt: Date.now() };
 }
+
+/** Adds the settings that a stream gets after its creation, because an earlier run may have stopped before that. */
+const completed = (row: ListedStream, { closed, truncated, tenant, priority }: StreamSettings): StreamSettings => ({
+  ...row,
+  closed: row.closed || closed,
+  truncated,
+  tenant: row.tenant ?? tenant,
+  priority: row.priority ?? priority,
+});
 
 const piecesToRestore = ({ groups }: StreamsPlan, job: RestoreJob): AsyncGenerator<StreamPiece> =>
   groups.notes.addTo(piecesIn(streamsPathOf(job.path), job));
@@ -221,12 +239,14 @@ function shareOfWrite({ settings, values, timers, isLast }: StreamPiece): number
   if (!isLast || !hasUsualType || closed || expires_at || truncated || values.length + timers.length === 0)
     return Number.POSITIVE_INFINITY;
   const bytes = values.reduce((sum, { length }) => sum + length, timersJson(timers).length);
-  return bytes / pieceBytes + values.length / pieceMessages + timers.length / timersInWrite;
+  const timersShare = timers.length / timersInWrite + cronsIn(timers) / scheduleLimits.cronsInWrite;
+  return bytes / pieceBytes + values.length / pieceMessages + timersShare;
 }
 
 async function createAll(pieces: readonly StreamPiece[], plan: StreamsPlan): Promise<void> {
-  const appends = pieces.map(({ settings: { stream, content_type, keep, ttl_seconds }, values, timers }) => {
-    const fields = JSON.stringify({ stream, expected: '-1', keep, ttl_seconds }).slice(0, -1);
+  const appends = pieces.map(({ settings, values, timers }) => {
+    const { stream, content_type, keep, ttl_seconds, tenant, priority } = settings;
+    const fields = JSON.stringify({ stream, expected: '-1', keep, ttl_seconds, tenant, priority }).slice(0, -1);
     if (!isJson(content_type)) return `${fields},"base64":${JSON.stringify(base64Of(values))}}`;
     return `${fields},"values":[${values}]${timers.length > 0 ? `,"timers":${timersJson(timers)}` : ''}}`;
   });
@@ -268,19 +288,38 @@ class StreamWriter {
     if (expires_at && !row && !this.#tail && mayHaveExpired(this.#settings, this.#plan)) return;
     this.#count += values.length;
     try {
-      this.#tail ??= await this.#truncatedIfWanted(row?.tail ?? (await this.#create()));
+      this.#tail ??= await this.#prepare();
       const missing = await this.#withoutWritten(values);
       if (missing.length > 0) this.#tail = await this.#append(missing, this.#tail);
       if (!isLast) return;
-      const timersSet = row && !this.#needsTruncation ? timersSetIn(row, this.#count) : 0;
+      const timersSet =
+        row && !this.#needsTruncation ? timersSetIn(row, this.#count + (await this.#runsOf(timers, row))) : 0;
       if (timersSet > timers.length) throw notNew(stream);
       if (timers.length === 0 && (await this.#written?.next())?.value) throw notNew(stream);
-      for (let from = timersSet; from < timers.length; from += timersInWrite)
-        await this.#plan.calls.changeTimers(stream, timersJson(timers.slice(from, from + timersInWrite)));
+      const step = cronsIn(timers) > 0 ? scheduleLimits.cronsInWrite : timersInWrite;
+      for (let from = timersSet; from < timers.length; from += step)
+        await this.#plan.calls.changeTimers(stream, timersJson(timers.slice(from, from + step)));
       if (closed) await this.#send({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
     } catch (error) {
       if (!isMissing(error) || !mayHaveExpired(this.#settings, this.#plan)) throw error;
     }
+  }
+
+  /** Does what is left to do before the first message. Resolves with the stream's tail. */
+  async #prepare(): Promise<string> {
+    const { stream, tenant, priority } = this.#settings;
+    const tail = this.#row?.tail ?? (await this.#create());
+    if (tenant !== this.#row?.tenant || priority !== this.#row?.priority)
+      await this.#plan.calls.send('PATCH', pathOf(stream), { tenant, priority });
+    return this.#truncatedIfWanted(tail);
+  }
+
+  /** Counts the messages that these timers' schedules have appended since an earlier run set them. */
+  async #runsOf(timers: readonly SavedTimer[], row: ListedStream): Promise<number> {
+    if (!timers.some(isSchedule)) return 0;
+    let runs = 0;
+    for await (const message of this.#written ?? []) if (isRunIn(row, message)) runs++;
+    return runs;
   }
 
   get #needsTruncation(): boolean {
@@ -365,8 +404,8 @@ async function scanSmall(rows: readonly ListedStream[], calls: StreamCalls): Pro
   const end = Math.max(...[...small.values()].map(({ tail }) => Number.parseInt(tail, 10)));
   if (small.size <= parallelStreams || end - start > small.size * offsetsPerRequest) return found;
   for await (const { messages, next } of calls.scan(offsetText(start))) {
-    for (const { stream, offset, value } of messages)
-      if (offset <= (small.get(stream)?.tail ?? '')) found.get(stream)?.push({ offset, value });
+    for (const { stream, ...message } of messages)
+      if (message.offset <= (small.get(stream)?.tail ?? '')) found.get(stream)?.push(message);
     if (next >= offsetText(end)) break;
   }
   return found;
@@ -389,7 +428,7 @@ async function verifyAndPlace(plan: StreamsPlan, job: RestoreJob): Promise<Total
     const found = row && (await readBack(all?.length === row.messages ? all : messagesOf(row, calls), expected));
     if (found === undefined && mayHaveExpired(settings, plan)) return;
     if (!row || found?.digest !== digest || !haveSameSettings(row, settings)) throw differs(settings.stream);
-    if (timers > 0 && timersSetIn(row, count) !== timers) throw differs(settings.stream);
+    if (timers > 0 && timersSetIn(row, count + found.runs) !== timers) throw differs(settings.stream);
     for (const position of positions) {
       const offset = found.offsets.get(position.acknowledged) ?? row.truncated_to ?? offsetText(row.id);
       placements.push({ stream: row.stream, offset, position, mayHaveExpired: () => mayHaveExpired(settings, plan) });
@@ -429,6 +468,8 @@ interface ReadBack {
   readonly digest: string;
   /** The offsets of the messages at which groups stand, by the number of messages up to there. */
   readonly offsets: ReadonlyMap<number, string>;
+  /** The number of messages that schedules have appended. */
+  readonly runs: number;
 }
 
 /** Returns undefined if the stream no longer exists. */
@@ -441,11 +482,14 @@ async function readBack(
   const offsets = new Map<number, string>();
   try {
     let count = 0;
-    for await (const { offset, value } of messages) {
+    let runs = 0;
+    for await (const message of messages) {
+      const { offset, value } = message;
+      if (expected.row && isRunIn(expected.row, message)) runs++;
       if (count++ < max) addTo(digest, value);
       if (expected.positions.some(({ acknowledged }) => acknowledged === count)) offsets.set(count, offset);
     }
-    return { digest: digest.digest('base64'), offsets };
+    return { digest: digest.digest('base64'), offsets, runs };
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw error;
