@@ -76,6 +76,7 @@ Scenarios('each variant of the application records its figures', () =>
     'application-conflicts',
     'application-aged',
     'application-backlog',
+    'application-limits',
     'application-steady',
     'versus-release',
   ]),

@@ -1,6 +1,7 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import type { BenchOptions } from '../commandLine.ts';
+import { rateLimitUse } from '../groups/rateLimit.ts';
 import { bareServers, diskAlone } from '../limits.ts';
 import { ours, startOurs } from '../ours.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
@@ -8,7 +9,7 @@ import { loneRedis } from '../peers/redis.ts';
 import { logsAmong, systemOf } from '../registry.ts';
 import { age } from '../shop/ageing.ts';
 import { bullShop } from '../shop/bullShop.ts';
-import { bill, billing, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
+import { bill, billing, billWithLimits, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
 import { natsShop } from '../shop/natsShop.ts';
 import { buryingShop } from '../shop/ourShop.ts';
 import { rabbitShop } from '../shop/rabbitShop.ts';
@@ -192,6 +193,14 @@ export const presets: readonly Comparison[] = [
     isLong: true,
     sides: () => [{ ...aged, name: 'closed-segments', openShop: buryingShop }, newLog],
     contests: () => [warmUp, bill(64), logSize('at the end')],
+  },
+  {
+    name: 'application-limits',
+    words:
+      'billing with 1,000 tenants and limits that are not reached, beside none, and how much of a rate limit is used',
+    isLong: true,
+    sides: () => [inShop(own)],
+    contests: () => [warmUp, billWithLimits, rateLimitUse],
   },
   {
     name: 'versus-release',

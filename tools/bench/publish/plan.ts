@@ -30,6 +30,7 @@ export const steps: readonly Step[] = [
   { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 120, isOptional: true },
   { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 120, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
+  { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
   { scenario: 'application-steady', options: '--minutes 10', seconds: 620, isOptional: true },
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {

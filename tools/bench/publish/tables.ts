@@ -226,6 +226,20 @@ function conditions(sheet: Sheet): string {
   );
 }
 
+function limits(sheet: Sheet): string {
+  const scenario = 'application-limits';
+  const used = (side: string): string => sheet.figure(scenario, `${scenario} rate`, '%', side);
+  const billing = table(
+    ['', 'with', 'without', 'with ÷ without'],
+    [['billing, 1,000 tenants and limits', ...pairOf(sheet, scenario, 'bill 64', '/s', ['limits', 'no-limits'])]],
+  );
+  const rate = table(
+    ['', 'many streams', 'one stream'],
+    [['use of a rate limit of 1,000/s', used('many-streams'), used('one-stream')]],
+  );
+  return `${billing}\n\n${rate}`;
+}
+
 const steadyRows: readonly ValueRow[] = [
   ['orders in the first minute', 'first', '/s'],
   ['orders in the last minute', 'last', '/s'],
@@ -369,6 +383,7 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: application(sheet),
   conditions: conditions(sheet),
+  limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
   release: release(sheet),
   workflows: workflows(sheet),

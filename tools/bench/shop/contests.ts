@@ -6,7 +6,7 @@ import { median } from '../book.ts';
 import { type Cluster, type Contest, recordWithRatios } from '../comparison/compare.ts';
 import { type Bench, inTurns, pause, restMs, settleDisk } from '../stage.ts';
 import type { Running } from '../systems.ts';
-import { conflictingShop, ourShop } from './ourShop.ts';
+import { conflictingShop, limitedShop, ourShop } from './ourShop.ts';
 import { type Books, Counter, inParallel, orderOf, type Shop } from './shop.ts';
 import { cpuWords, type Spent, stopwatch } from './stopwatch.ts';
 
@@ -146,6 +146,16 @@ export const placeWithConflicts: Contest = {
     place(64).run(bench, [
       { ...cluster!, name: 'conflicts', openShop: conflictingShop },
       { ...cluster!, name: 'no-conflicts' },
+    ]),
+};
+
+/** Both columns take their turns on the same cluster. */
+export const billWithLimits: Contest = {
+  words: 'bill orders with tenants and limits',
+  run: (bench, [cluster]) =>
+    bill(64).run(bench, [
+      { ...cluster!, name: 'limits', openShop: limitedShop },
+      { ...cluster!, name: 'no-limits' },
     ]),
 };
 

@@ -1,22 +1,27 @@
 /** The application on this log: a stream for each order and each invoice, and a consumer group. */
 import { connect, LogError } from '../../../client/node.ts';
-import type { Log } from '../../../client/types.ts';
+import type { Log, WorkerOptions } from '../../../client/types.ts';
 import { times } from '../stage.ts';
 import { request } from '../streams/calls.ts';
 import type { Endpoint } from '../systems.ts';
 import { bury } from './ageing.ts';
 import type { Books, OpenShop, Order } from './shop.ts';
 
+interface Terms extends Pick<WorkerOptions, 'limit' | 'tenantLimit'> {
+  tenantOf?(order: Order): string;
+}
+
 /** All streams of a turn are below its name. */
-function booksOf(log: Log<unknown>, leader: Endpoint, name: string): Books {
+function booksOf(log: Log<unknown>, leader: Endpoint, name: string, { tenantOf, ...limits }: Terms): Books {
   const orders = `${name}/orders/`;
   const invoices = `${name}/invoices/`;
   let isBilled = false;
   return {
-    place: (order) => log.stream(orders + order.id).append([order], { key: `${name}-${order.id}` }),
+    place: (order) =>
+      log.stream(orders + order.id, { tenant: tenantOf?.(order) }).append([order], { key: `${name}-${order.id}` }),
     bill: async (concurrency, got) => {
       isBilled = true;
-      const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency }, ({ value }) => {
+      const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency, ...limits }, ({ value }) => {
         got(value);
         return [{ stream: invoices + value.id, values: [{ order: value.id, due: value.total }] }];
       });
@@ -41,19 +46,26 @@ function booksOf(log: Log<unknown>, leader: Endpoint, name: string): Books {
 type Variation = (log: Log<unknown>, name: string, ordinary: Books) => Promise<Partial<Books>>;
 
 const shopWith =
-  (vary: Variation): OpenShop =>
+  (vary: Variation, terms: Terms = {}): OpenShop =>
   async ([leader]) => {
     const log = connect(`http://${leader.host}:${leader.port}`);
     return {
       close: () => log.close(),
       open: async (name) => {
-        const ordinary = booksOf(log, leader, name);
+        const ordinary = booksOf(log, leader, name, terms);
         return { ...ordinary, ...(await vary(log, name, ordinary)) };
       },
     };
   };
 
 export const ourShop: OpenShop = shopWith(async () => ({}));
+
+/** Its orders belong to 1,000 tenants, and its group has every kind of limit, each too high to be reached. */
+export const limitedShop: OpenShop = shopWith(async () => ({}), {
+  tenantOf: ({ id }) => `tenant${id % 1_000}`,
+  limit: { concurrency: 10_000, rate: { max: 1_000_000, perMs: 1_000 } },
+  tenantLimit: { concurrency: 100, rate: { max: 10_000, perMs: 1_000 } },
+});
 
 /** Its backlog lies in closed segments when billing begins. */
 export const buryingShop: OpenShop = shopWith(async (log, name) => ({
