@@ -74,7 +74,9 @@ orders/1    2         1  w1      no\\x1bgood
     'dlog_group_lag{group="billing"} 2',
     'dlog_group_leases{group="billing"} 1',
     'dlog_group_dead_letters{group="billing"} 1',
-    ...['replaying', 'backoffs', 'paused', 'paused_streams'].map((name) => `dlog_group_${name}{group="billing"} 0`),
+    ...['replaying', 'backoffs', 'paused', 'paused_streams', 'limited', 'rate_used', 'tenants'].map(
+      (name) => `dlog_group_${name}{group="billing"} 0`,
+    ),
   ]);
   // A node's answer to a claim that finds nothing has no Lamport-Time, which the client must accept.
   const idle = await user.exits(0, 'read --group billing');
