@@ -78,8 +78,10 @@ export class Actors implements ActorRefs {
   }
   /** The promises and machines that an actor has started and not stopped. */
   childrenOf(id: string): Child[] {
-    const machines = this.all.filter(({ parent, isDetached }) => parent === id && !isDetached);
-    return [...this.get(id).effects.filter((effect) => effect.kind === 'actor'), ...machines];
+    return [...this.get(id).effects.filter((effect) => effect.kind === 'actor'), ...this.machinesOf(id)];
+  }
+  machinesOf(id: string): Actor[] {
+    return this.all.filter(({ parent, isDetached }) => parent === id && !isDetached);
   }
 
   machineOf(id: string): AnyStateMachine {
@@ -89,11 +91,11 @@ export class Actors implements ActorRefs {
 
   // ------------------------------------------------------------------------------------------------------- snapshots
 
-  snapshotOf(id: string): AnyMachineSnapshot {
+  snapshotOf(id: string, isShown: (child: Child) => boolean = () => true): AnyMachineSnapshot {
     const snapshot = this.#snapshots.get(id) ?? this.#restored(id);
     this.#snapshots.set(id, snapshot);
     const children = lazily(() =>
-      Object.fromEntries(this.childrenOf(id).map((child) => [child.name, this.refOf(child.id, child.name)])),
+      Object.fromEntries(this.childrenOf(id).filter(isShown).map((child) => [child.name, this.refOf(child.id, child.name)])),
     );
     return { ...snapshot, children };
   }

@@ -101,8 +101,7 @@ function endEffect(
   { actor, effect: { id } }: Found,
   event: ReturnType<typeof eventOf>,
 ): void {
-  const effect = step.wake(actor.id).effects.find((each) => each.id === id) as Effect;
-  step.removeEffects(actor.id, (each) => each === effect);
+  const effect = step.takeEffect(actor.id, id);
   if (effect.kind === 'timer') return step.send(effect.to ?? actor.id, restore(effect.event, actors) as never);
   const { output, error } = event;
   if (effect.kind === 'action') {
@@ -118,12 +117,12 @@ function endEffect(
 /** An actor's actions run one after another. Its other effects begin at once. */
 function withEffectsBegun(instance: Instance): Instance {
   const begun = (actor: Actor): Actor => {
+    if (actor.effects.every(({ since }) => since !== undefined)) return actor;
     const firstAction = actor.effects.find(({ kind }) => kind === 'action');
     const begins = (effect: Effect): boolean =>
       effect.since === undefined &&
       !(isTask(effect) && effect.isHeld) &&
       (effect.kind !== 'action' || effect === firstAction);
-    if (!actor.effects.some(begins)) return actor;
     return {
       ...actor,
       effects: actor.effects.map((effect) => (begins(effect) ? { ...effect, since: instance.count } : effect)),

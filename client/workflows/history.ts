@@ -60,8 +60,8 @@ export class History {
   /** The last record, and its offset. */
   recorded: Instance | null = null;
   recordedAt = noOffset;
-  /** Whether any message after the last record may have changed the instance. */
-  hasUnrecorded = false;
+  /** How many messages after the last record may have changed the instance. */
+  unrecordedCount = 0;
   fold: Fold;
   #base: Instance | null = null;
   #later: Later[] = [];
@@ -87,6 +87,10 @@ export class History {
     for (const message of messages) this.#add(message, time);
   }
 
+  get hasUnrecorded(): boolean {
+    return this.unrecordedCount > 0;
+  }
+
   /** About how many characters it holds. */
   get length(): number {
     return this.#wholeLength + this.#lengthSinceWhole;
@@ -100,7 +104,7 @@ export class History {
     }
     if (isEvent(message) || message.$setback) {
       this.#later.push({ message, offset: this.offset, time });
-      this.hasUnrecorded = true;
+      this.unrecordedCount++;
     }
     if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;
 
@@ -118,7 +122,7 @@ export class History {
     if (!Array.isArray(recorded?.actors)) return;
     this.recorded = recorded;
     this.recordedAt = this.offset;
-    this.hasUnrecorded = false;
+    this.unrecordedCount = 0;
     if (instance) {
       this.#wholeLength = JSON.stringify(instance).length;
       this.#lengthSinceWhole = 0;
@@ -144,6 +148,7 @@ export class History {
 
   /** The instance with all its values. */
   get current(): Instance | null {
+    if (this.#later.length === 0) return this.#base;
     const instance = this.#foldAll(this.#base, this.#later);
     // The application could modify a value that is not stored, so such a value is computed anew each time.
     if (instance === null || isComplete(instance)) {

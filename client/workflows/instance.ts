@@ -118,8 +118,12 @@ export const causeOf = ({ run }: Instance, { id }: Effect): string => `${run}.${
 export const keyOf = (instance: Instance, effect: Effect): string => causeOf(instance, effect).replace(runMark, '');
 
 export const isTask = (effect: Effect): effect is TaskEffect => effect.kind !== 'timer';
-export const inProgress = (instance: Instance | null): Effect[] =>
-  instance?.actors.flatMap(({ effects }) => effects.filter(({ since }) => since !== undefined)) ?? [];
+export function inProgress(instance: Instance | null): Effect[] {
+  const begun: Effect[] = [];
+  for (const { effects } of instance?.actors ?? [])
+    for (const effect of effects) if (effect.since !== undefined) begun.push(effect);
+  return begun;
+}
 
 /** An effect with its actor. */
 export interface Found<E extends Effect = Effect> {
@@ -155,13 +159,13 @@ export const isOver = (instance: Instance): boolean =>
 
 /** Whether the instance has no value that must be computed again from its events. */
 export function isComplete({ actors }: Instance): boolean {
-  const valuesOf = (effect: Effect): Stored[] => {
-    if (effect.kind === 'timer') return [effect.event];
-    if (effect.kind === 'actor') return [effect.src, effect.input];
-    return [effect.src, effect.event, effect.params, Object(effect.context).set];
+  const lacksValue = (effect: Effect): boolean => {
+    if (effect.kind === 'timer') return isUnstored(effect.event);
+    if (effect.kind === 'actor') return isUnstored(effect.src) || isUnstored(effect.input);
+    return [effect.src, effect.event, effect.params, Object(effect.context).set].some(isUnstored);
   };
-  return actors.every(
+  return !actors.some(
     ({ src, context, output, effects }) =>
-      ![src, context, output].some(isUnstored) && !effects.some((effect) => valuesOf(effect).some(isUnstored)),
+      isUnstored(src) || isUnstored(context) || isUnstored(output) || effects.some(lacksValue),
   );
 }

@@ -185,7 +185,7 @@ export class Instances {
     const timers = timersOf(instance, started, ({ since = 0, delayMs, dueAt }) =>
       since >= firstOwn ? { afterMs: delayMs } : { at: new Date(dueAt) },
     );
-    const pending = new Set(effects.map(({ id }) => id));
+    const pending = new Set(effects.filter(({ kind }) => kind === 'timer').map(({ id }) => id));
     const ended = inProgress(before).filter(({ kind, id }) => kind === 'timer' && !pending.has(id));
     const cancellations = cancellationsOf(ended.map((timer) => causeOf(instance, timer)));
     const values = history.withRecord(messages, instance, deferredAfter);

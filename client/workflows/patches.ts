@@ -90,14 +90,21 @@ class Remaining {
 }
 
 function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patch | undefined {
-  const old = new Remaining(before);
-  const now = new Remaining(after);
+  // Most of a long array is usually untouched, and need not be turned into text.
+  const { head, tail } = sharedEndsOf(before, after);
+  if (before.length === after.length && head + tail === after.length - 1) {
+    const change = diff(before[head], after[head]);
+    return change && { items: [head, { change }, tail].filter((edit) => edit !== 0) };
+  }
+  const old = new Remaining(before.slice(head, before.length - tail));
+  const now = new Remaining(after.slice(head, after.length - tail));
   const items: Edit[] = [];
-  const count = (sign: 1 | -1): void => {
+  const count = (amount: number): void => {
     const last = items.at(-1);
-    if (typeof last === 'number' && Math.sign(last) === sign) items[items.length - 1] = last + sign;
-    else items.push(sign);
+    if (typeof last === 'number' && Math.sign(last) === Math.sign(amount)) items[items.length - 1] = last + amount;
+    else if (amount !== 0) items.push(amount);
   };
+  count(head);
   while (now.next !== undefined) {
     const isSame = old.next === now.next;
     const isGone = old.next !== undefined && !now.has(old.next);
@@ -106,12 +113,14 @@ function diffArrays(before: readonly unknown[], after: readonly unknown[]): Patc
       old.pass();
       continue;
     }
-    const item = after[now.index];
+    const item = after[head + now.index];
     if (isSame) count(1);
-    else items.push(isGone ? { change: diff(before[old.index], item) ?? { set: item } } : { insert: item });
+    else items.push(isGone ? { change: diff(before[head + old.index], item) ?? { set: item } } : { insert: item });
     if (isSame || isGone) old.pass();
     now.pass();
   }
+  if (tail > 0) count(old.index - old.texts.length);
+  count(tail);
   const isEqual = before.length === after.length && items.every((edit) => edit === after.length);
   return isEqual ? undefined : { items };
 }
@@ -128,10 +137,16 @@ function patchedArray(before: readonly unknown[], edits: readonly Edit[]): unkno
 }
 
 function diffTexts(before: string, after: string): Patch {
+  const { head, tail } = sharedEndsOf(before, after);
+  return { text: after.slice(head, after.length - tail), head, tail };
+}
+
+/** How many items are identical at the beginning, and how many more at the end. */
+function sharedEndsOf(before: ArrayLike<unknown>, after: ArrayLike<unknown>): { head: number; tail: number } {
   const shared = Math.min(before.length, after.length);
   let head = 0;
   while (head < shared && before[head] === after[head]) head++;
   let tail = 0;
-  while (head + tail < shared && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  return { text: after.slice(head, after.length - tail), head, tail };
+  while (head + tail < shared && before[before.length - 1 - tail] === after[after.length - 1 - tail]) tail++;
+  return { head, tail };
 }

@@ -2,7 +2,7 @@
  * XState names a state's delays and invocations by their length, their position and the state's id. So a deploy renames them when it
  * changes a delay or adds an invocation. Here the pending ones get their new names, or their outcomes would be dropped in silence. Pure.
  */
-import type { AnyStateNode } from 'xstate';
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Actors, activeStatesOf } from './actors.ts';
 import type { Child, Effect, Timer } from './instance.ts';
 import { mismatch } from './mismatch.ts';
@@ -11,10 +11,15 @@ import { invokedBy, logicOf } from './sources.ts';
 export function renameForToday(actors: Actors, id: string): void {
   const { state, effects } = actors.get(id);
   const states = activeStatesOf(actors.machineOf(id).root, state);
-  const timers = effects.filter(
-    (effect): effect is Timer => effect.kind === 'timer' && effect.name.startsWith('xstate.after.'),
+  const named = effects.filter((effect) =>
+    effect.kind === 'actor' ? effect.isInvoked : effect.name.startsWith('xstate.after.'),
   );
-  const names = new Map([...newDelayNames(states, timers), ...newInvocationNames(states, actors, id)]);
+  const timers = named.filter((effect) => effect.kind === 'timer');
+  const invoked = [
+    ...named.filter((effect) => effect.kind === 'actor'),
+    ...actors.machinesOf(id).filter(({ isInvoked }) => isInvoked),
+  ];
+  const names = new Map([...newDelayNames(states, timers), ...newInvocationNames(states, actors.machineOf(id), invoked)]);
   if (names.size === 0) return;
   const renamed = (effect: Effect): Effect => {
     const name = names.get(effect.id);
@@ -43,14 +48,12 @@ function* newDelayNames(states: readonly AnyStateNode[], timers: readonly Timer[
   }
 }
 
-function* newInvocationNames(states: readonly AnyStateNode[], actors: Actors, id: string): Iterable<[string, string]> {
-  const machine = actors.machineOf(id);
+function* newInvocationNames(states: readonly AnyStateNode[], machine: AnyStateMachine, invoked: readonly Child[]): Iterable<[string, string]> {
   const invocations = new Map(
     states.flatMap((node) => invokedBy(node).map((src, i) => [node.invoke[i]?.id as string, src] as const)),
   );
   const isSourceOf = ({ src }: Child, other: unknown): boolean =>
     other === (typeof src === 'string' ? src : logicOf(machine, src));
-  const invoked = actors.childrenOf(id).filter(({ isInvoked }) => isInvoked);
   const changed = invoked.filter(
     (child) => !(isSourceOf(child, invocations.get(child.name)) && invocations.delete(child.name)),
   );

@@ -61,16 +61,12 @@ export class Step {
     this.#start(rootId);
   }
 
-  /** Returns the actor's record, with today's names for its effects. */
-  wake(id: string): Actor {
-    this.#runningOf(id);
-    return this.#actors.get(id);
-  }
-
   send(id: string, event: AnyEventObject): void {
     const actors = this.#actors;
     this.#enqueue(id, () => {
-      this.#transition(id, (scope) => actors.machineOf(id).transition(actors.snapshotOf(id), event, scope));
+      // XState cannot address a child that was spawned without an id, and would take quadratic time to stop many of them.
+      const hasOwnName = (child: Child): boolean => child.name !== child.id;
+      this.#transition(id, (scope) => actors.machineOf(id).transition(actors.snapshotOf(id, hasOwnName), event, scope));
       this.#settle(id);
     });
   }
@@ -80,9 +76,11 @@ export class Step {
     this.#enqueue(id, () => this.#end(id, { ...this.#actors.snapshotOf(id), status: 'error', error }));
   }
 
-  removeEffects(id: string, isRemoved: (effect: Effect) => boolean): void {
+  /** Removes a pending effect, and returns it under today's name. */
+  takeEffect(id: string, effectId: string): Effect {
     const { effects } = this.#runningOf(id);
-    for (let i = effects.length - 1; i >= 0; i--) if (isRemoved(effects[i] as Effect)) effects.splice(i, 1);
+    const index = effects.findIndex((effect) => effect.id === effectId);
+    return effects.splice(index, 1)[0] as Effect;
   }
 
   /** Returns the records of all actors after the step. */
@@ -116,6 +114,11 @@ export class Step {
     };
     this.#running.set(id, running);
     return running;
+  }
+
+  #removeEffects(id: string, isRemoved: (effect: Effect) => boolean): void {
+    const { effects } = this.#runningOf(id);
+    for (let i = effects.length - 1; i >= 0; i--) if (isRemoved(effects[i] as Effect)) effects.splice(i, 1);
   }
 
   /** A machine handles one thing at a time. What it is sent meanwhile waits in its mailbox. */
@@ -190,7 +193,7 @@ export class Step {
     this.#halt(id, status);
     const { parent } = this.#actors.get(id);
     if (parent === undefined) return;
-    this.wake(parent); // That may rename this child.
+    this.#runningOf(parent); // That may rename this child.
     const actorId = this.#actors.get(id).name;
     this.send(parent, {
       type: `xstate.${status}.actor.${actorId}`,
@@ -202,16 +205,16 @@ export class Step {
   /** Its actions still run, because XState would have run them by now. This needs no machine. */
   #halt(id: string, status: Actor['status']): void {
     const actors = this.#actors;
-    const machines = actors.childrenOf(id).filter((child) => actors.has(child.id));
+    const machines = actors.machinesOf(id);
     actors.update(id, { status });
     this.#runningOf(id).phase = 'ended';
-    this.removeEffects(id, ({ kind }) => kind !== 'action');
+    this.#removeEffects(id, ({ kind }) => kind !== 'action');
     for (const child of machines) this.#stop(id, child.id);
   }
 
   #stop(parent: string, id: string): void {
     const actors = this.#actors;
-    if (!actors.has(id)) return this.removeEffects(parent, (effect) => effect.id === id);
+    if (!actors.has(id)) return this.#removeEffects(parent, (effect) => effect.id === id);
     actors.update(id, { isDetached: true });
     if (actors.get(id).status !== 'active') return;
     const running = this.#running.get(id);
@@ -232,7 +235,7 @@ export class Step {
         return this.#sendLater(id, effectId, action);
       case 'xstate.cancel':
         return void deferred.push(() =>
-          this.removeEffects(id, ({ kind, name }) => kind === 'timer' && name === params.sendId),
+          this.#removeEffects(id, ({ kind, name }) => kind === 'timer' && name === params.sendId),
         );
       case 'xstate.spawnChild':
         return this.#spawn(id, effectId, params);

@@ -19,7 +19,7 @@ import {
   type Found,
   find,
   type Instance,
-  inProgress,
+  type Effect,
   isLegacy,
   isTask,
   rootId,
@@ -34,6 +34,8 @@ import { runnerOf } from './runner.ts';
 const checkEveryMs = 1_000;
 /** With more tasks in progress than this, a step would probably conflict. The group then decides many at once. */
 const maxRivals = 8;
+/** A steady flow of outcomes would overtake every record, and a new reader would have to fold them all. So tasks wait at this backlog. */
+const maxUnrecorded = 200;
 
 /** A task in progress, as the instance wanted it at the last read. */
 interface Wanted extends Found<TaskEffect> {
@@ -46,6 +48,12 @@ function wantedIn(instance: Instance | null, key: string): Wanted | undefined {
   return found && isTask(found.effect) && found.effect.since !== undefined
     ? ({ ...found, instance } as Wanted)
     : undefined;
+}
+
+function hasManyTasks(instance: Instance | null): boolean {
+  let count = 0;
+  const isOneTooMany = (effect: Effect): boolean => isTask(effect) && effect.since !== undefined && ++count > maxRivals;
+  return instance?.actors.some(({ effects }) => effects.some(isOneTooMany)) ?? false;
 }
 
 export class Tasks {
@@ -67,6 +75,7 @@ export class Tasks {
     const bounds = instances.boundsOf({ signal });
     const queued = failures === 0 ? instances.recent.afterQueueing(stream, offset) : undefined;
     let history = queued ?? (await instances.readRecent(stream, bounds));
+    if (history.unrecordedCount > maxUnrecorded) await instances.record(stream, history, bounds);
     if (!wantedIn(history.latest, key)) return [];
     // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
     if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
@@ -160,7 +169,7 @@ export class Tasks {
     const { instances } = this.#workflow;
     const unrecorded = [{ stream, values: messages, keep: true }, ...more];
     try {
-      if (inProgress(history.latest).filter(isTask).length > maxRivals) return unrecorded;
+      if (hasManyTasks(history.latest)) return unrecorded;
       const decision = instances.decide(history, messages);
       if (!decision.instance) return [];
       reportThrow(this.#workflow, stream, decision.instance);

@@ -20,7 +20,8 @@ export class Unstored {
     return { $: 'unstored' };
   }
 }
-export const isUnstored = (stored: Stored): boolean => stored instanceof Unstored || Object(stored).$ === 'unstored';
+export const isUnstored = (stored: Stored): boolean => 
+  typeof stored === 'object' && (stored instanceof Unstored || (stored as Tagged | null)?.$ === 'unstored');
 
 /** Translates between references to the actors of an instance and their ids. */
 export interface ActorRefs {
