@@ -95,7 +95,11 @@ export class Actors implements ActorRefs {
     const snapshot = this.#snapshots.get(id) ?? this.#restored(id);
     this.#snapshots.set(id, snapshot);
     const children = lazily(() =>
-      Object.fromEntries(this.childrenOf(id).filter(isShown).map((child) => [child.name, this.refOf(child.id, child.name)])),
+      Object.fromEntries(
+        this.childrenOf(id)
+          .filter(isShown)
+          .map((child) => [child.name, this.refOf(child.id, child.name)]),
+      ),
     );
     return { ...snapshot, children };
   }

@@ -6,7 +6,6 @@ import { restore, storeExactly } from './values.ts';
 const advice = {
   spawn: 'use `spawnChild` or `invoke`',
   emit: 'use an action, or subscribe to the instance',
-  onSnapshot: 'let the child use `sendParent`',
   'an actor that is neither a promise nor a machine': 'use `fromPromise`, or a child machine',
   'an actor without an implementation': 'add it to `setup({ actors })`',
   'an actor outside the instance': 'send to it from an action',
@@ -17,9 +16,8 @@ export const notDurable = (where: string, what: keyof typeof advice): TypeError 
 const promises = new WeakSet<AnyActorLogic>();
 
 /** XState does not tell the kinds of actors apart. So we see whether this one, without being started, can resolve. */
-export function checkActor(where: string, logic: AnyActorLogic | undefined, sendsSnapshots = false): void {
+export function checkActor(where: string, logic: AnyActorLogic | undefined): void {
   if (!logic) throw notDurable(where, 'an actor without an implementation');
-  if (isMachine(logic) && sendsSnapshots) throw notDurable(where, 'onSnapshot');
   if (isMachine(logic) || promises.has(logic)) return;
   try {
     const [resolved] = transition(logic, initialTransition(logic)[0], { type: 'xstate.promise.resolve' });
@@ -52,9 +50,9 @@ export function checkDurable(machine: AnyStateMachine, checked = new Set<AnyStat
       const resolved = typeof action === 'function' ? action : actions[Object(action).type ?? action];
       if (Object(resolved).type === 'xstate.emit') throw notDurable(where, 'emit');
     }
-    for (const [i, src] of invokedBy(node).entries()) {
+    for (const src of invokedBy(node)) {
       const logic = typeof src === 'string' ? (actors[src] as AnyActorLogic | undefined) : src;
-      checkActor(where, logic, 'onSnapshot' in Object([node.config.invoke].flat()[i]));
+      checkActor(where, logic);
       logics.push(logic);
     }
   }

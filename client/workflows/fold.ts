@@ -26,6 +26,7 @@ import {
   eventOf,
   isEvent,
   isReserved,
+  isSetback,
   type Message,
   retryType,
   type Setback,
@@ -33,8 +34,12 @@ import {
   type TimedMessage,
 } from './messages.ts';
 import { isMismatch } from './mismatch.ts';
+import { checkSize } from './records.ts';
 import { Step } from './step.ts';
 import { restore, store } from './values.ts';
+
+/** Measuring an instance takes time, so we do it only after a step with more actions than this. */
+const manyActions = 100;
 
 /** Throws if this process has no machine of that version. */
 export type MachineOf = (version: string) => AnyStateMachine;
@@ -49,7 +54,7 @@ export const foldWith =
       return withEffectsBegun(take(machineOf, empty, timed));
     }
     if (!instance) return null;
-    if (!isEvent(message)) return message.$setback ? withSetback(instance, message.$setback) : instance;
+    if (!isEvent(message)) return isSetback(message) ? withSetback(instance, message.$setback) : instance;
     const counted = { ...instance, count: instance.count + 1 };
     if (message.type === cancelType) return cancelled(counted);
     return withEffectsBegun(
@@ -63,8 +68,10 @@ function take(machineOf: MachineOf, instance: Instance, timed: TimedMessage, act
   const found = effectEndedBy(instance, message);
   const isError = type.startsWith('xstate.error.');
   if (found?.effect.kind === 'action' && !isError) return withEffect(instance, found);
-  if (instance.failure) return found ? takeWhileFailed(instance, found, message, isError) : instance;
-  if (!found && type !== startType && (isReserved(type) || machineStatusOf(instance) !== 'active')) return instance;
+  if (!found && type !== startType && isReserved(type)) return instance;
+  if (instance.failure)
+    return found && isError ? withEffect(instance, found, held(found.effect)) : keptForRetry(instance, message);
+  if (!found && machineStatusOf(instance) !== 'active') return instance;
 
   const machine = machineOf(instance.version);
   const actors: Actors = new Actors(machine, instance, (to, event) => step.send(to, event));
@@ -76,7 +83,9 @@ function take(machineOf: MachineOf, instance: Instance, timed: TimedMessage, act
     if (found) endEffect(step, actors, found, event);
     else if (type === startType) step.start(machine.id, event.input);
     else step.send(message.$to ?? rootId, event);
-    return { ...instance, actors: step.finish() };
+    const next = { ...instance, actors: step.finish() };
+    if (actions.next > manyActions) checkSize(next);
+    return next;
   } catch (error) {
     if (isMismatch(error)) throw error;
     // A task that has thrown runs again when the instance is retried. Any other message is taken again.
@@ -140,15 +149,15 @@ function withoutSpentActors(actors: readonly Actor[]): Actor[] {
 }
 
 function withSetback(instance: Instance, { cause, kind, error }: Setback): Instance {
-  const found = find(instance, `${cause}`.slice(instance.run.length + 1));
-  if (!found || !isTask(found.effect) || !`${cause}`.startsWith(instance.run)) return instance;
+  const found = find(instance, cause.slice(instance.run.length + 1));
+  if (!found || !isTask(found.effect) || !cause.startsWith(instance.run)) return instance;
   const { retries = 0, crashes = 0, timeouts = 0 } = found.effect.setbacks ?? {};
   const setbacks = {
     retries: retries + Number(kind === 'retry'),
     // A worker first hears of a task's crashes after the second one (R70).
     crashes: kind === 'crash' ? Math.max(crashes + 1, 2) : crashes,
     timeouts: timeouts + Number(kind === 'timeout'),
-    error: `${error}`,
+    error,
   };
   return withEffect(instance, found, { ...found.effect, setbacks });
 }
@@ -166,9 +175,8 @@ function failureOf(count: number, error: unknown, messages: readonly Message[]):
 const withoutRecord = ({ $step: _, ...message }: Message): Message => message;
 const held = (effect: Effect): Effect => ({ ...effect, since: undefined, isHeld: true }) as Effect;
 
-/** Timers keep running, and some promises end before they hear of the failure. Their outcomes wait for the retry. */
-function takeWhileFailed(instance: Instance, found: Found, message: Message, isError: boolean): Instance {
-  if (isError) return withEffect(instance, found, held(found.effect));
+/** Timers keep running, some promises end before they hear of the failure, and other programs go on appending events. */
+function keptForRetry(instance: Instance, message: Message): Instance {
   const failure = instance.failure as Failure;
   return { ...instance, failure: { ...failure, messages: [...failure.messages, withoutRecord(message)] } };
 }

@@ -1,5 +1,5 @@
 /**
- * Follows the messages of one instance, and makes the record of its next step. Pure.
+ * Follows the messages of one instance, and knows what the record of its next step must hold (records.ts). Pure.
  *
  * The instance is its last record, plus a fold of the events after that. Invariants:
  * - A record is written only at the tail of the stream, on the condition that the tail has not moved. So it covers all that is before it,
@@ -7,34 +7,21 @@
  * - A record that lacks a value is only a check. The instance is then folded from the last complete record, and must agree with it.
  * - The messages since the last whole record are smaller than that record. So the stream grows, and is read, in linear time.
  */
-import { maxMessageBytes } from '../limits.ts';
-import { byteLength } from '../messages/write.ts';
 import { noOffset } from '../streams/calls.ts';
 import type { Envelope } from '../types.ts';
-import {
-  type Actor,
-  type Effect,
-  type Failure,
-  type Instance,
-  inProgress,
-  isComplete,
-  isOver,
-  isTask,
-  machineStatusOf,
-} from './instance.ts';
+import { type Failure, type Instance, isComplete, isOver, machineStatusOf } from './instance.ts';
 import {
   cancelType,
   isEvent,
+  isSetback,
   type Message,
   type RecordBody,
-  type StepRecord,
   startType,
   type TimedMessage,
 } from './messages.ts';
 import { isMismatch, mismatch } from './mismatch.ts';
-import { diff, patched } from './patches.ts';
-import type { StateRecord } from './types.ts';
-import { isUnstored, Unstored } from './values.ts';
+import { instanceIn, withRecord } from './records.ts';
+import { isUnstored } from './values.ts';
 
 export type Fold = (instance: Instance | null, message: TimedMessage) => Instance | null;
 
@@ -43,11 +30,6 @@ export const thrownIn = new WeakMap<Failure, unknown>();
 
 /** A record of up to this length is never a patch, so that most readers need only the last message. */
 const smallLength = 4_096;
-/** This leaves room in the write for an event and the step's tasks. */
-const maxRecordBytes = 2.5 * 1024 * 1024;
-/** A character of JSON text takes at most three bytes in a piece. */
-const pieceLength = 300_000;
-const maxListedTasks = 100;
 
 interface Later extends TimedMessage {
   /** The record after this message, if it lacks a value. */
@@ -102,7 +84,7 @@ export class History {
       this.#base = null;
       this.#later = [];
     }
-    if (isEvent(message) || message.$setback) {
+    if (isEvent(message) || isSetback(message)) {
       this.#later.push({ message, offset: this.offset, time });
       this.unrecordedCount++;
     }
@@ -113,18 +95,19 @@ export class History {
     if (message.$step) this.#take(message.$step);
     else if (pieces && typeof message.$piece === 'string') {
       if (pieces.texts.push(message.$piece) < pieces.count) this.#pieces = pieces;
-      else this.#take(JSON.parse(pieces.texts.join('')));
+      else this.#take(pieces.texts.join(''));
     }
   }
 
-  #take({ instance, patch }: RecordBody): void {
-    const recorded = (instance ?? (patch && this.recorded && patched(this.recorded, patch))) as Instance | undefined;
-    if (!Array.isArray(recorded?.actors)) return;
+  #take(body: RecordBody | string): void {
+    const found = instanceIn(body, this.recorded);
+    if (!found) return;
+    const { instance: recorded, isWhole } = found;
     this.recorded = recorded;
     this.recordedAt = this.offset;
     this.unrecordedCount = 0;
-    if (instance) {
-      this.#wholeLength = JSON.stringify(instance).length;
+    if (isWhole) {
+      this.#wholeLength = JSON.stringify(recorded).length;
       this.#lengthSinceWhole = 0;
     }
     const last = this.#later.at(-1);
@@ -132,6 +115,11 @@ export class History {
       this.#base = recorded;
       this.#later = [];
     } else if (last) last.check = recorded;
+  }
+
+  /** Whether the messages so far include the start or a complete record. */
+  get hasBeginning(): boolean {
+    return this.#base !== null || this.#later.some(({ message }) => message.type === startType);
   }
 
   /** The first message, if nothing has been recorded or folded yet. */
@@ -188,62 +176,9 @@ export class History {
 
   /** Adds the record of `instance` to the messages that lead to it. */
   withRecord(messages: readonly Message[], instance: Instance, deferredAfter: number | undefined): Message[] {
-    const { body, text } = this.#bodyOf(instance);
-    const summary = summaryOf(instance);
-    const head: StepRecord = {
-      count: instance.count,
-      ...summary,
-      ...(deferredAfter !== undefined && { deferredAfter }),
-    };
-    const anchor = body.instance && isComplete(body.instance) ? ({ isAnchor: true } as const) : {};
-    const last = messages.at(-1);
-    const fits = (...parts: unknown[]): boolean =>
-      byteLength(JSON.stringify(parts)) + byteLength(text) < maxMessageBytes - 100;
-    const hasFailed = instance.failure && instance.failure.count !== this.recorded?.failure?.count;
-    const letter = hasFailed ? [{ $failed: { state: summary.state, error: instance.failure.reason } }] : [];
-    if (fits(last, head))
-      return [...messages.slice(0, -1), { ...last, $step: { ...head, ...anchor, ...body } }, ...letter];
-    const pieces = Array.from({ length: Math.ceil(text.length / pieceLength) }, (_, i) => ({
-      $piece: text.slice(i * pieceLength, (i + 1) * pieceLength),
-    }));
-    return [...messages, { $step: { ...head, ...anchor, pieces: pieces.length } }, ...pieces, ...letter];
-  }
-
-  #bodyOf(instance: Instance): { readonly body: RecordBody; readonly text: string } {
-    const { recorded } = this;
     const wantsPatch = this.#wholeLength > smallLength && this.#lengthSinceWhole < this.#wholeLength;
-    const canPatch = recorded?.run === instance.run;
-    const patchTo = (next: Instance): RecordBody => ({ patch: diff(recorded, next) ?? { fields: {} } });
-    const choices = [
-      () => wantsPatch && canPatch && patchTo(instance),
-      () => ({ instance }),
-      () => !wantsPatch && canPatch && patchTo(instance),
-      () => ({ instance: withoutValues(instance) }),
-    ];
-    for (const choose of choices) {
-      const body = choose();
-      const text = JSON.stringify(body);
-      if (body && (text.length < maxRecordBytes / 6 || byteLength(JSON.stringify(text)) <= maxRecordBytes))
-        return { body, text };
-    }
-    throw new RangeError(
-      `the pending tasks, timers and children of an instance take more than ${maxRecordBytes} bytes`,
-    );
+    return withRecord(messages, instance, { previous: this.recorded, wantsPatch, deferredAfter });
   }
-}
-
-/** Whether a reader may begin at this message. */
-export const isAnchor = (value: unknown): boolean =>
-  Object(value).type === startType || Object(value).$step?.isAnchor === true;
-
-export function summaryOf(instance: Instance): Omit<StateRecord, 'offset'> {
-  const tasks = inProgress(instance).filter(isTask).slice(0, maxListedTasks);
-  return {
-    state: instance.actors[0]?.state ?? {},
-    status: machineStatusOf(instance),
-    tasks: tasks.map(({ id, name }) => ({ id: `${instance.run}.${id}`, name })),
-    ...(instance.failure && { error: instance.failure.reason }),
-  };
 }
 
 /** An instance that has ended stays as it is, unless it has failed. */
@@ -283,21 +218,4 @@ function checkReplay(replayed: Instance | null, recorded: Instance): void {
       `${outlineOf(replayed).slice(0, 200)} instead of the recorded ${outlineOf(recorded).slice(0, 200)}`,
     'such an instance needs the machine that it began with, and guards and assignments that are pure',
   );
-}
-
-/** Values that are too large for a record are computed again, like those that cannot be stored. */
-function withoutValues(instance: Instance): Instance {
-  const hole = new Unstored(undefined);
-  const effectOf = (effect: Effect): Effect =>
-    effect.kind === 'actor'
-      ? { ...effect, input: undefined }
-      : ({ ...effect, event: hole, params: undefined, context: undefined } as Effect);
-  const actorOf = (actor: Actor): Actor => ({
-    ...actor,
-    context: hole,
-    output: actor.output === undefined ? undefined : hole,
-    effects: actor.effects.map(effectOf),
-  });
-  const failure = instance.failure && { ...instance.failure, messages: [] };
-  return { ...instance, actors: instance.actors.map(actorOf), failure };
 }

@@ -62,6 +62,8 @@ export interface PromiseTask extends TaskBase, Child {
 export interface ActionTask extends TaskBase {
   readonly kind: 'action';
   readonly src: Source;
+  /** It had no implementation when its step was decided. Unless the worker has one, it does nothing, as in XState. */
+  readonly isOptional?: true | undefined;
   readonly event: Stored;
   readonly params?: Stored;
   /** Turns the actor's context into the one that the action must see. */
@@ -79,6 +81,8 @@ export interface Actor extends Child {
   /** The ids of the states that each history state remembers. */
   readonly history?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly effects: readonly Effect[];
+  /** Its parent has an `onSnapshot` for it. */
+  readonly sendsSnapshots?: true | undefined;
   /** Its parent has stopped it. It stays only until its last actions have run. */
   readonly isDetached?: true | undefined;
 }

@@ -11,10 +11,11 @@ import type { Append, AppendOptions, CallOptions, Envelope, StreamReadOptions } 
 import { groupPathOf } from '../workers/groupCalls.ts';
 import { adopting } from './adoption.ts';
 import { cancellationsOf, fitsInOneWrite, tasksOf, timersOf } from './dispatch.ts';
-import { type Fold, History, isAnchor } from './history.ts';
+import { type Fold, History } from './history.ts';
 import { causeOf, type Instance, inProgress, isLegacy } from './instance.ts';
-import { isEvent, type Message } from './messages.ts';
+import { isEvent, isOfTimer, type Message } from './messages.ts';
 import { RecentInstances } from './recentInstances.ts';
+import { isAnchor } from './records.ts';
 import type { StateRecord } from './types.ts';
 
 /** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
@@ -85,10 +86,8 @@ export class Instances {
   /** Reads the instance from its last whole record on, or brings a known history up to date. A missing one has an empty history. */
   async read(stream: string, bounds: Bounds, known?: History): Promise<History> {
     try {
-      if (known && known.offset !== noOffset) return await this.#catchUp(stream, bounds, known);
-      const history = new History(this.#fold);
-      const messages = await this.#readBack(stream, bounds);
-      for (const message of messages) history.add(message);
+      if (known && known.offset !== noOffset && (await this.#catchUp(stream, bounds, known))) return known;
+      const { history, messages } = await this.#readBack(stream, bounds);
       if (history.start && isLegacy({ run: `${history.start.run}` }))
         await this.#adopt(stream, bounds, history, messages);
       return history;
@@ -114,18 +113,31 @@ export class Instances {
     return messages;
   }
 
-  async #catchUp(stream: string, bounds: Bounds, history: History): Promise<History> {
-    for (const message of await this.messagesOf(stream, { ...bounds(), after: history.offset })) history.add(message);
-    return history;
+  /** Resolves with false if the stream has been deleted since, and a late outcome or another program has created it again. */
+  async #catchUp(stream: string, bounds: Bounds, history: History): Promise<boolean> {
+    const messages = await this.messagesOf(stream, { ...bounds(), after: history.offset });
+    const [first] = messages;
+    if (first && mayCreateStream(Object(first.value))) {
+      const earlier = await this.messagesOf(stream, { ...bounds(), last: 1, before: first.offset });
+      if (earlier.length === 0) return false;
+    }
+    for (const message of messages) history.add(message);
+    return true;
   }
 
-  async #readBack(stream: string, bounds: Bounds): Promise<Envelope<Message>[]> {
+  async #readBack(
+    stream: string,
+    bounds: Bounds,
+  ): Promise<{ readonly history: History; readonly messages: Envelope<Message>[] }> {
     let messages: Envelope<Message>[] = [];
     for (let last = 2; ; last = Math.min(8 * last, maxLast)) {
       const page = await this.messagesOf(stream, { ...bounds(), last, before: messages[0]?.offset });
-      const anchor = page.findLastIndex(({ value }) => isAnchor(value));
-      messages = page.slice(Math.max(anchor, 0)).concat(messages);
-      if (anchor >= 0 || page.length < last) return messages;
+      messages = page.concat(messages);
+      const isAll = page.length < last;
+      if (!isAll && !page.some(({ value }) => isAnchor(value))) continue;
+      const history = new History(this.#fold);
+      for (const message of messages) history.add(message);
+      if (isAll || history.hasBeginning) return { history, messages };
     }
   }
 
@@ -261,6 +273,9 @@ export class Instances {
     this.#hasTaskGroup = true;
   }
 }
+
+/** A record is written only to a stream that exists, and the timers of a stream are deleted with it. */
+const mayCreateStream = ({ $step, type }: Message): boolean => !$step && !(typeof type === 'string' && isOfTimer(type));
 
 /** If a request fails before the event is written, the caller may safely send it again. With a key, an earlier call may have written it. */
 export const beforeWriting = <T>(request: Promise<T>, key?: string): Promise<T> =>

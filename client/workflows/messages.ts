@@ -65,15 +65,17 @@ export interface TimedMessage {
 const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed'];
 
 export const isEvent = ({ type }: Message): boolean => typeof type === 'string';
+export const isSetback = (message: Message): message is Message & { readonly $setback: Setback } =>
+  typeof message.$setback?.cause === 'string' && typeof message.$setback.error === 'string';
 
 /** The type of the message that ends an effect. */
 export function outcomeTypeOf(effect: Effect, how: 'done' | 'error' = 'done'): string {
   if (effect.kind !== 'timer') return `xstate.${how}.${effect.kind}.${effect.name}`;
   return effect.type.startsWith('xstate.after.') ? effect.type : `xstate.raise.${effect.type}`;
 }
+export const isOfTimer = (type: string): boolean => /^xstate\.(after|raise)\./.test(type);
 export const canEnd = (type: string, { kind }: Effect): boolean =>
-  (/^xstate\.(?:done|error)\.(actor|action)\./.exec(type)?.[1] ??
-    (/^xstate\.(after|raise)\./.test(type) && 'timer')) === kind;
+  kind === 'timer' ? isOfTimer(type) : /^xstate\.(?:done|error)\.(actor|action)\./.exec(type)?.[1] === kind;
 
 export function messageOf(event: Event, refs?: ActorRefs): Message {
   const reserved = ownFields.find((field) => field in event);
@@ -103,10 +105,21 @@ function plainJsonOf(event: Event): Message {
 /** Returns a new copy of a message's event. */
 export function eventOf(message: Message, refs?: ActorRefs): Event {
   const json = Object.fromEntries(Object.entries(message).filter(([field]) => !ownFields.includes(field)));
-  if (message.$types) return restore(patched(json, message.$types), refs) as Event;
+  const typed = message.$types && withTypes(json, message.$types, refs);
+  if (typed) return typed;
   const event = JSON.parse(JSON.stringify(json));
   // 0.9.0 stores an error as a plain object.
   const { name, message: text } = Object(event.error);
   const isError = isReserved(event.type) && typeof name === 'string' && typeof text === 'string';
   return isError ? { ...event, error: Object.assign(new Error(text), event.error) } : event;
+}
+
+/** Malformed types are ignored, because no retry could ever get past them. */
+function withTypes(json: Message, types: Patch, refs: ActorRefs | undefined): Event | undefined {
+  try {
+    const event = restore(patched(json, types), refs) as Event;
+    return event.type === json.type ? event : undefined;
+  } catch {
+    return undefined;
+  }
 }

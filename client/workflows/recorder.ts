@@ -14,7 +14,8 @@ import type { MachineOf } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
 import type { Bounds, Instances } from './instances.ts';
-import { cancelType, isEvent, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import { instanceIn } from './records.ts';
 import type { StateRecord } from './types.ts';
 
 /** What a worker needs to know about its workflow. */
@@ -37,10 +38,11 @@ export class Recorder {
     const { stream, offset } = delivery;
     const message: Message = Object(delivery.value);
     const { $step: record, type } = message;
-    if (message.$failed) return this.#handleFailure(delivery);
+    if (message.$failed && !isEvent(message)) return this.#handleFailure(delivery);
     if (type === retryType || type === cancelType) await log.group(instances.name).discard({ stream });
 
-    const isRecorded = record !== undefined || !(isEvent(message) || message.$setback);
+    // Only the history can tell whether a patch is well formed.
+    const isRecorded = !(isEvent(message) || isSetback(message)) || instanceIn(record ?? {}, null) !== undefined;
     const hasDeferred = record?.deferredAfter !== undefined;
     const starts = isRecorded && !hasDeferred ? [] : await this.#startEffects(delivery, await this.#recorded(delivery));
     if (!Array.isArray(record?.tasks)) return starts;
@@ -104,7 +106,7 @@ export class Recorder {
   async #report(stream: string, state: StateRecord): Promise<Append> {
     const { log, instances, finishedTtlSeconds: ttlSeconds } = this.#workflow;
     const report = { stream: `snapshots/${stream}`, values: [state], keep: true };
-    if (state.status === 'active' || state.status === 'error' || state.tasks.length > 0) return report;
+    if ((state.status !== 'done' && state.status !== 'stopped') || state.tasks.length > 0) return report;
     instances.recent.forget(stream);
     if (ttlSeconds === undefined) return report;
     // The states must not expire before this lease's acknowledgement, which would create their stream again.

@@ -19,7 +19,10 @@ export function renameForToday(actors: Actors, id: string): void {
     ...named.filter((effect) => effect.kind === 'actor'),
     ...actors.machinesOf(id).filter(({ isInvoked }) => isInvoked),
   ];
-  const names = new Map([...newDelayNames(states, timers), ...newInvocationNames(states, actors.machineOf(id), invoked)]);
+  const names = new Map([
+    ...newDelayNames(states, timers),
+    ...newInvocationNames(states, actors.machineOf(id), invoked),
+  ]);
   if (names.size === 0) return;
   const renamed = (effect: Effect): Effect => {
     const name = names.get(effect.id);
@@ -48,7 +51,11 @@ function* newDelayNames(states: readonly AnyStateNode[], timers: readonly Timer[
   }
 }
 
-function* newInvocationNames(states: readonly AnyStateNode[], machine: AnyStateMachine, invoked: readonly Child[]): Iterable<[string, string]> {
+function* newInvocationNames(
+  states: readonly AnyStateNode[],
+  machine: AnyStateMachine,
+  invoked: readonly Child[],
+): Iterable<[string, string]> {
   const invocations = new Map(
     states.flatMap((node) => invokedBy(node).map((src, i) => [node.invoke[i]?.id as string, src] as const)),
   );

@@ -14,7 +14,7 @@ export const runningTasks = new WeakMap<object, Task>();
 export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, task: Task): () => Promise<unknown> {
   const machine = actors.machineOf(actor.id);
   if (effect.kind === 'action') {
-    const action = actionOf(machine, effect.src) as ((info: object, params: unknown) => unknown) | undefined;
+    const action = actionOf(machine, effect) as ((info: object, params: unknown) => unknown) | undefined;
     return async () => {
       const context = restore(patched(actor.context, effect.context), actors);
       const info = { context, event: restore(effect.event, actors), ...actors.scopeOf(actor.id) };

@@ -4,6 +4,7 @@ import { frozen } from '../state/states.ts';
 import { Actors } from './actors.ts';
 import { type Instance, machineStatusOf, rootId } from './instance.ts';
 import { renameForToday } from './renaming.ts';
+import { actionOf } from './sources.ts';
 import { isUnstored, restore } from './values.ts';
 
 /** Only our own copy of the context is frozen. One that is not stored may hold the application's objects. */
@@ -25,7 +26,8 @@ export function snapshotOf(machine: AnyStateMachine, instance: Instance): AnyMac
 /** Throws if the machine cannot continue the instance. */
 export function checkContinues(machine: AnyStateMachine, instance: Instance): void {
   const actors = new Actors(machine, instance);
-  for (const { id, status } of instance.actors) {
+  for (const { id, status, effects } of instance.actors) {
+    for (const effect of effects) if (effect.kind === 'action') actionOf(actors.machineOf(id), effect);
     if (status !== 'active') continue;
     actors.snapshotOf(id);
     renameForToday(actors, id);

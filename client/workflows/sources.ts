@@ -6,7 +6,7 @@
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { hashOf } from '../streams/calls.ts';
-import type { InlineSource, Source } from './instance.ts';
+import type { ActionTask, InlineSource, Source } from './instance.ts';
 import { mismatch } from './mismatch.ts';
 import { Unstored } from './values.ts';
 
@@ -64,9 +64,12 @@ export function sourceOf(machine: AnyStateMachine, kind: 'actions' | 'actors', n
   return source;
 }
 
-/** As in XState, a named action without an implementation does nothing. */
-export const actionOf = (machine: AnyStateMachine, source: Source): unknown =>
-  typeof source === 'string' ? machine.implementations.actions[source] : inlineCodeOf(machine, source);
+/** During a deploy, an old worker may get a new action. It must leave that to others. */
+export function actionOf(machine: AnyStateMachine, { src, isOptional }: ActionTask): unknown {
+  const action = typeof src === 'string' ? machine.implementations.actions[src] : inlineCodeOf(machine, src);
+  if (action || isOptional) return action;
+  throw mismatch(`the machine ${machine.id} lacks the pending action ${src}`);
+}
 
 export function logicOf(machine: AnyStateMachine, source: Source): AnyActorLogic {
   const logic = typeof source === 'string' ? machine.implementations.actors[source] : inlineCodeOf(machine, source);

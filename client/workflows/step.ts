@@ -184,6 +184,8 @@ export class Step {
     const deferred = this.#runningOf(id).deferred.splice(0);
     if (snapshot.status !== 'error') for (const run of deferred) run();
     if (snapshot.status !== 'active') this.#end(id, snapshot);
+    else if (this.#actors.get(id).sendsSnapshots)
+      this.#tellParent(id, (name) => ({ type: `xstate.snapshot.${name}`, snapshot }));
   }
 
   #end(id: string, snapshot: AnyMachineSnapshot): void {
@@ -191,15 +193,18 @@ export class Step {
     if (id === rootId && status === 'error') throw error;
     this.#actors.setSnapshot(id, snapshot);
     this.#halt(id, status);
-    const { parent } = this.#actors.get(id);
-    if (parent === undefined) return;
-    this.#runningOf(parent); // That may rename this child.
-    const actorId = this.#actors.get(id).name;
-    this.send(parent, {
+    this.#tellParent(id, (actorId) => ({
       type: `xstate.${status}.actor.${actorId}`,
       ...(status === 'done' ? { output } : { error }),
       actorId,
-    });
+    }));
+  }
+
+  #tellParent(id: string, eventFrom: (name: string) => AnyEventObject): void {
+    const { parent } = this.#actors.get(id);
+    if (parent === undefined) return;
+    this.#runningOf(parent); // That may rename this child.
+    this.send(parent, eventFrom(this.#actors.get(id).name));
   }
 
   /** Its actions still run, because XState would have run them by now. This needs no machine. */
@@ -288,7 +293,7 @@ export class Step {
     const machine = actors.machineOf(id);
     const { actorRef, systemId, input } = params;
     const { logic, options } = Object(actorRef);
-    checkActor(`the machine ${machine.id}`, logic, options?.syncSnapshot);
+    checkActor(`the machine ${machine.id}`, logic);
     actors.standsFor(childId, actorRef as AnyActorRef);
     // The name that XState makes up differs between processes.
     const name = params.id === undefined ? childId : (actorRef as AnyActorRef).id;
@@ -300,9 +305,13 @@ export class Step {
         kind: 'actor',
         input: input === undefined ? undefined : storeExactly(input, actors),
       });
+      const snapshot = { status: 'active', output: undefined, error: undefined, input };
+      if (options.syncSnapshot)
+        running.deferred.push(() => this.send(id, { type: `xstate.snapshot.${name}`, snapshot }));
       return;
     }
     this.#create(child, id, input);
+    if (options.syncSnapshot) actors.update(childId, { sendsSnapshots: true });
     const start = (): void => this.#start(childId);
     if (running.phase === 'created' && actors.snapshotOf(childId).status === 'active') running.starts.push(start);
     running.deferred.push(start);
@@ -328,6 +337,7 @@ export class Step {
       kind: 'action',
       name: type,
       src: sourceOf(actors.machineOf(id), 'actions', type, exec),
+      ...(!exec && { isOptional: true }),
       event: storeExactly(info.event, actors),
       params: params === undefined ? undefined : storeExactly(params, actors),
     };

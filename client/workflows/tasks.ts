@@ -16,17 +16,17 @@ import { Actors } from './actors.ts';
 import type { History } from './history.ts';
 import {
   causeOf,
+  type Effect,
   type Found,
   find,
   type Instance,
-  type Effect,
   isLegacy,
   isTask,
-  rootId,
   runMark,
   type TaskEffect,
 } from './instance.ts';
 import { type Message, messageOf, outcomeTypeOf, type Setback } from './messages.ts';
+import { Outbox } from './outbox.ts';
 import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
 
@@ -108,16 +108,10 @@ export class Tasks {
     const { stream: own, signal } = delivery;
     const cancel = new AbortController();
 
-    // What the task sends goes with its outcome. If it runs for long, or sends after it has ended, that cannot wait.
-    const sent: Message[] = [];
-    let hasEnded = false;
-    const flush = (): void => {
-      if (sent.length > 0 && !cancel.signal.aborted) this.#append(stream, wanted.instance.run, sent.splice(0));
-    };
-    const actors: Actors = new Actors(machineOf(wanted.instance.version), wanted.instance, (to, event) => {
-      sent.push({ ...messageOf(event, actors), ...(to !== rootId && { $to: to }) });
-      if (hasEnded) flush();
-    });
+    const outbox = new Outbox(instances, stream, wanted.instance.run, cancel.signal);
+    const actors: Actors = new Actors(machineOf(wanted.instance.version), wanted.instance, (to, event) =>
+      outbox.add(to, event, actors),
+    );
     // A message of 0.9.0 counts its own retries.
     const retries = (wanted.effect.setbacks?.retries ?? 0) + (Object(delivery.value).retries ?? 0);
     const run = runnerOf(actors, wanted, { key, signal: cancel.signal, retries });
@@ -131,7 +125,7 @@ export class Tasks {
     signal.addEventListener('abort', interrupt);
     let latest = history;
     const stopWatching = repeat(runtime, checkEveryMs, async () => {
-      flush();
+      outbox.flush();
       try {
         latest = await instances.readRecent(stream, instances.boundsOf({ signal }));
         if (!wantedIn(latest.latest, key)) cancel.abort();
@@ -139,16 +133,19 @@ export class Tasks {
         // The next check may succeed.
       }
     });
+    const endWith = async (message: Message, ...more: Append[]): Promise<readonly Append[]> => {
+      stopWatching();
+      const sent = await outbox.close();
+      return this.#stepOf(stream, latest, [...sent, message], ...more);
+    };
     try {
       const output = await run();
-      return cancel.signal.aborted
-        ? []
-        : this.#stepOf(stream, latest, [...sent.splice(0), outcomeOf(wanted, 'done', output, actors)]);
+      return cancel.signal.aborted ? [] : await endWith(outcomeOf(wanted, 'done', output, actors));
     } catch (error) {
       if (cancel.signal.aborted) return [];
       if (!isRetryLater(error)) {
         runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
-        return this.#stepOf(stream, latest, [...sent.splice(0), outcomeOf(wanted, 'error', error, actors)]);
+        return await endWith(outcomeOf(wanted, 'error', error, actors));
       }
       const $setback: Setback = {
         cause: causeOf(wanted.instance, wanted.effect),
@@ -156,9 +153,8 @@ export class Tasks {
         error: reasonOf(error),
       };
       const again = { stream: own, timers: { retry: { afterMs: acceptedWait(error.afterMs), value: null } } };
-      return this.#stepOf(stream, latest, [...sent.splice(0), { $setback }], again);
+      return await endWith({ $setback }, again);
     } finally {
-      hasEnded = true;
       stopWatching();
       signal.removeEventListener('abort', interrupt);
     }
@@ -194,19 +190,6 @@ export class Tasks {
         instances.decide(history, [{ $setback: { cause: causeOf(wanted.instance, wanted.effect), kind, error } }])
       );
     });
-  }
-
-  #append(stream: string, run: string, messages: readonly Message[]): void {
-    const { instances } = this.#workflow;
-    const append = async (): Promise<unknown> => {
-      const bounds = instances.boundsOf({ timeoutMs: Infinity });
-      return instances.update(stream, await instances.readRecent(stream, bounds), bounds, (history) =>
-        history.latest?.run === run ? instances.decide(history, messages) : undefined,
-      );
-    };
-    append().catch((error) =>
-      instances.source.nodes.notice(`an event that a task sent to ${stream} is lost: ${error.message}`, error),
-    );
   }
 }
 

@@ -20,7 +20,7 @@ export class Unstored {
     return { $: 'unstored' };
   }
 }
-export const isUnstored = (stored: Stored): boolean => 
+export const isUnstored = (stored: Stored): boolean =>
   typeof stored === 'object' && (stored instanceof Unstored || (stored as Tagged | null)?.$ === 'unstored');
 
 /** Translates between references to the actors of an instance and their ids. */

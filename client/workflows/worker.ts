@@ -5,14 +5,21 @@
  *   tasks/NAME/ID/KEY  --the group NAME.tasks-->  the task's outcome and the next step, in NAME/ID (tasks.ts)
  */
 
-import type { Consumer } from '../types.ts';
+import { RetryLater } from '../errors.ts';
+import type { Append, Consumer, Delivery } from '../types.ts';
+import { isMismatch } from './mismatch.ts';
 import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
 
-/** A worker that lacks an instance's machine fails the message. A short back-off soon brings it to another worker. */
 const backoffMs = 25;
 const maxBackoffMs = 5_000;
+
+/**
+ * A worker that lacks an instance's code fails the message. Many such workers may get it before one that has the code, so the wait
+ * grows much more slowly than the group's back-off: 20 tries take a second.
+ */
+const handOverMsAfter = (failures: number): number => Math.min(10 * 1.15 ** failures, maxBackoffMs);
 
 export function work(
   workflow: Workflow,
@@ -26,10 +33,21 @@ export function work(
   const tasks = new Tasks(workflow, crashes);
   // Neither group gives up on a message by itself, because its instance would hang.
   const shared = { concurrency, leaseMs, worker, tries: 0, backoffMs, maxBackoffMs };
+  const handlerOf =
+    (group: string, handler: Recorder | Tasks) =>
+    (delivery: Delivery<unknown>): Promise<readonly Append[]> =>
+      handler.handle(delivery).catch((error) => {
+        if (!isMismatch(error)) throw error;
+        instances.source.runtime.workflowThrew?.({ group, stream: delivery.stream, error });
+        const later = new RetryLater({ afterMs: handOverMsAfter(delivery.failures), reason: error.message });
+        throw Object.assign(later, { cause: error });
+      });
   const groups = [
-    log.consume(name, { ...shared, streams: `${name}/*` }, (message) => recorder.handle(message)),
-    log.consume(`${name}.tasks`, { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs }, (message) =>
-      tasks.handle(message),
+    log.consume(name, { ...shared, streams: `${name}/*` }, handlerOf(name, recorder)),
+    log.consume(
+      `${name}.tasks`,
+      { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs },
+      handlerOf(`${name}.tasks`, tasks),
     ),
   ];
   const stop = (): Promise<void> => Promise.all(groups.map((group) => group.stop())).then(() => {});

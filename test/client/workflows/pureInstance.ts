@@ -2,9 +2,10 @@
 import type { AnyStateMachine } from 'xstate';
 import { Actors } from '../../../client/workflows/actors.ts';
 import { foldWith } from '../../../client/workflows/fold.ts';
-import { History, isAnchor } from '../../../client/workflows/history.ts';
+import { History } from '../../../client/workflows/history.ts';
 import { causeOf, type Effect, find, type Instance, inProgress, isTask } from '../../../client/workflows/instance.ts';
 import { type Event, type Message, messageOf, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
+import { isAnchor } from '../../../client/workflows/records.ts';
 import { runnerOf } from '../../../client/workflows/runner.ts';
 import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 

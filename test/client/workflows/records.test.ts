@@ -4,8 +4,10 @@ import * as assert from 'uvu/assert';
 import {
   type AnyStateMachine,
   assign,
+  createActor,
   createMachine,
   enqueueActions,
+  forwardTo,
   fromPromise,
   sendParent,
   setup,
@@ -13,6 +15,7 @@ import {
 } from 'xstate';
 import { isOver } from '../../../client/workflows/instance.ts';
 import { cancelType, retryType } from '../../../client/workflows/messages.ts';
+import { failureOf } from '../outcomes.ts';
 import { PureInstance } from './pureInstance.ts';
 
 const Records = suite('workflows: records');
@@ -219,6 +222,54 @@ Records('an instance with too many pending effects fails with that reason', () =
     new PureInstance(machine).send({ type: 'go' }).current.failure?.reason ?? '',
     /can have 20000 pending .* needs 20100/,
   );
+});
+
+Records('an instance whose children do not fit in a record fails with that reason', () => {
+  const spawns = Array.from({ length: 200 }, (_, i) => spawnChild('charge', { id: `${i}`.padEnd(15_000) }));
+  const instance = new PureInstance(aMachine({ a: { on: { go: { actions: spawns } } } })).send({ type: 'go' });
+  assert.match(instance.current.failure?.reason ?? '', 'take more than 2621440 bytes');
+});
+
+Records('an event that comes while the instance has failed takes effect after the retry', async () => {
+  const instance = new PureInstance(aMachine({ a: { entry: () => JSON.parse('{'), on: { pay: 'paid' } } }));
+  assert.is((await instance.end()).send({ type: 'pay' }).snapshot.value, 'a');
+  assert.is(instance.send({ type: retryType }).snapshot.value, 'paid');
+});
+
+Records('a worker does not skip an action that it lacks, unless the step was decided without it too', async () => {
+  const runs: string[] = [];
+  const bare = createMachine({ initial: 'a', states: { a: { entry: 'log' } } });
+  const full = aMachine({ a: { entry: 'log' } }, runs);
+  const run = (decider: AnyStateMachine, worker: AnyStateMachine) =>
+    Object.assign(new PureInstance(decider), { machine: worker }).endAll();
+  assert.match((await failureOf(run(full, bare))).message, 'lacks the pending action log');
+  await run(bare, bare);
+  await run(bare, full);
+  assert.equal(runs, ['log']);
+});
+
+Records('a parent gets the same snapshots of its children as in XState', async () => {
+  const child = createMachine({
+    initial: 'a',
+    states: { a: { on: { go: 'b' } }, b: { on: { go: 'c' } }, c: { type: 'final' } },
+  });
+  const onSnapshot = {
+    actions: assign(({ context, event: { snapshot } }) => ({
+      items: [...context.items, snapshot.value ?? snapshot.input],
+    })),
+  };
+  const invoke = [
+    { id: 'child', src: child, onSnapshot },
+    { src: 'charge', input: 7, onSnapshot },
+  ];
+  const machine = aMachine({ a: { invoke, on: { go: { actions: forwardTo('child') } } } }, [], {
+    context: { items: [] },
+  });
+  const actor = createActor(machine).start();
+  const instance = new PureInstance(machine);
+  for (const each of [actor, actor, instance, instance]) each.send({ type: 'go' });
+  assert.equal(instance.snapshot.context, actor.getSnapshot().context);
+  assert.equal(instance.snapshot.context.items.toSorted(), [7, 'a', 'b']);
 });
 
 Records.run();

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
+  type AnyActorRef,
   assign,
   createMachine,
   emit,
@@ -13,9 +14,10 @@ import {
   setup,
 } from 'xstate';
 import { type Log, RetryLater } from '../../../client/node.ts';
+import type { Message } from '../../../client/workflows/messages.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
 import { ownerToken, tokensFor } from '../../support/nodeCalls.ts';
-import { until } from '../../support/waiting.ts';
+import { until, untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
 
@@ -212,7 +214,6 @@ test('refuses what cannot be durable, also where only running the machine shows 
   for (const [state, what] of [
     ...others.map((src) => [{ invoke: { src } }, 'an actor that is neither a promise nor a machine'] as const),
     [{ invoke: { src: 'missing' } }, 'an actor without an implementation'],
-    [{ invoke: { src: createMachine({}), onSnapshot: {} } }, 'onSnapshot'],
     [{ always: { actions: emit({ type: 'x' }) } }, 'emit'],
   ] as const)
     assert.throws(
@@ -274,6 +275,84 @@ test('delivers what an action sends to its machine, even after the action has en
   flow.work();
   await flow.start('a');
   assert.is(await flow.result('a'), 'over');
+});
+
+/** Collects the numbers that it is sent, and ends with them when it has `count`. */
+const collecting = (count: number, entry?: (args: { self: AnyActorRef }) => void) =>
+  createMachine({
+    context: { numbers: [] as number[] },
+    initial: 'open',
+    states: {
+      open: {
+        entry: entry ?? [],
+        on: { add: { actions: assign({ numbers: ({ context, event }) => [...context.numbers, event.number] }) } },
+        always: { guard: ({ context }) => context.numbers.length === count, target: 'full' },
+      },
+      full: { type: 'final' },
+    },
+    output: ({ context }) => context.numbers,
+  });
+
+test('keeps the order of the events that an action sends after it has ended', async ({ log }) => {
+  const numbers = [0, 1, 2, 3, 4, 5, 6, 7];
+  const sendAll = (self: AnyActorRef) => numbers.map((number) => self.send({ type: 'add', number }));
+  const flow = workflows(
+    log,
+    'ordered',
+    collecting(numbers.length, ({ self }) => void setTimeout(sendAll, 20, self)),
+    v1,
+  );
+  flow.work();
+  await flow.start('a');
+  assert.equal(await flow.result('a'), numbers);
+});
+
+test('fails an action that sends an event which is too large', async ({ log }) => {
+  const flow = workflows(
+    log,
+    'large',
+    collecting(1, ({ self }) => self.send({ type: 'add', text: 'x'.repeat(2 ** 20) })),
+    v1,
+  );
+  flow.work();
+  await flow.start('a');
+  assert.match((await failureOf(flow.result('a'))).message, /the event add has \d+ bytes/);
+});
+
+test('takes an event with malformed fields of the library as a plain one, and records it', async ({ log, values }) => {
+  const fields = [
+    { $step: {} },
+    { $step: { patch: 5 } },
+    { $step: { patch: { fields: { actors: { set: [null] } } } } },
+    { $step: { isAnchor: true, instance: { actors: [] } } },
+    { $step: { isAnchor: true, pieces: 1 } },
+    { $types: 7 },
+    { $failed: 1 },
+  ];
+  const flow = workflows(log, 'malformed', collecting(1), v1);
+  flow.work();
+  for (const [number, field] of fields.entries()) {
+    const stream = `malformed/${number}`;
+    await flow.start(`${number}`);
+    await log
+      .stream<object>(stream)
+      .append([{ type: 'add', number, ...field }, { $piece: '{' }, { $setback: { cause: { toString: 1 } } }]);
+    await untilTrue('the record', async () => (await values<Message>(stream)).at(-1)?.$step?.status === 'done');
+    assert.equal(await flow.result(`${number}`), [number]);
+  }
+});
+
+test('does not bring back a deleted instance that a worker still remembers', async ({ log, values }) => {
+  const flow = workflows(log, 'deleted', collecting(2), v1);
+  flow.work();
+  await flow.start('a');
+  await log.stream('deleted/a').delete();
+  await log.appendAll([{ stream: 'deleted/a', values: [{ type: 'add', number: 1 }] }]);
+  await untilTrue('the worker', async () =>
+    (await log.listGroups()).some(({ group, lag }) => group === 'deleted' && lag === 0),
+  );
+  assert.is((await values('deleted/a')).length, 1);
+  assert.is(await flow.start('a'), true);
 });
 
 test('keeps a task whose first worker starts long after it', async ({ log, cluster }) => {
