@@ -1,22 +1,19 @@
 /** Reads the instances of one workflow, and writes their steps. Whoever has an event decides the step, and writes it with its effects. */
 
 import { LogError } from '../errors.ts';
-import { maxConflictPauseMs, maxLast } from '../limits.ts';
+import { maxConflictPauseMs } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { sleep } from '../runtime/waiting.ts';
-import { appendAll, isOvertaken, jsonType, noOffset, type StreamSource, write } from '../streams/calls.ts';
-import { listings } from '../streams/listings.ts';
-import { readStream } from '../streams/reader.ts';
-import type { Append, AppendOptions, CallOptions, Envelope, StreamReadOptions } from '../types.ts';
+import { appendAll, isOvertaken, jsonType, type StreamSource, write } from '../streams/calls.ts';
+import type { Append, AppendOptions, CallOptions } from '../types.ts';
 import { groupPathOf } from '../workers/groupCalls.ts';
-import { adopting } from './adoption.ts';
+import { type Bounds, beforeWriting, lacksRight } from './calls.ts';
 import { cancellationsOf, fitsInOneWrite, tasksOf, timersOf } from './dispatch.ts';
-import { type Fold, History } from './history.ts';
+import type { Fold, History } from './history.ts';
 import { causeOf, type Instance, inProgress, isLegacy } from './instance.ts';
-import { isEvent, isOfTimer, type Message } from './messages.ts';
+import { isEvent, type Message } from './messages.ts';
+import { readHistory } from './reading.ts';
 import { RecentInstances } from './recentInstances.ts';
-import { isAnchor } from './records.ts';
-import type { StateRecord } from './types.ts';
 
 /** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
 export const maxIdBytes = 150;
@@ -26,23 +23,11 @@ export const workflowNameError = (name: string): string | null =>
     ? null
     : 'the name of a workflow has 1 to 50 letters, digits, "_" or "-", and is not tasks, dead or snapshots';
 
-/** The options for the next request of a call, whose deadline covers all its requests. */
-export type Bounds = () => CallOptions;
-
 /** The messages to append, and the instance after them. */
 export interface Decision {
   readonly messages: readonly Message[];
   readonly instance: Instance;
 }
-
-export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$/.test(Object(error).code);
-export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
-
-export const notStarted = (stream: string): LogError =>
-  new LogError('STREAM_NOT_FOUND', `${stream} has not been started, or has been deleted`, {
-    outcome: 'not_done',
-    stream,
-  });
 
 export class Instances {
   readonly source: StreamSource;
@@ -83,19 +68,9 @@ export class Instances {
 
   // -------------------------------------------------------------------------------------------------------- reading
 
-  /** Reads the instance from its last whole record on, or brings a known history up to date. A missing one has an empty history. */
-  async read(stream: string, bounds: Bounds, known?: History): Promise<History> {
-    try {
-      if (known && known.offset !== noOffset && (await this.#catchUp(stream, bounds, known))) return known;
-      const { history, messages } = await this.#readBack(stream, bounds);
-      if (history.start && isLegacy({ run: `${history.start.run}` }))
-        await this.#adopt(stream, bounds, history, messages);
-      return history;
-    } catch (error) {
-      if (known && Object(error).code === 'OFFSET_GONE') return this.read(stream, bounds);
-      if (isMissing(error)) return new History(this.#fold);
-      throw error;
-    }
+  /** A missing instance has an empty history. A known one is brought up to date, or else replaced. */
+  read(stream: string, bounds: Bounds, known?: History): Promise<History> {
+    return readHistory(this.source, this.#fold, stream, bounds, known);
   }
 
   /** Like `read`, for a worker. It reads nothing if it knows the instance up to `offset` already. */
@@ -105,73 +80,6 @@ export class Instances {
     const history = await this.read(stream, bounds, known);
     this.recent.set(stream, history);
     return history;
-  }
-
-  async messagesOf<V = Message>(stream: string, options: StreamReadOptions): Promise<Envelope<V>[]> {
-    const messages: Envelope<V>[] = [];
-    for await (const message of readStream<V>(this.source, stream, options, false)) messages.push(message);
-    return messages;
-  }
-
-  /** Resolves with false if the stream has been deleted since, and a late outcome or another program has created it again. */
-  async #catchUp(stream: string, bounds: Bounds, history: History): Promise<boolean> {
-    const messages = await this.messagesOf(stream, { ...bounds(), after: history.offset });
-    const [first] = messages;
-    if (first && mayCreateStream(Object(first.value))) {
-      const earlier = await this.messagesOf(stream, { ...bounds(), last: 1, before: first.offset });
-      if (earlier.length === 0) return false;
-    }
-    for (const message of messages) history.add(message);
-    return true;
-  }
-
-  async #readBack(
-    stream: string,
-    bounds: Bounds,
-  ): Promise<{ readonly history: History; readonly messages: Envelope<Message>[] }> {
-    let messages: Envelope<Message>[] = [];
-    for (let last = 2; ; last = Math.min(8 * last, maxLast)) {
-      const page = await this.messagesOf(stream, { ...bounds(), last, before: messages[0]?.offset });
-      messages = page.concat(messages);
-      const isAll = page.length < last;
-      if (!isAll && !page.some(({ value }) => isAnchor(value))) continue;
-      const history = new History(this.#fold);
-      for (const message of messages) history.add(message);
-      if (isAll || history.hasBeginning) return { history, messages };
-    }
-  }
-
-  /** The last state that a worker has reported for the instance, if we may read it. */
-  async reportedStateOf(stream: string, bounds: Bounds): Promise<StateRecord | undefined> {
-    const [last] = await this.messagesOf<StateRecord>(`snapshots/${stream}`, { ...bounds(), last: 1 }).catch((error) =>
-      isMissing(error) || lacksRight(error) ? [] : Promise.reject(error),
-    );
-    return Array.isArray(last?.value?.tasks) ? last.value : undefined;
-  }
-
-  async #adopt(
-    stream: string,
-    bounds: Bounds,
-    history: History,
-    messages: readonly Envelope<Message>[],
-  ): Promise<void> {
-    const [state, timers] = await Promise.all([
-      this.reportedStateOf(stream, bounds),
-      listings.listTimers<Message>(this.source, stream, bounds()),
-    ]);
-    const newer = await this.messagesOf(stream, { ...bounds(), after: history.offset });
-    for (const message of newer) history.add(message);
-    const events = [...messages, ...newer].filter(({ value }) => isEvent(Object(value)));
-    const tail = events.at(-1)?.offset as string;
-    // A restore from a backup changes the offsets. The state of an instance that had finished is still its last.
-    const isRestored = state && !events.some(({ offset }) => offset === state.offset);
-    const hasFinished = state?.status === 'done' && state.tasks.length === 0 && events.length > 1;
-    const evidence = {
-      tail,
-      state: isRestored && hasFinished ? { ...state, offset: tail } : state,
-      timers: timers.map(({ value }) => Object(value)),
-    };
-    history.fold = adopting(this.#fold, evidence);
   }
 
   // -------------------------------------------------------------------------------------------------------- writing
@@ -273,18 +181,3 @@ export class Instances {
     this.#hasTaskGroup = true;
   }
 }
-
-/** A record is written only to a stream that exists, and the timers of a stream are deleted with it. */
-const mayCreateStream = ({ $step, type }: Message): boolean => !$step && !(typeof type === 'string' && isOfTimer(type));
-
-/** If a request fails before the event is written, the caller may safely send it again. With a key, an earlier call may have written it. */
-export const beforeWriting = <T>(request: Promise<T>, key?: string): Promise<T> =>
-  request.catch((error) => {
-    throw error instanceof LogError
-      ? new LogError(error.code, error.message, {
-          ...error,
-          cause: error.cause,
-          outcome: key === undefined ? 'not_done' : 'unknown',
-        })
-      : error;
-  });

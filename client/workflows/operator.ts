@@ -3,12 +3,14 @@
 import { listings } from '../streams/listings.ts';
 import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
+import { type Bounds, beforeWriting, isMissing, lacksRight, notStarted } from './calls.ts';
 import { taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
 import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
-import { type Bounds, beforeWriting, type Instances, isMissing, lacksRight, notStarted } from './instances.ts';
+import type { Instances } from './instances.ts';
 import { cancelType, retryType } from './messages.ts';
 import { isMismatch } from './mismatch.ts';
+import { reportedStateOf } from './reading.ts';
 import type {
   InstanceDescription,
   InstanceStatus,
@@ -91,7 +93,7 @@ export class Operator {
         summary: { ...head, status: statusOf(instance), state: instance.actors[0]?.state ?? {}, ...error, ...tail },
       };
     }
-    const reported = await this.#instances.reportedStateOf(stream, bounds);
+    const reported = await reportedStateOf(this.#instances.source, stream, bounds);
     const isDone = reported?.status === 'done' && reported.tasks.length === 0;
     const status = reported?.status === 'error' ? 'failed' : isDone ? 'done' : 'active';
     const error = reported?.error === undefined ? {} : { error: reported.error };

@@ -9,12 +9,14 @@
 
 import { InstanceFailed } from '../errors.ts';
 import type { Append, Delivery, Session } from '../types.ts';
+import type { Bounds } from './calls.ts';
 import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
 import type { MachineOf } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
-import type { Bounds, Instances } from './instances.ts';
+import type { Instances } from './instances.ts';
 import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import { messagesOf } from './reading.ts';
 import { instanceIn } from './records.ts';
 import type { StateRecord } from './types.ts';
 
@@ -95,7 +97,7 @@ export class Recorder {
     bounds: Bounds,
   ): Promise<Pick<StepRecord, 'deferredAfter' | 'count'>> {
     const { recordedAt, recorded } = history;
-    const later = await this.#workflow.instances.messagesOf(stream, { ...bounds(), after: offset });
+    const later = await messagesOf(this.#workflow.instances.source, stream, { ...bounds(), after: offset });
     const events = later.filter((each) => each.offset <= recordedAt && isEvent(Object(each.value)));
     const isReplaced = events.some((each) => each.value.type === startType);
     const count = (recorded as Instance).count - events.length;

@@ -6,12 +6,14 @@ import { LogError } from '../errors.ts';
 import { onAbort, whenAborted, within } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';
 import type { AppendOptions, Envelope, Replica } from '../types.ts';
+import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import type { MachineOf } from './fold.ts';
 import type { History } from './history.ts';
 import type { Instance } from './instance.ts';
-import { type Bounds, beforeWriting, type Instances, notStarted } from './instances.ts';
+import type { Instances } from './instances.ts';
 import { isEvent, type Message } from './messages.ts';
 import { diff } from './patches.ts';
+import { messagesOf } from './reading.ts';
 import { type MachineCommand, send } from './sending.ts';
 import { snapshotOf } from './snapshots.ts';
 
@@ -74,7 +76,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     const history = await beforeWriting(instances.read(stream, bounds), key);
     this.#ended.signal.throwIfAborted();
     const state = await send({ instances, machineOf: this.#machineOf, stream, command, bounds, key }, history);
-    const messages = await instances.messagesOf(stream, { ...bounds(), after: this.offset }).catch((error) => {
+    const messages = await messagesOf(instances.source, stream, { ...bounds(), after: this.offset }).catch((error) => {
       throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome: 'done' });
     });
     for (const message of messages) this.#take(message);

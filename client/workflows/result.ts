@@ -4,10 +4,11 @@ import { LogError } from '../errors.ts';
 import { whenAborted } from '../runtime/waiting.ts';
 import { readPages } from '../streams/reader.ts';
 import type { CallOptions } from '../types.ts';
+import { type Bounds, lacksRight, notStarted } from './calls.ts';
 import type { MachineOf } from './fold.ts';
 import type { History } from './history.ts';
 import { type Instance, isLegacy, isOver } from './instance.ts';
-import { type Bounds, type Instances, lacksRight, notStarted } from './instances.ts';
+import type { Instances } from './instances.ts';
 import { isMismatch } from './mismatch.ts';
 import { isUnstored, restore } from './values.ts';
 

@@ -6,10 +6,12 @@ import { repeatWindow } from '../limits.ts';
 import { differenceOf } from '../state/states.ts';
 import { appendAll, hashOf, unreachedOffset } from '../streams/calls.ts';
 import type { AppendOptions, Command } from '../types.ts';
+import { type Bounds, notStarted } from './calls.ts';
 import type { MachineOf } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
-import { type Bounds, type Decision, type Instances, notStarted } from './instances.ts';
+import type { Decision, Instances } from './instances.ts';
 import { eventOf, isReserved, messageOf } from './messages.ts';
+import { messagesOf } from './reading.ts';
 import { snapshotOf } from './snapshots.ts';
 
 export type MachineCommand = Command<AnyMachineSnapshot, AnyEventObject>;
@@ -73,7 +75,7 @@ async function wasSent({ instances, stream, command, bounds }: Sending, keyed: (
     const answer = await appendAll(instances.source, probe, keyed()).catch((error) => error);
     if (/^(OFFSET|STREAM)_/.test(answer.code)) return false;
     if (answer.code !== 'KEY_REUSED') throw answer;
-    const recent = await instances.messagesOf(stream, { ...bounds(), last: isLast ? repeatWindow : 1 });
+    const recent = await messagesOf(instances.source, stream, { ...bounds(), last: isLast ? repeatWindow : 1 });
     // There is no telling what a function made then.
     if (!isLast || typeof command === 'function') continue;
     const event = eventOf(messageOf(command));

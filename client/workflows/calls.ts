@@ -1,0 +1,27 @@
+/** The deadlines and errors that all calls to an instance share. */
+import { LogError } from '../errors.ts';
+import type { CallOptions } from '../types.ts';
+
+/** The options for the next request of a call, whose deadline covers all its requests. */
+export type Bounds = () => CallOptions;
+
+export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$/.test(Object(error).code);
+export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
+
+export const notStarted = (stream: string): LogError =>
+  new LogError('STREAM_NOT_FOUND', `${stream} has not been started, or has been deleted`, {
+    outcome: 'not_done',
+    stream,
+  });
+
+/** If a request fails before the event is written, the caller may safely send it again. With a key, an earlier call may have written it. */
+export const beforeWriting = <T>(request: Promise<T>, key?: string): Promise<T> =>
+  request.catch((error) => {
+    throw error instanceof LogError
+      ? new LogError(error.code, error.message, {
+          ...error,
+          cause: error.cause,
+          outcome: key === undefined ? 'not_done' : 'unknown',
+        })
+      : error;
+  });

@@ -1,0 +1,115 @@
+/** Reads the history of an instance from a node. */
+import { maxLast } from '../limits.ts';
+import { noOffset, type StreamSource } from '../streams/calls.ts';
+import { listings } from '../streams/listings.ts';
+import { readStream } from '../streams/reader.ts';
+import type { Envelope, StreamReadOptions } from '../types.ts';
+import { adopting } from './adoption.ts';
+import { type Bounds, isMissing, lacksRight } from './calls.ts';
+import { type Fold, History } from './history.ts';
+import { isLegacy } from './instance.ts';
+import { isEvent, isOfTimer, type Message } from './messages.ts';
+import { isAnchor } from './records.ts';
+import type { StateRecord } from './types.ts';
+
+/** Reads the instance from its last whole record on, or brings a known history up to date. A missing one has an empty history. */
+export async function readHistory(
+  source: StreamSource,
+  fold: Fold,
+  stream: string,
+  bounds: Bounds,
+  known?: History,
+): Promise<History> {
+  try {
+    if (known && known.offset !== noOffset && (await catchUp(source, stream, bounds, known))) return known;
+    const { history, messages } = await readBack(source, fold, stream, bounds);
+    if (history.start && isLegacy({ run: `${history.start.run}` }))
+      await adopt(source, stream, bounds, history, messages);
+    return history;
+  } catch (error) {
+    if (known && Object(error).code === 'OFFSET_GONE') return readHistory(source, fold, stream, bounds);
+    if (isMissing(error)) return new History(fold);
+    throw error;
+  }
+}
+
+export async function messagesOf<V = Message>(
+  source: StreamSource,
+  stream: string,
+  options: StreamReadOptions,
+): Promise<Envelope<V>[]> {
+  const messages: Envelope<V>[] = [];
+  for await (const message of readStream<V>(source, stream, options, false)) messages.push(message);
+  return messages;
+}
+
+/** Resolves with false if the stream has been deleted since, and a late outcome or another program has created it again. */
+async function catchUp(source: StreamSource, stream: string, bounds: Bounds, history: History): Promise<boolean> {
+  const messages = await messagesOf(source, stream, { ...bounds(), after: history.offset });
+  const [first] = messages;
+  if (first && mayCreateStream(Object(first.value))) {
+    const earlier = await messagesOf(source, stream, { ...bounds(), last: 1, before: first.offset });
+    if (earlier.length === 0) return false;
+  }
+  for (const message of messages) history.add(message);
+  return true;
+}
+
+async function readBack(
+  source: StreamSource,
+  fold: Fold,
+  stream: string,
+  bounds: Bounds,
+): Promise<{ readonly history: History; readonly messages: Envelope<Message>[] }> {
+  let messages: Envelope<Message>[] = [];
+  for (let last = 2; ; last = Math.min(8 * last, maxLast)) {
+    const page = await messagesOf(source, stream, { ...bounds(), last, before: messages[0]?.offset });
+    messages = page.concat(messages);
+    const isAll = page.length < last;
+    if (!isAll && !page.some(({ value }) => isAnchor(value))) continue;
+    const history = new History(fold);
+    for (const message of messages) history.add(message);
+    if (isAll || history.hasBeginning) return { history, messages };
+  }
+}
+
+/** The last state that a worker has reported for the instance, if we may read it. */
+export async function reportedStateOf(
+  source: StreamSource,
+  stream: string,
+  bounds: Bounds,
+): Promise<StateRecord | undefined> {
+  const [last] = await messagesOf<StateRecord>(source, `snapshots/${stream}`, { ...bounds(), last: 1 }).catch(
+    (error) => (isMissing(error) || lacksRight(error) ? [] : Promise.reject(error)),
+  );
+  return Array.isArray(last?.value?.tasks) ? last.value : undefined;
+}
+
+async function adopt(
+  source: StreamSource,
+  stream: string,
+  bounds: Bounds,
+  history: History,
+  messages: readonly Envelope<Message>[],
+): Promise<void> {
+  const [state, timers] = await Promise.all([
+    reportedStateOf(source, stream, bounds),
+    listings.listTimers<Message>(source, stream, bounds()),
+  ]);
+  const newer = await messagesOf(source, stream, { ...bounds(), after: history.offset });
+  for (const message of newer) history.add(message);
+  const events = [...messages, ...newer].filter(({ value }) => isEvent(Object(value)));
+  const tail = events.at(-1)?.offset as string;
+  // A restore from a backup changes the offsets. The state of an instance that had finished is still its last.
+  const isRestored = state && !events.some(({ offset }) => offset === state.offset);
+  const hasFinished = state?.status === 'done' && state.tasks.length === 0 && events.length > 1;
+  const evidence = {
+    tail,
+    state: isRestored && hasFinished ? { ...state, offset: tail } : state,
+    timers: timers.map(({ value }) => Object(value)),
+  };
+  history.fold = adopting(history.fold, evidence);
+}
+
+/** A record is written only to a stream that exists, and the timers of a stream are deleted with it. */
+const mayCreateStream = ({ $step, type }: Message): boolean => !$step && !(typeof type === 'string' && isOfTimer(type));
