@@ -38,9 +38,11 @@ for (const [name, count, childOf] of [
     const flow = workflows(log, name, fanningOut(count, childOf(fromPromise(async () => ++runs))), { version: 'v1' });
     flow.work();
     await flow.start('a');
-    await flow.result('a', { timeoutMs: 120_000 });
+    await flow.result('a', { timeoutMs: 300_000 }); // This only detects a hang.
     assert.equal([runs, notices], [count, []]);
-    assert.ok(JSON.stringify(await values(`${name}/a`)).length < 1_000 * count);
+    // The size depends on how many outcomes share a record. At worst each has its own, which lists 100 tasks.
+    const { length } = JSON.stringify(await values(`${name}/a`));
+    assert.ok(length < 10_000 * count, `the instance has ${length} characters`);
   });
 
 test('a task soon reaches the only worker that has its version', async ({ client }) => {
