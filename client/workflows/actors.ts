@@ -4,13 +4,13 @@
  * An instance may have thousands of children, so each is restored only when something asks for it.
  */
 import {
+  type AnyActorLogic,
   type AnyActorRef,
   type AnyEventObject,
   type AnyMachineSnapshot,
   type AnyStateMachine,
   type AnyStateNode,
   createActor,
-  fromTransition,
 } from 'xstate';
 import type { Actor, Child, Instance } from './instance.ts';
 import { mismatch } from './mismatch.ts';
@@ -21,7 +21,12 @@ import { type ActorRefs, restore } from './values.ts';
 /** Takes what the application sends to a reference. */
 export type Send = (to: string, event: AnyEventObject) => void;
 
-const inert = fromTransition((state) => state, null);
+/** An actor that does nothing. We cannot import `fromTransition`, because XState 6 lacks it (xstateVersion.ts). */
+const inert: AnyActorLogic = {
+  getInitialSnapshot: () => ({ status: 'active' }),
+  getPersistedSnapshot: (snapshot) => snapshot,
+  transition: (snapshot) => snapshot,
+};
 
 /** What the application gets as `self`, as a child, or from `system.get`. */
 class Ref {
