@@ -33,7 +33,7 @@ const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]]
     /^Your cart is waiting\.\n$/,
     /^1\n$/,
   ],
-  ['docs/workflows.md', /^charging 30\n\{ paid: true \}\n$/],
+  ['docs/workflows.md', /^charging 30\n\{ paid: true \}\n$/, /^11\n$/],
   ['docs/state.md', /^90 10\nEVENT_REFUSED\n$/, /^shipped\nEVENT_REFUSED\n$/, /^accounts\/ann 70\naccounts\/bob 5\n$/],
 ];
 

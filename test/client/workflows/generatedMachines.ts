@@ -26,8 +26,9 @@ export class Outside {
   readonly promises = new Map<string, { resolve(output: string): void; reject(error: Error): void }>();
   /**
    * After some transitions, XState enters a state that it has not left. It can then no longer cancel the timers and promises of the earlier
-   * visit. A workflow does cancel them. After others, XState has left a parallel state, but not its regions. A workflow restores that
-   * state, as XState's persisted snapshots do. In both cases, the two cannot be compared from there on.
+   * visit. A workflow does cancel them. After others, XState's active states are not those that its value names: it has left a parallel state
+   * but not its regions, or is in two sibling states at once. A workflow restores the value, as XState's persisted snapshots do. In all
+   * these cases, the two cannot be compared from there on.
    */
   isConfused = false;
 
@@ -35,7 +36,9 @@ export class Outside {
   readonly inspect = (event: InspectionEvent): void => {
     if (event.type !== '@xstate.snapshot' || !isMachine(event.snapshot) || event.snapshot.status !== 'active') return;
     const { machine, value, context } = event.snapshot;
-    this.isConfused ||= activeStatesOf(machine.root, value).some(({ id }) => !context.entered.includes(id));
+    const active = activeStatesOf(machine.root, value);
+    this.isConfused ||=
+      active.length < context.entered.length || active.some(({ id }) => !context.entered.includes(id));
   };
 
   note({ context, event }: Args, label: number): unknown {
