@@ -42,11 +42,11 @@ export class Results {
       const { head, items, timers } = encoded;
       const isBinary = values?.[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);
-      // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
-      // The same goes for a routing that differs from that of the first.
+      // The joined values have one tenant and one priority.
       const routing = `${priority} ${tenant}`;
       if (!isNew && this.#routings.get(stream) !== routing && (tenant ?? priority) !== undefined) return false;
       if (isNew) this.#routings.set(stream, routing);
+      // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
       if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
       this.hasConditions ||= expected !== undefined;
       this.#isBinary.set(stream, isBinary);
