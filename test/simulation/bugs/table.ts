@@ -161,13 +161,13 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['neverSingle', 'R55', 'protocol/groups/decide', [], 1, /^H26.*crashed/], groups),
   bug(['oneTry', 'R56', 'protocol/groups/decide', [], 2, /^H26.*healthy/], groups),
   bug(['gapSkipped', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H24/], groups),
-  bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 2, /^H26.*healthy/], groups),
+  bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H26.*healthy/], groups),
   bug(['checkpointWithoutLeases', 'R49', 'protocol/streams/checkpoint', ['trim'], 1, /^I26/], groups),
   bug(['failoverEndsLeases', 'R58', 'protocol/groups/deadlines', ['stop'], 2, /^I29/], groups),
   bug(['deadlinesForgotten', 'R58', 'protocol/groups/deadlines', ['stop'], 3, /^H26.*lag/], groups),
   // Timers and job control
   bug(['timerSurvivesFiring', 'R71', 'protocol/streams/decide', ['stop'], 2, /^I36:.*fired before/], controlled),
-  bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 9, /^I26/], controlled),
+  bug(['checkpointWithoutTimers', 'R71', 'protocol/streams/checkpoint', ['trim', 'stop'], 15, /^I26/], controlled),
   bug(['lettersTakenTwice', 'R74', 'protocol/groups/decide', [], 2, /^I37:.*twice/], controlled),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'archive/localLog', 'isolatedUploader', 1, /^I31/]),
