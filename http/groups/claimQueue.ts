@@ -3,7 +3,7 @@
  *
  * Every claim that the leader decides becomes a log entry, so a node submits no more of them than it sees ready streams. When it sees
  * none, the first claim of each group goes on to wait at the leader, which can grant it in the batch of the next message (R80).
- * Only the leader knows when a limit lets a lease through (R84), so the claims of a limited group always wait there.
+ * Only the leader knows when a limit lets a lease through (R84), so a claim that has met a limit waits there too.
  */
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
@@ -12,6 +12,7 @@ import { type Task, wait } from '../../actors/protocol/task.ts';
 export interface Wish {
   readonly leases: number;
   readonly mayWaitAtLeader: boolean;
+  readonly hasMetLimit: boolean;
 }
 
 /** What a claim may do: ask for this many ready streams, or wait at the leader. With 0, it may do neither. */
@@ -80,12 +81,10 @@ export class ClaimQueue {
   #advance(group: GroupId, line: Line): void {
     if (line.waiting.size === 0) return;
     const view = this.#streams.view();
-    const known = view.kind === 'view' ? view.table.groups.get(group) : undefined;
-    const ready = known?.readyCount;
-    const isLimited = view.kind === 'view' && known?.isLimited(view.streamClock());
-    for (const [tell, { leases, mayWaitAtLeader }] of line.waiting) {
+    const ready = view.kind === 'view' ? view.table.groups.get(group)?.readyCount : undefined;
+    for (const [tell, { leases, mayWaitAtLeader, hasMetLimit }] of line.waiting) {
       if (ready === undefined) tell(0);
-      else if (ready > line.submitted && !(isLimited && mayWaitAtLeader)) {
+      else if (ready > line.submitted && !(hasMetLimit && mayWaitAtLeader)) {
         const count = Math.min(leases, ready - line.submitted);
         line.submitted += count;
         tell(count);

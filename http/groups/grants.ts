@@ -23,6 +23,7 @@ export class Grants {
   readonly #until: AbortSignal;
   /** Once the leader has turned the claim away, it waits at this node. */
   #isTurnedAway = false;
+  #hasMetLimit = false;
 
   /** The claim stops waiting when `until` aborts. */
   constructor(ports: ClaimPorts, options: ClaimOptions, until: AbortSignal) {
@@ -39,15 +40,17 @@ export class Grants {
     const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
     const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
     const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
-    const granted = yield* queue.inTurn(group.row.id, { leases, mayWaitAtLeader }, this.#until, (turn) => {
+    const wish = { leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
+    const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) => {
       if (turn === 'atLeader') return this.#waitAtLeader({ ...request, isShared, leases, waits: true });
       if (knowsTerms) return this.#ask([{ ...request, isShared, leases: turn }]);
       // In an older log format, each lease is a write of its own, and none can be stored as shared.
       return this.#ask(Array(this.#fitting(group, turn)).fill(request));
     });
+    const isRefused = Array.isArray(granted) && granted.length === 0;
+    this.#hasMetLimit = isRefused && now.kind === 'view' && group.isLimited(now.streamClock());
     // A claim that cannot wait at the leader would otherwise ask again at once, and each refusal is an entry in the log.
-    const isRefused = !mayWaitAtLeader && Array.isArray(granted) && granted.length === 0;
-    if (isRefused && now.kind === 'view' && group.isLimited(now.streamClock()) && !this.#until.aborted)
+    if (this.#hasMetLimit && !mayWaitAtLeader && !this.#until.aborted)
       yield* wait<void>((resume) => void this.#ports.clock.setTimeout(resume, Math.min(timeoutMs, limitedPauseMs)));
     return granted ?? [];
   }

@@ -46,9 +46,10 @@ export function grant(group: Group, { worker, max, isShared }: ClaimRequest, { a
   const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
   const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag, allowance);
   const lease: Lease = { number: at, size, worker, sharing: isShared ? 'shared' : 'unstated' };
-  const granted = placed({ ...position, lease, letter, backoff: null });
+  const granted = { ...position, lease, letter, backoff: null };
+  if (!group.hasRate) return placed(granted);
   // If the stream is deleted during the lease, its messages are charged from this reading of the clock.
-  return group.hasRate ? { ...granted, charge: { clock, tenant: '', count: 0, at: 0, hold: null } } : granted;
+  return { kind: 'position', position: granted, charge: { clock, tenant: '', count: 0, at: 0, hold: null } };
 }
 
 /** The receipt of a replayed letter has the letter's offset, and counts it like the stream's next message. */
@@ -85,7 +86,7 @@ export function charged(
   // No worker gets the lease of a message that has used all its tries (R56).
   const count = group.hasRate && !before.lease?.isCharged && !hasUsedAllTries(group.row, before) ? started : 0;
   if (count === 0 && !hold && !operation.position.lease) return operation;
-  const { position } = operation;
+  const { position, finished } = operation;
   const charge = {
     clock,
     tenant: settings.tenant ?? '',
@@ -93,8 +94,8 @@ export function charged(
     at: Math.max(0, clock + 1 - startedMsAgo), // The clock is rounded down.
     hold: hold ? { scope: hold, until: clock + 1 + (retryAfterMs ?? 0) } : null,
   };
-  const lease = position.lease && count > 0 ? ({ ...position.lease, isCharged: true } as const) : position.lease;
-  return { ...operation, position: { ...position, lease }, charge };
+  const lease = position.lease && count > 0 && ({ ...position.lease, isCharged: true } as const);
+  return { kind: 'position', position: lease ? { ...position, lease } : position, finished, charge };
 }
 
 function decideReceipt(

@@ -166,10 +166,11 @@ function readPacing(from: ByteReader): Pacing {
   const startedMsAgo = readOptional(from, readNumber);
   const hold = readOptional(from, readHoldScope);
   if (startedMsAgo === null && hold === null) from.fail();
-  return { ...(startedMsAgo !== null && { startedMsAgo }), ...(hold && { hold }) };
+  if (startedMsAgo === null) return hold ? { hold } : {};
+  return hold ? { startedMsAgo, hold } : { startedMsAgo };
 }
 const withPacing = <R extends ReceiptRequest>(from: ByteReader, request: R): R =>
-  from.left > 0 ? { ...request, ...readPacing(from) } : request;
+  from.left > 0 ? Object.assign(request, readPacing(from)) : request;
 
 /** The last field of formats 5 and 6 is a number that may be missing. If newer fields follow, it is there, and a flag says whether it counts. */
 function writeLastNumber(out: ByteWriter, value: number | null, hasMore: boolean): void {

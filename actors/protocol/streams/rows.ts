@@ -152,7 +152,8 @@ export function readRouting(from: ByteReader): Routing {
   const tenant = from.text(maxTenantBytes);
   const priority = from.u8();
   if (priority > worstPriority || (tenant === '' && priority === 0)) from.fail();
-  return { ...(tenant !== '' && { tenant }), ...(priority > 0 && { priority }) };
+  if (priority === 0) return { tenant };
+  return tenant === '' ? { priority } : { tenant, priority };
 }
 
 /** Before format 7, this byte is only `keep`. */
