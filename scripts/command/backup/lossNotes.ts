@@ -8,7 +8,7 @@ import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import type { StreamSettings } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 
-/** So many notes fit into one piece, however long their names are. */
+/** This is the number of notes that fit into one piece, however long their names are. */
 const notesInPiece = 500;
 
 export class LossNotes {

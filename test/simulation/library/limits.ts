@@ -137,7 +137,7 @@ export class Limits {
     }
   }
 
-  /** L19. */
+  /** Checks that the schedule has neither fired twice, drifted nor stopped (L19). */
   async #checkSchedule({ log }: AppProcess, name: string): Promise<void> {
     const stream = log.stream(`scheduled/${name}`);
     const [timer] = await stream
