@@ -8,6 +8,7 @@ import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
+import { offsetText } from '../request/offsets.ts';
 import { booleanOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
 import { viewFor } from '../streams/views.ts';
@@ -74,6 +75,11 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
     ...(isPaused && { paused: true }),
   };
 }
+
+const exactPositionOf = (table: StreamsView['table'], group: Group, position: Position): object => ({
+  ...positionOf(table, group, position),
+  acknowledged_to: position.count > 0 ? offsetText(position.offset) : undefined,
+});
 
 /** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
 export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
@@ -142,7 +148,7 @@ export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
     .map((group) => ({
       ...summaryOf(edge, view, group),
       ...(withHistory && { history: edge.groupMonitor.historyOf(view, group) }),
-      ...(stream?.isDeleted === false && { position: positionOf(view.table, group, group.positionIn(stream.id)) }),
+      ...(stream?.isDeleted === false && { position: exactPositionOf(view.table, group, group.positionIn(stream.id)) }),
     }));
   send(ctx, 200, 'application/x-ndjson', groups.map((group) => `${JSON.stringify(group)}\n`).join(''));
 }

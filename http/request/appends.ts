@@ -7,6 +7,7 @@ import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { noTimers } from '../../actors/protocol/streams/timers.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
+import { finishLimitsOf } from './finish.ts';
 import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
 import { parseOffset } from './offsets.ts';
 import { routingOf } from './routing.ts';
@@ -25,6 +26,7 @@ const fields = [
   'expected_timers',
   'tenant',
   'priority',
+  'finish',
 ];
 
 export const isTtl = (value: unknown): value is number | null =>
@@ -92,12 +94,14 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
   if (typeof expectedTimers === 'string') return expectedTimers;
   const routing = routingOf(parsed(members.get('tenant')), parsed(members.get('priority')));
   if (typeof routing === 'string') return routing;
+  const finish = members.has('finish') ? finishLimitsOf(parsed(members.get('finish'))) : undefined;
+  if (typeof finish === 'string') return finish;
   const isJson = !members.has('base64');
   if (timers.length > 0 && !isJson) return 'only a JSON stream can have timers';
   const messages = isJson
     ? elementsOf(members.get('values') ?? '[]')?.map((value) => Buffer.from(value))
     : decodedAll(parsed(members.get('base64')));
-  if (!messages || messages.length + timers.length === 0 || (!isJson && members.has('values')))
+  if (!messages || (messages.length + timers.length === 0 && !finish) || (!isJson && members.has('values')))
     return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
   const contentType = isJson ? 'application/json' : 'application/octet-stream';
   const ifMissing = { keep };
@@ -115,6 +119,7 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
       ttlSeconds,
       ...(routing && { routing }),
       ...(expectedTimers && { expectedTimers }),
+      ...(finish && { finish }),
     },
     messages,
   };

@@ -1,4 +1,5 @@
 /** `GET /v1/streams`: lists the streams by name, a page at a time. A page shows the table at one commit, however long it is. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
@@ -12,6 +13,7 @@ import { ResponseStream } from '../answer/responseStream.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { groupsLineOf, type ListedPosition, positionsIn } from '../groups/progress.ts';
+import { finishJsonOf } from '../request/finish.ts';
 import { offsetText } from '../request/offsets.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
@@ -103,7 +105,7 @@ const folderLineOf = ({ name, streams, count, truncated, bytes }: Folder): strin
   `${JSON.stringify({ folder: name, streams, messages: count - truncated, bytes })}\n`;
 
 const lineOf = (
-  { name, id, settings, tail, count, cut, bytes, isClosed, time }: StreamRow,
+  { name, id, settings, tail, count, cut, bytes, isClosed, time, finish }: StreamRow,
   source: StreamRow | undefined,
   timers: number,
   positions: readonly ListedPosition[] | undefined,
@@ -124,6 +126,8 @@ const lineOf = (
     forked_from: source?.name,
     timers: timers || undefined,
     truncated_to: cut.count > 0 ? offsetText(cut.offset) : undefined,
+    finished_to: finish ? offsetText(finish.offset) : undefined,
+    finish: finish?.count === count ? finishJsonOf(finish) : undefined,
     written_at: time > 0 ? timeText(time) : undefined,
     positions,
   })}\n`;

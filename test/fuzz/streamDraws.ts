@@ -62,7 +62,19 @@ const extent = { first: number, tail: number, count: number, bytes: number };
 const state = { isClosed: flag, isDeleted: flag, seq: maybe(text), copy: maybe(copy) };
 const point = { offset: number, count: number };
 const cut = fc.oneof(fc.constant(uncut), record({ offset: number, count: number.filter((count) => count > 0) }));
-const row = record({ id: number, name: text, settings, ...extent, ...state, cut, time: number, usedAt: number });
+const finishLimits = { keepSeconds: maybe(fc.nat()), keepStreams: maybe(fc.nat()) };
+const finish = maybe(record({ ...point, ...finishLimits }));
+const row = record({
+  id: number,
+  name: text,
+  settings,
+  ...extent,
+  ...state,
+  cut,
+  finish,
+  time: number,
+  usedAt: number,
+});
 const waits = { leaseMs: number, backoffMs: number, maxBackoffMs: fc.oneof(number, fc.constant(600_000)) };
 const group = sometimes(
   record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag }),
@@ -108,7 +120,7 @@ export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map
 const producers = list(record({ ...producerFields, writtenAt: number }));
 /** Format 5 lists rows without the newer fields. Format 6 packs them. */
 const listed = record({
-  row: row.map((all) => ({ ...all, cut: uncut, time: 0, usedAt: 0 })),
+  row: row.map((all) => ({ ...all, cut: uncut, finish: null, time: 0, usedAt: 0 })),
   producers,
   positions: list(position),
 });
@@ -148,7 +160,7 @@ const operations: Draws<Operation> = {
       keeps: flag,
       timers: list(sometimes(record({ name: text, dueAt: number, value: maybe(text) }), repeating)),
     }),
-    record({ routing, due: positive }),
+    record({ routing, due: positive, finish: record(finishLimits) }),
   ),
   delete: record({ kind: kind('delete'), id: number, removed: list(number), time: number }),
   truncate: record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
@@ -229,7 +241,7 @@ const requests: Draws<StreamRequest> = {
         ),
       ),
     }),
-    fc.oneof(record({ routing }), record({ expectedTimers: fc.tuple(text) })),
+    fc.oneof(record({ routing }), record({ expectedTimers: fc.tuple(text) }), record({ finish: record(finishLimits) })),
   ),
   delete: record({ kind: kind('delete'), name: text, idleSince: number }),
   change: record({

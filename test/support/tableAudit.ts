@@ -18,16 +18,24 @@ function compareTable(table: StreamTable, streams: readonly Stream[]): Compariso
   const live = rows.filter(({ isDeleted }) => !isDeleted);
   const totals = {
     streams: live.length,
-    withMessages: sumOf(live, ({ count }) => count > 0),
+    withMessages: sumOf(live, ({ count, finish }) => count > (finish?.count ?? 0)),
     count: sumOf(live, ({ count }) => count),
     truncated: sumOf(live, ({ cut }) => cut.count),
     bytes: sumOf(live, ({ bytes }) => bytes),
+    passed: sumOf(live, ({ finish }) => finish?.count ?? 0),
   };
   const timers = [...table.timers.all.from('')];
   return {
     size: [table.size, rows.length],
     totals: [table.streams.totalsOf(rangeBelow('')), totals],
-    expiring: [table.expiring, sumOf(rows, ({ settings }) => (settings.ttlSeconds ?? settings.expiresAt) !== null)],
+    expiring: [
+      table.expiring,
+      sumOf(
+        rows,
+        ({ settings, finish, count }) =>
+          (settings.ttlSeconds ?? settings.expiresAt) !== null || finish?.count === count,
+      ),
+    ],
     keptBytes: [table.keptBytes, sumOf(rows, ({ settings, bytes }) => settings.keep && bytes)],
     producers: [table.producerCount, sumOf(live, ({ id }) => table.producersOf(id).size)],
     timers: [table.timers.size, sumOf(timers, ({ stream }) => live.some(({ id }) => id === stream))],

@@ -196,7 +196,8 @@ export class Group {
     const { id } = this.row;
     for (const position of positions) if (position.group === id) return position;
     const isPassed = this.isFromNow && row.count > 0 && row.tail < id && !row.isDeleted;
-    return isPassed && row.name !== this.#deadLetters ? atTailOf(id, row) : undefined;
+    if (isPassed && row.name !== this.#deadLetters) return atTailOf(id, row);
+    return row.finish ? startOf(id, row.id, row.finish.offset, row.finish.count) : undefined;
   }
   lagOf(stream: Stream): number {
     return this.#ownLagOf(stream, this.positionOf(stream)) + this.letters.countWaitingIn(stream.row.id);
@@ -209,8 +210,8 @@ export class Group {
   begin(isFromNow: boolean): void {
     this.isFromNow = isFromNow;
     if (isFromNow) return;
-    const { count, withMessages } = this.#streams.totalsOf(this.#range);
-    Object.assign(this.#counts, { lag: count, untracked: withMessages });
+    const { count, passed, withMessages } = this.#streams.totalsOf(this.#range);
+    Object.assign(this.#counts, { lag: count - passed, untracked: withMessages });
     this.#unswept = withMessages > 0 ? this.#range : null;
     this.sweep();
   }
@@ -421,14 +422,18 @@ export class Group {
   }
   /** Call this before a stream is deleted. */
   forget(stream: StreamId, clock: number): void {
+    this.withdrawLease(stream, clock);
+    if (stream === this.letters.stream) this.replaceLetters();
+    else this.letters.reopenWaitingIn(stream);
+  }
+  /** Call this before a stream's position is dropped. */
+  withdrawLease(stream: StreamId, clock: number): void {
     const lease = this.#held.get(stream)?.lease;
     // Nobody will tell us when the messages of its lease start, but it cannot be after the lease would have run out.
     if (lease && !lease.isCharged && this.hasRate) {
       const tenant = this.#streams.get(stream)?.row.settings.tenant ?? '';
       this.limiter.charge({ clock, tenant, count: lease.size, at: clock + this.row.leaseMs, hold: null });
     }
-    if (stream === this.letters.stream) this.replaceLetters();
-    else this.letters.reopenWaitingIn(stream);
   }
   #refresh(ids: readonly StreamId[]): void {
     for (const stream of ids.flatMap((id) => this.#streams.get(id) ?? [])) this.changed(stream, stream);

@@ -3,10 +3,12 @@
  *
  * Invariant: `#byId` and `#byName` hold the same groups, and the other fields are computed from those by `#index`.
  */
+
 import type { Lamport } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
-import type { Stream } from '../streams/packing.ts';
+import { atTailOf, type Stream } from '../streams/packing.ts';
+import type { StreamRow } from '../streams/rows.ts';
 import type { StreamMap } from '../streams/streamMap.ts';
 import { Group, type GroupImage } from './group.ts';
 import type { GroupsSummary } from './letters.ts';
@@ -90,6 +92,16 @@ export class GroupTable {
       if (position) positions.push(position);
     }
     return positions;
+  }
+
+  /** Call this before a stream becomes the finished `row`. Its leases and back-offs end, so it returns only the pauses (R86). */
+  finish(stream: Stream, row: StreamRow, clock: number): Position[] {
+    const pauses: Position[] = [];
+    for (const group of this.covering(row.name)) {
+      group.withdrawLease(row.id, clock);
+      if (group.positionOf(stream)?.isPaused) pauses.push({ ...atTailOf(group.row.id, row), isPaused: true });
+    }
+    return pauses;
   }
 
   /** Adds a group or updates its settings. With `isFromNow`, a new group starts after the messages that its streams have. */

@@ -75,15 +75,15 @@ function decideOne(
   if (request.kind === 'change') return changeOf(table, row, request, moment, limits);
   if (request.kind === 'truncate') return truncate(table, row, request, moment.now);
   const known = request.producer ? table.producersOf(row.id).get(request.producer.id) : undefined;
-  const { close, producer, seq } = request;
+  const { close, producer, seq, routing, finish } = request;
   const keeps = moment.now > 0 && !!request.ifMissing?.keep && !row.settings.keep;
   const reason =
     obstacle(row, known, request, messages.length > 0) ?? (keeps ? obstacleToKeeping(table, row, moment) : null);
   if (reason) return reason;
-  if (request.routing && changesTenant(row, request.routing)) return 'tenantDiffers';
+  if (routing && changesTenant(row, routing)) return 'tenantDiffers';
   if (request.expectedTimers?.some((name) => !table.timers.get(row.id, name))) return 'timerNotPending';
   const timers = timersOf(request, moment, (name) => table.timers.get(row.id, name));
-  return appendOf(row, moment, { close, producer, seq, timers, keeps, routing: request.routing });
+  return appendOf(row, moment, { close, producer, seq, timers, keeps, routing, finish });
 }
 
 /** An append to a row. For a new stream, the row is what it begins with, and `fields` has its settings too. */
@@ -107,6 +107,7 @@ const appendOf = (
   keeps: fields.keeps ?? false,
   routing: fields.routing,
   due: fields.due,
+  finish: fields.finish,
 });
 
 const timersOf = (
@@ -182,17 +183,24 @@ function appendToMissing(
   hasMessages: boolean,
   moment: StreamMoment,
 ): Operation | RefusalReason {
-  const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq } = request;
+  const { name, contentType, ifMissing, ttlSeconds = null, expected, close, producer, seq, finish } = request;
   if (request.expectedTimers?.length) return 'timerNotPending';
   if (!ifMissing || (expected !== null && expected !== noMessage)) return 'notFound';
   if (producer && producer.sequence > 0) return 'sequenceGap';
   const [{ keep }, { at }, timers] = [ifMissing, moment, timersOf(request, moment, () => undefined)];
-  // To cancel timers is no reason to create a stream.
-  if (!hasMessages && timers.length > 0 && timers.every(({ value }) => value === null))
+  // To cancel timers or to finish a stream is no reason to create it.
+  if (!hasMessages && (timers.length > 0 || finish) && timers.every(({ value }) => value === null))
     return { kind: 'touch', id: 0, usedAt: 0 };
   const plain = { contentType: contentType ?? binary, keep, ttlSeconds, expiresAt: null, fork: null };
   const settings = request.routing ? withRouting(plain, request.routing) : plain;
-  return appendOf({ name, id: at, tail: at, count: 0, settings }, moment, { settings, close, producer, seq, timers });
+  return appendOf({ name, id: at, tail: at, count: 0, settings }, moment, {
+    settings,
+    close,
+    producer,
+    seq,
+    timers,
+    finish,
+  });
 }
 
 // ------------------------------------------------------------------------------------------------------- creating

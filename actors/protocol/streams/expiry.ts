@@ -1,14 +1,18 @@
 /**
- * Finds the streams that have expired (R47). The leader sweeps the table slowly, and watches only those that may expire soon.
+ * Finds the streams that have expired (R47), or are finished and beyond their limits (R86). The leader sweeps the table slowly,
+ * and watches only those that may expire soon.
  *
  * A time to live counts on the *stream clock*, in milliseconds. Each use of such a stream logs its reading, and a new leader goes
  * on from the newest one. So it never runs faster than real time, whatever the wall clocks do.
  */
+
 import { Heap } from '../heap.ts';
+import { finishGraceMs, finishOf } from './finish.ts';
 import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 import { type NameRange, rangeBelow } from './streamMap.ts';
+import { Surplus } from './surplus.ts';
 import type { StreamTable } from './table.ts';
 
 /** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
@@ -64,6 +68,7 @@ export class Expiry {
     (a, b) => a.at < b.at,
     (check) => this.#checks.get(check.id) === check,
   );
+  readonly #surplus = new Surplus();
   #unswept: NameRange | null = null;
   #stepAt = 0;
   #sweepBeganAt = 0;
@@ -80,17 +85,23 @@ export class Expiry {
     if (canExpire(row)) this.#usedAt?.set(row.id, clocks.clock);
     this.#watch(row, clocks);
   }
+  /** The stream got an append that does not finish it. If that had no message, the next sweep counts the stream again. */
+  appended(id: StreamId): void {
+    this.#surplus.forget(id);
+  }
   deleted(id: StreamId): void {
     this.#usedAt?.delete(id);
     this.#checks.delete(id);
+    this.#surplus.forget(id);
   }
 
   isDue(clock: number): boolean {
     if (this.#table.expiring === 0 || clock < this.#gathersUntil) return false;
+    if (this.#surplus.firstAt(clock) !== undefined) return true;
     return clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
   }
 
-  /** Looks at up to `max` streams, and returns those that have expired. Only a time to live waits for a group's lag. */
+  /** Looks at up to `max` streams, and returns those that have expired. Only a fixed expiry time ignores a group's lag. */
   takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamRow[] {
     const [table, { clock }] = [this.#table, clocks];
     const expired: StreamRow[] = [];
@@ -101,14 +112,31 @@ export class Expiry {
       this.#checks.delete(id);
       const stream = table.streams.get(id);
       if (!stream) continue;
-      const { ttlSeconds } = stream.row.settings;
-      if (this.#leftMsOf(stream.row, clocks) > 0) this.#watch(stream.row, clocks);
-      else if (ttlSeconds === null ? !isPinned(table, stream.row, format) : !isBusy(table, stream, format))
-        expired.push(stream.row);
-      else this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
+      const { row } = stream;
+      const { ttlSeconds, expiresAt } = row.settings;
+      const waitsForLag = expiresAt === null || Date.parse(expiresAt) > clocks.wallNow;
+      if (this.#leftMsOf(row, clocks) > 0) this.#watch(row, clocks);
+      else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format))
+        this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
+      else {
+        this.#surplus.forget(id);
+        expired.push(row);
+      }
     }
+    this.#takeSurplus(expired, clock, max, format);
     if (expired.length > 0 && !this.isDue(clock)) this.#gathersUntil = clock + gatherMs;
     return expired;
+  }
+
+  /** A stream that is busy stays, and the next sweep counts it again. */
+  #takeSurplus(expired: StreamRow[], clock: number, max: number, format: number): void {
+    for (let seen = expired.length; seen < max; seen++) {
+      const id = this.#surplus.firstAt(clock);
+      if (id === undefined) return;
+      this.#surplus.forget(id);
+      const stream = this.#table.streams.get(id);
+      if (stream && finishOf(stream.row) && !isBusy(this.#table, stream, format)) expired.push(stream.row);
+    }
   }
 
   #sweep(clocks: Clocks): void {
@@ -119,14 +147,21 @@ export class Expiry {
     this.#stepAt = clocks.clock + (rest ? stepEveryMs : restMsAfter(clocks.clock - this.#sweepBeganAt));
   }
 
-  #leftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
+  #leftMsOf(row: StreamRow, clocks: Clocks): number {
+    const keepSeconds = row.isDeleted ? null : finishOf(row)?.keepSeconds;
+    const keptMs = keepSeconds == null ? Number.POSITIVE_INFINITY : Math.max(finishGraceMs, keepSeconds * 1000);
+    return Math.min(row.time + keptMs - clocks.wallNow, this.#lifeLeftMsOf(row, clocks));
+  }
+  #lifeLeftMsOf(row: StreamRow, { clock, wallNow }: Clocks): number {
     if (!canExpire(row)) return Number.POSITIVE_INFINITY;
     const { ttlSeconds, expiresAt } = row.settings;
     if (ttlSeconds === null) return Date.parse(expiresAt ?? '') - wallNow;
     return (this.#usedAt?.get(row.id) ?? row.usedAt) + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
   }
   #watch(row: StreamRow, clocks: Clocks): void {
-    this.#checkIn(row.id, this.#leftMsOf(row, clocks), clocks.clock);
+    const { clock, wallNow } = clocks;
+    this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
+    if (row.finish && !row.isDeleted) this.#surplus.note(row, clock + finishGraceMs - Math.max(0, wallNow - row.time));
   }
   /** A check that comes too early does no harm, so an earlier one stays. */
   #checkIn(id: StreamId, ms: number, clock: number): void {

@@ -28,7 +28,7 @@ import {
 } from './rows.ts';
 import type { TableImage } from './table.ts';
 
-export const imageLayout = 2;
+export const imageLayout = 3;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;

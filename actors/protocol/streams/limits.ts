@@ -10,7 +10,7 @@ export const formatOfSharedLeases = 7;
 export const formatOfHeldClaims = 7;
 /** The first log format whose leaders can restore the positions of a group (R82). */
 export const formatOfRestoredGroups = 7;
-/** The first log format that can hold tenants, priorities, limits and schedules (R83 to R85). */
+/** The first log format that can hold tenants, priorities, limits, schedules and finished streams (R83 to R86). */
 export const formatOfLimits = 7;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */

@@ -23,6 +23,7 @@ import {
   writePosition,
 } from '../groups/rows.ts';
 import { type Erasures, readErasures, writeErasures } from './erasures.ts';
+import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import {
   type Copy,
   given,
@@ -87,6 +88,8 @@ export interface AppendOperation {
   readonly routing?: Routing | undefined;
   /** If a schedule appends the message, the time for which it was planned. */
   readonly due?: number | undefined;
+  /** Set if this operation finishes the stream (R86). */
+  readonly finish?: FinishLimits | undefined;
 }
 
 export interface DeleteOperation {
@@ -208,7 +211,7 @@ const noBytes = Buffer.alloc(0);
 const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
 
 /** In format 6, this byte is only `keeps`. */
-const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4 };
+const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8 };
 
 function readAppend(from: ByteReader): AppendOperation {
   const append: AppendOperation = {
@@ -228,12 +231,13 @@ function readAppend(from: ByteReader): AppendOperation {
   };
   if (from.left === 0) return append;
   const flags = from.u8();
-  if (flags === 0 || flags >= 2 * appendFlags.hasDue) from.fail();
+  if (flags === 0 || flags >= 2 * appendFlags.finishes) from.fail();
   return {
     ...append,
     keeps: (flags & appendFlags.keeps) > 0,
     ...(flags & appendFlags.hasRouting && { routing: readRouting(from) }),
     ...(flags & appendFlags.hasDue && { due: given(from, from.varint()) }),
+    ...(flags & appendFlags.finishes && { finish: readFinishLimits(from) }),
   };
 }
 
@@ -247,15 +251,19 @@ export const operationCodec = new StepCodec<Operation>({
       writeOptional(out, append.settings, writeSettings);
       writeOptional(out, append.producer, writeProducer);
       writeOptional(out, append.seq, writeText);
-      const { time, usedAt, timers, keeps, routing, due } = append;
+      const { time, usedAt, timers, keeps, routing, due, finish } = append;
       const flags =
-        (keeps ? appendFlags.keeps : 0) | (routing ? appendFlags.hasRouting : 0) | (due ? appendFlags.hasDue : 0);
+        (keeps ? appendFlags.keeps : 0) |
+        (routing ? appendFlags.hasRouting : 0) |
+        (due ? appendFlags.hasDue : 0) |
+        (finish ? appendFlags.finishes : 0);
       if (time > 0 || usedAt > 0 || timers.length > 0 || flags > 0) out.varint(time);
       if (usedAt > 0 || timers.length > 0 || flags > 0) out.varint(usedAt);
       if (timers.length > 0 || flags > 0) writeList(out, timers, writeTimerChange);
       if (flags > 0) out.u8(flags);
       if (routing) writeRouting(out, routing);
       if (due) out.varint(due);
+      if (finish) writeFinishLimits(out, finish);
     },
     read: readAppend,
   },

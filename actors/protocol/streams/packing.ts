@@ -5,9 +5,11 @@
  *
  * An order that two groups have handled takes about twenty bytes more than its name.
  */
+
 import { ByteReader, type ByteWriter } from '../formats/bytes.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from '../groups/rows.ts';
 import type { Packing } from '../packedMap.ts';
+import { type Finish, readFinishLimits, writeFinishLimits } from './finish.ts';
 import {
   isUsual,
   type ProducerRow,
@@ -31,6 +33,7 @@ export interface Stream {
 
 const flag = { keep: 1, isClosed: 2, hasSettings: 4, hasUse: 8, hasCopy: 16, hasCut: 32, isDeleted: 64, hasSeq: 128 };
 const hasOtherOffsets = 256;
+const hasFinish = 512;
 
 /** The position of a group that has handled all messages, and holds nothing else. */
 export const atTailOf = (group: number, { id, tail, count }: Pick<StreamRow, 'id' | 'tail' | 'count'>): Position =>
@@ -45,7 +48,7 @@ const isAtTail = (position: Position, { tail, count }: StreamRow): boolean =>
   !(position.isPaused || position.isDead || position.letter || position.hasCrashed);
 
 function write(out: ByteWriter, { row, positions }: Stream): void {
-  const { id, settings, first, tail, seq, copy, cut, usedAt } = row;
+  const { id, settings, first, tail, seq, copy, cut, usedAt, finish } = row;
   // Offsets are stored as distances, unless the stream is empty or a fork.
   const base = first >= id && tail >= id ? id : 0;
   const flags =
@@ -56,7 +59,8 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
     (copy ? flag.hasCopy : 0) |
     (cut.count > 0 ? flag.hasCut : 0) |
     (seq === null ? 0 : flag.hasSeq) |
-    (base === id ? 0 : hasOtherOffsets);
+    (base === id ? 0 : hasOtherOffsets) |
+    (finish ? hasFinish : 0);
   out.text(row.name).varint(id).varint(flags).varint(row.time);
   out.varint(first - base).varint(tail - base);
   out.varint(row.count).varint(row.bytes);
@@ -65,6 +69,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   if (copy) writeCopy(out, copy);
   if (cut.count > 0) writePoint(out, cut);
   if (seq !== null) out.text(seq);
+  if (finish) writeFinishLimits(out.varint(finish.offset).varint(finish.count), finish);
   out.varint(positions.length);
   for (const position of positions)
     if (isAtTail(position, row)) out.varint(position.group);
@@ -89,6 +94,7 @@ function read(from: ByteReader): Stream {
     copy: flags & flag.hasCopy ? readCopy(from) : null,
     cut: flags & flag.hasCut ? readPoint(from) : uncut,
     seq: flags & flag.hasSeq ? from.text() : null,
+    finish: flags & hasFinish ? readFinish(from) : null,
     isClosed: (flags & flag.isClosed) > 0,
     isDeleted: (flags & flag.isDeleted) > 0,
   };
@@ -98,6 +104,12 @@ function read(from: ByteReader): Stream {
     positions.push(group > 0 ? atTailOf(group, row) : readPosition(from));
   }
   return { row, positions };
+}
+
+function readFinish(from: ByteReader): Finish {
+  const { offset, count } = readPoint(from);
+  const { keepSeconds, keepStreams } = readFinishLimits(from);
+  return { offset, count, keepSeconds, keepStreams };
 }
 
 /** A text of up to 16 KiB has one or two bytes of length before it. */
@@ -139,22 +151,23 @@ export function idAt(bytes: Buffer, at: number): StreamId {
 }
 
 /** What a row adds to the totals of a range, in the order of the fields of `Totals`. */
-const weightsOf = (count: number, truncated: number, bytes: number): readonly number[] => [
+const weightsOf = (count: number, truncated: number, bytes: number, passed: number): readonly number[] => [
   1,
-  count > 0 ? 1 : 0,
+  count > passed ? 1 : 0,
   count,
   truncated,
   bytes,
+  passed,
 ];
 const weigh = ({ row }: Stream): readonly number[] =>
-  row.isDeleted ? [0, 0, 0, 0, 0] : weightsOf(row.count, row.cut.count, row.bytes);
+  row.isDeleted ? [0, 0, 0, 0, 0, 0] : weightsOf(row.count, row.cut.count, row.bytes, row.finish?.count ?? 0);
 
 function weighAt(bytes: Buffer, at: number): readonly number[] {
   const from = new ByteReader(bytes, afterVarints(bytes, textEndAt(bytes, at), 1));
-  if (from.varint() & (flag.isDeleted | flag.hasCut)) return weigh(read(new ByteReader(bytes, at)));
+  if (from.varint() & (flag.isDeleted | flag.hasCut | hasFinish)) return weigh(read(new ByteReader(bytes, at)));
   from.skip(afterVarints(bytes, from.at, 3) - from.at); // These are `time`, `first` and `tail`.
   const count = from.varint();
-  return weightsOf(count, 0, from.varint());
+  return weightsOf(count, 0, from.varint(), 0);
 }
 function afterVarints(bytes: Buffer, from: number, count: number): number {
   let at = from;

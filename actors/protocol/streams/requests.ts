@@ -1,8 +1,10 @@
 /** What a client asks of a stream, with its conditions. The leader turns each request into one operation (decide.ts). */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
 import { readPoint, writePoint } from '../groups/rows.ts';
+import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import { formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
@@ -67,6 +69,8 @@ export interface AppendRequest {
   readonly routing?: Routing;
   /** The timers that must be pending. */
   readonly expectedTimers?: readonly string[];
+  /** Finishes the stream, after this append's messages (R86). */
+  readonly finish?: FinishLimits;
 }
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
@@ -110,7 +114,8 @@ function needsFormat7(head: StreamRequest): boolean {
   if (head.kind === 'append') return hasFormat7Fields(head) || !!head.timers?.some(({ schedule }) => schedule);
   return head.kind === 'change' && !!head.routing;
 }
-const hasFormat7Fields = ({ routing, expectedTimers }: AppendRequest): boolean => !!routing || !!expectedTimers?.length;
+const hasFormat7Fields = ({ routing, expectedTimers, finish }: AppendRequest): boolean =>
+  !!routing || !!expectedTimers?.length || !!finish;
 
 function needsFormat6(head: StreamRequest): boolean {
   if (head.kind === 'append') return !!head.timers?.length || typeof head.ttlSeconds === 'number';
@@ -147,8 +152,16 @@ function readAppend(from: ByteReader): AppendRequest {
   const ttlSeconds = from.bool() ? (request.ttlSeconds ?? 0) : null;
   const routing = readOptional(from, readRouting);
   const expectedTimers = readList(from, readText);
-  if ((ttlSeconds ?? 0) !== request.ttlSeconds || (!routing && expectedTimers.length === 0)) from.fail();
-  return { ...request, ttlSeconds, ...(routing && { routing }), ...(expectedTimers.length > 0 && { expectedTimers }) };
+  const finish = readOptional(from, readFinishLimits);
+  const whole = {
+    ...request,
+    ttlSeconds,
+    ...(routing && { routing }),
+    ...(expectedTimers.length > 0 && { expectedTimers }),
+    ...(finish && { finish }),
+  };
+  if ((ttlSeconds ?? 0) !== request.ttlSeconds || !hasFormat7Fields(whole)) from.fail();
+  return whole;
 }
 
 /** The codes differ from those of operations, so that a request can never pass for an operation. */
@@ -192,6 +205,7 @@ export const requestCodec = new StepCodec<StreamRequest>({
       if (!hasMore) return;
       writeOptional(out.bool(ttlSeconds !== null), routing, writeRouting);
       writeList(out, expectedTimers, writeText);
+      writeOptional(out, request.finish ?? null, writeFinishLimits);
     },
     read: readAppend,
   },

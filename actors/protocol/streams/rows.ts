@@ -4,8 +4,10 @@
  * An offset is a Lamport time. A stream's id is the time of its creation, so a stream that is deleted and created again under
  * the same name is a different stream.
  */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import type { Finish } from './finish.ts';
 import { maxTextBytes } from './limits.ts';
 
 export type StreamId = Lamport;
@@ -86,6 +88,8 @@ export interface StreamRow {
   /** The last `Stream-Seq` that a writer gave. */
   readonly seq: string | null;
   readonly copy: Copy | null;
+  /** Where the stream was last finished, if ever (R86). */
+  readonly finish: Finish | null;
 }
 
 export const uncut: StreamRow['cut'] = { offset: 0, count: 0 };
@@ -237,6 +241,7 @@ export const readRow = (from: ByteReader): StreamRow => ({
   seq: readOptional(from, readText),
   copy: readOptional(from, readCopy),
   cut: uncut,
+  finish: null,
   time: 0,
   usedAt: 0,
 });

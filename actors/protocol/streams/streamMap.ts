@@ -21,10 +21,13 @@ export const nextAfter = (name: string): string => `${name}\0`;
 /** The totals of a range, without its deleted streams. `count` includes truncated messages. */
 export interface Totals {
   readonly streams: number;
+  /** The streams that have messages for a new group, that is, after their finish (R86). */
   readonly withMessages: number;
   readonly count: number;
   readonly truncated: number;
   readonly bytes: number;
+  /** The messages up to the finish of their streams. */
+  readonly passed: number;
 }
 
 /** The reads that need only the order of the names. */
@@ -55,8 +58,11 @@ export class SortedStreams<Rows extends SortedMap<string, Stream> = SortedMap<st
     return { streams, rest: null };
   }
   totalsOf({ low, high }: NameRange): Totals {
-    const [, streams = 0, withMessages = 0, count = 0, truncated = 0, bytes = 0] = this.byName.sum(low, high);
-    return { streams, withMessages, count, truncated, bytes };
+    const [, streams = 0, withMessages = 0, count = 0, truncated = 0, bytes = 0, passed = 0] = this.byName.sum(
+      low,
+      high,
+    );
+    return { streams, withMessages, count, truncated, bytes, passed };
   }
 }
 

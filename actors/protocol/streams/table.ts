@@ -12,6 +12,7 @@
  *   (group.ts). They stay right because every change to a row goes through `#replace`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
+
 import type { Lamport } from '../epoch.ts';
 import type { GroupImage } from '../groups/group.ts';
 import type { PositionOperation } from '../groups/operations.ts';
@@ -19,6 +20,7 @@ import { GroupTable } from '../groups/table.ts';
 import { invariant } from '../logicalLog.ts';
 import type { PackedMap, PageImage, Snapshot, SortedMap } from '../packedMap.ts';
 import { type Erasures, withErasure } from './erasures.ts';
+import { finishOf } from './finish.ts';
 import { type StreamSizes, streamSizes } from './limits.ts';
 import type {
   AppendOperation,
@@ -78,7 +80,7 @@ export class StreamTable {
   /** The number of rows, including those of deleted streams that still have forks. */
   size = 0;
   producerCount = 0;
-  /** The number of streams that can expire, and the size of the kept ones. */
+  /** The number of streams that can expire or are finished, and the size of the kept ones. */
   expiring = 0;
   keptBytes = 0;
   /** The Lamport time at which the last write ends. */
@@ -230,31 +232,38 @@ export class StreamTable {
   }
 
   #append(append: AppendOperation, messages: readonly Buffer[], at: Lamport): void {
-    const { id, settings, producer, time, usedAt } = append;
+    const { id, settings, producer, time, usedAt, finish } = append;
     this.firstTime ||= time;
     this.clock = Math.max(this.clock, usedAt);
     const before = settings ? undefined : this.streams.named(append.name);
     const row = settings ? emptyRow(append, settings) : before?.row;
     if (row?.id !== id) return;
     const hasMessages = messages.length > 0;
+    const tail = hasMessages ? at + messages.length : row.tail;
+    const count = row.count + messages.length;
     // Every field is named, because spreading the row takes several times as long.
     const appended = {
       id,
       name: row.name,
       time,
       first: row.first === 0 && hasMessages ? at + 1 : row.first,
-      tail: hasMessages ? at + messages.length : row.tail,
-      count: row.count + messages.length,
+      tail,
+      count,
       bytes: row.bytes + bytesOf(messages),
       settings: settingsAfter(row.settings, append),
       usedAt,
       copy: row.copy,
       cut: row.cut,
       seq: append.seq ?? row.seq,
+      finish: finish
+        ? { offset: tail, count, keepSeconds: finish.keepSeconds, keepStreams: finish.keepStreams }
+        : row.finish,
       isClosed: append.close,
       isDeleted: row.isDeleted,
     };
-    this.#replace(before, { row: appended, positions: before ? this.groups.positionsIn(before) : [] });
+    const { groups } = this;
+    const positions = !before ? [] : finish ? groups.finish(before, appended, this.clock) : groups.positionsIn(before);
+    this.#replace(before, { row: appended, positions });
     if (producer) this.#setProducer(id, { ...producer, writtenAt: at });
     for (const { name, dueAt, value, repeats } of append.timers)
       if (value === null) this.timers.remove(id, name);
@@ -340,10 +349,11 @@ export class StreamTable {
     invariant(this.size >= this.expiring && this.expiring >= 0, 'R49', 'the table removed a row that it did not have');
     this.groups.changed(before, after);
   }
-  #count({ settings: { fork, keep, ttlSeconds, expiresAt }, bytes }: StreamRow, sign: 1 | -1): void {
+  #count(row: StreamRow, sign: 1 | -1): void {
+    const { fork, keep, ttlSeconds, expiresAt } = row.settings;
     this.size += sign;
-    if (keep) this.keptBytes += sign * bytes;
-    if (ttlSeconds !== null || expiresAt !== null) this.expiring += sign;
+    if (keep) this.keptBytes += sign * row.bytes;
+    if (ttlSeconds !== null || expiresAt !== null || finishOf(row)) this.expiring += sign;
     if (!fork) return;
     const count = this.forkCountOf(fork.source) + sign;
     if (count > 0) this.#forks.set(fork.source, count);
@@ -390,6 +400,7 @@ const emptyRow = ({ id, name, previous }: AppendOperation, settings: Settings): 
   copy: null,
   cut: uncut,
   seq: null,
+  finish: null,
   isClosed: false,
   isDeleted: false,
 });

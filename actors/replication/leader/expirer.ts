@@ -56,11 +56,12 @@ export class Expirer {
   /** Call this after the operation has been applied. */
   logged(head: Operation): void {
     if (head.kind === 'delete') return this.#expiry.deleted(head.id);
+    if (head.kind === 'append' && !head.finish) this.#expiry.appended(head.id);
     if (this.#table.expiring === 0) return;
-    // An append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
+    // A plain append to an existing stream cannot bring its end closer, so only a leader that remembers uses must hear of it.
     const isUse = head.kind === 'append' || head.kind === 'touch';
-    const isNews = head.kind === 'change' || (isUse && (!this.isLogged || ('settings' in head && head.settings)));
-    const row = isNews ? this.#table.get(head.id) : undefined;
+    const setsEnd = head.kind === 'change' || (head.kind === 'append' && (head.settings || head.finish));
+    const row = setsEnd || (isUse && !this.isLogged) ? this.#table.get(head.id) : undefined;
     if (row) this.#expiry.used(row, this.#clocks);
   }
 }

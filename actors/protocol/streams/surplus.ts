@@ -1,0 +1,74 @@
+/**
+ * The leader's count of the finished streams in each folder, which tells when one has too many after it (R86).
+ *
+ * A new leader finds the older ones only bit by bit. Until then it counts too few, so it never deletes a stream early.
+ */
+import type { Lamport } from '../epoch.ts';
+import { Heap } from '../heap.ts';
+import { finishOf } from './finish.ts';
+import type { StreamId, StreamRow } from './rows.ts';
+
+interface Entry {
+  readonly id: StreamId;
+  readonly finishedAt: Lamport;
+  /** The reading of the stream clock from which it may be deleted. */
+  readonly graceEndsAt: number;
+  readonly list: List;
+}
+
+/** The finished streams of one folder that have the same limit. */
+interface List {
+  readonly key: string;
+  readonly max: number;
+  readonly oldest: Heap<Entry>;
+  size: number;
+}
+
+export class Surplus {
+  readonly #entries = new Map<StreamId, Entry>();
+  readonly #lists = new Map<string, List>();
+  /** The lists that have more than their `max`. */
+  readonly #overfull = new Set<List>();
+
+  /** Call this when a stream may have become finished, or may have ceased to be. */
+  note(row: StreamRow, graceEndsAt: number): void {
+    const finish = finishOf(row);
+    if (finish?.keepStreams == null) return this.forget(row.id);
+    const key = `${finish.keepStreams} ${row.name.slice(0, row.name.lastIndexOf('/') + 1)}`;
+    const known = this.#entries.get(row.id);
+    if (known?.finishedAt === finish.offset && known.list.key === key) return;
+    this.forget(row.id);
+    const list = this.#lists.get(key) ?? this.#newList(key, finish.keepStreams);
+    const entry = { id: row.id, finishedAt: finish.offset, graceEndsAt, list };
+    this.#entries.set(row.id, entry);
+    list.oldest.add(entry);
+    if (++list.size > list.max) this.#overfull.add(list);
+  }
+
+  forget(id: StreamId): void {
+    const list = this.#entries.get(id)?.list;
+    if (!list) return;
+    this.#entries.delete(id);
+    if (--list.size <= list.max) this.#overfull.delete(list);
+    if (list.size === 0) this.#lists.delete(list.key);
+  }
+
+  /** A stream that may be deleted now. It stays first until it is forgotten. */
+  firstAt(clock: number): StreamId | undefined {
+    for (const { oldest } of this.#overfull) {
+      const { id, graceEndsAt } = oldest.first as Entry;
+      if (graceEndsAt <= clock) return id;
+    }
+    return undefined;
+  }
+
+  #newList(key: string, max: number): List {
+    const oldest = new Heap<Entry>(
+      (a, b) => a.finishedAt < b.finishedAt,
+      (entry) => this.#entries.get(entry.id) === entry,
+    );
+    const list = { key, max, oldest, size: 0 };
+    this.#lists.set(key, list);
+    return list;
+  }
+}
