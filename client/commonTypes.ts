@@ -14,7 +14,7 @@ export interface CallOptions {
 /** One stream's part of `appendAll()`. */
 export interface Append {
   readonly stream: string;
-  /** Either JSON values or `Uint8Array`s that are not empty. There must be at least one, unless there are `timers`. */
+  /** Either JSON values or `Uint8Array`s that are not empty. There must be at least one, unless there are `timers` or `finish`. */
   readonly values?: readonly unknown[];
   /** The timers to set, by name. `null` cancels one. A value has at most 4 KiB as JSON, and a write at most 1,000 timers. */
   readonly timers?: Readonly<Record<string, ((Due | Schedule) & { readonly value: unknown }) | null>> | undefined;
@@ -33,6 +33,17 @@ export interface Append {
   readonly tenant?: string | undefined;
   /** Sets the stream's priority in its groups, from 1, which goes first, to 5. A new stream has 3. */
   readonly priority?: number | undefined;
+  /**
+   * Finishes the stream: all groups pass its messages so far, and their leases on it end. Unless it gets another message, it is deleted
+   * after `keepSeconds`, or once `keepStreams` streams of its folder have finished after it. Default for both: no limit.
+   */
+  readonly finish?:
+    | { readonly keepSeconds?: number | undefined; readonly keepStreams?: number | undefined }
+    | undefined;
+  /** If the stream has a message already, this append is left out, and the rest of its write goes ahead. */
+  readonly ifNew?: boolean | undefined;
+  /** Further appends, which are left out whenever this one is. In a write, those to the same stream are joined. */
+  readonly also?: readonly Append[] | undefined;
 }
 
 /**

@@ -23,7 +23,8 @@ export interface LogErrorDetails extends ErrorOptions {
 export class LogError extends Error {
   /**
    * An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED or STREAM_REPLACED. Replicas add
-   * EVENT_REFUSED and REDUCE_FAILED, and workflows add WORKFLOW_FAILED, WORKFLOW_CANCELLED and MACHINE_MISMATCH.
+   * EVENT_REFUSED and REDUCE_FAILED, and workflows add WORKFLOW_FAILED, WORKFLOW_CANCELLED and MACHINE_MISMATCH. Queues add JOB_DEAD,
+   * JOB_CANCELLED, JOB_NOT_FOUND and JOB_INVALID.
    */
   readonly code: string;
   /** For a write, whether it reached the log: `not_done`, `unknown` or `done`. */

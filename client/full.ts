@@ -2,6 +2,7 @@
 
 import { type Connect, connectBy } from './connect.ts';
 import { serverTransport } from './connection/request.ts';
+import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
@@ -15,5 +16,12 @@ export const connectIn = (runtime: Runtime, workerName: () => string): Connect =
     runtime,
     transport: serverTransport,
     Set: TurnoverSet,
-    full: { ...listings, ...lifetime, group: groupOf, drain: drainWorkers, consume: consumeAs(workerName) },
+    full: {
+      ...listings,
+      ...lifetime,
+      group: groupOf,
+      workOnQueue,
+      drain: drainWorkers,
+      consume: consumeAs(workerName),
+    },
   });

@@ -9,11 +9,14 @@ import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
+import { queueOf, type Work } from './queues/queue.ts';
+import type { workOnQueue } from './queues/worker.ts';
 import { type Runtime, sourceKey } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
 import { appendAll, cancelTimer, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
+import { appendIfNew, isConditional } from './streams/conditional.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
@@ -37,6 +40,8 @@ import type {
   Message,
   NamedStream,
   Position,
+  Queue,
+  QueueOptions,
   ReadOptions,
   Relation,
   Replica,
@@ -62,6 +67,7 @@ export interface Platform {
       readonly consume: Consume;
       readonly drain: typeof drainWorkers;
       readonly group: typeof groupOf;
+      readonly workOnQueue: typeof workOnQueue;
     };
 }
 
@@ -122,6 +128,13 @@ class ClientSession<T> implements Session<T> {
     return new Reader(this.#source(), options, true).messages();
   }
 
+  queue<Value, Result, Delivered>(
+    name: string,
+    options: QueueOptions<Value, Delivered> = {},
+  ): Queue<Value, Result, Delivered> {
+    const work: Work = (...work) => this.#full().workOnQueue(this, ...work);
+    return queueOf(() => this.#source(), work, name, options);
+  }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);
   }
@@ -166,7 +179,9 @@ class ClientSession<T> implements Session<T> {
     };
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
-    return appendAll(this.#source(), appends, options);
+    if (!appends.some(isConditional)) return appendAll(this.#source(), appends, options);
+    const { tails } = await appendIfNew(this.#source(), appends, options);
+    return appends.map(({ stream }) => tails.get(stream) as string);
   }
 
   async state<S, E>(stream: string, logic: Logic<S, E>, options?: StreamSettings): Promise<Replica<S, E>> {

@@ -1,8 +1,11 @@
 /** The client's public types. See docs/client.md for examples. */
+
 import type { Append, CallOptions, Due, Envelope, Schedule } from './commonTypes.ts';
+import type { Queue, QueueOptions, Stored } from './queues/types.ts';
 import type { Consumer, Group, GroupStatus, GroupSummary, Handler, WorkerOptions } from './workers/types.ts';
 
 export type * from './commonTypes.ts';
+export type * from './queues/types.ts';
 export type * from './workers/types.ts';
 
 /** Options for `connect()`. */
@@ -55,6 +58,11 @@ export interface Session<T> {
   get(id: number, options?: CallOptions): Promise<Message<T> | undefined>;
   /** Returns the causal relation of the message with id `a` to the message with id `b`. */
   relation(a: number, b: number, options?: CallOptions): Promise<Relation>;
+  /** Returns a handle for a job queue, without contacting a node. Values and results are JSON. See docs/jobs.md. */
+  queue<Value = unknown, Result = unknown, Delivered = Stored<Value>>(
+    name: string,
+    options?: QueueOptions<Value, Delivered>,
+  ): Queue<Value, Result, Delivered>;
   /**
    * Creates or updates a consumer group, and works for it until it is stopped. Each stream's messages are handled in order, by one
    * worker at a time. A message may be delivered more than once, but the results that `handle` returns are appended exactly once.
@@ -202,6 +210,9 @@ export interface ListedStream {
   readonly timers?: number;
   /** The offset of the last truncated message, if there is one. */
   readonly truncated_to?: string;
+  /** The offset at which the stream was last finished, and while it has no later message, the limits that were given. */
+  readonly finished_to?: string;
+  readonly finish?: { readonly keep_seconds?: number; readonly keep_streams?: number };
   /** The time of the last write, unless that was before log format 6. */
   readonly written_at?: string;
 }

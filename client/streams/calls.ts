@@ -28,6 +28,9 @@ export const unreachedOffset = '4000000000000000_0000000000000000';
 /** Whether a conditional append failed because another append, or a deletion, came first. */
 export const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
 
+export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$/.test(Object(error).code);
+export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
+
 /** The 32-bit FNV-1a hash. Its results are stored in the log, so it must never change. */
 export const hashOf = (text: string): number =>
   new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x0100_0193), 0x811c_9dc5) >>> 0;
@@ -156,11 +159,23 @@ export function encodeAppend({
   expectedTimers,
   tenant,
   priority,
+  ifNew,
+  finish,
 }: Append): EncodedAppend {
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
-  const head = `${JSON.stringify({ stream: stream ?? null, expected, keep, ttl_seconds: forJson(ttlSeconds), expected_timers: expectedTimers, tenant, priority }).slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
+  const fields = JSON.stringify({
+    stream: stream ?? null,
+    expected: ifNew ? noOffset : expected,
+    keep,
+    ttl_seconds: forJson(ttlSeconds),
+    expected_timers: expectedTimers,
+    tenant,
+    priority,
+    finish: finish && { keep_seconds: finish.keepSeconds, keep_streams: finish.keepStreams },
+  });
+  const head = `${fields.slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.
   return { head, items: [...(isBinary ? base64 : values)].map(encode), timers: timers && encodeTimers(timers) };
 }

@@ -1,7 +1,6 @@
 /** Lists streams, timers and consumer groups. Only the full client has these calls. */
 
-import { Attempts } from '../connection/attempts.ts';
-import { InvalidAnswer, LogError } from '../errors.ts';
+import { LogError } from '../errors.ts';
 import type {
   CallOptions,
   GroupStatus,
@@ -12,32 +11,8 @@ import type {
   PendingTimer,
 } from '../types.ts';
 import { groupPathOf } from '../workers/groupCalls.ts';
-import { ask, pathOf, type StreamSource, tracked } from './calls.ts';
-
-/** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
-export function askLines<T>(
-  source: StreamSource,
-  path: string,
-  options: CallOptions & { readonly parse?: (line: string) => unknown },
-  ...names: string[]
-): Promise<T[]> {
-  return tracked(source, options, (bounds) =>
-    ask(source, {
-      ...bounds,
-      overHttp: true,
-      tries: new Attempts('read'),
-      call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
-      read: async ({ response }) => {
-        const lines = (await response.text()).split('\n');
-        const isComplete = lines.pop() === '';
-        const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
-        if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string')))
-          return entries;
-        throw new InvalidAnswer(`a list of ${names[0]}s`);
-      },
-    }),
-  );
-}
+import { pathOf, type StreamSource } from './calls.ts';
+import { askLines } from './lines.ts';
 
 function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {
   const { prefix = '', after = '', limit = 1_000, delimiter } = options;

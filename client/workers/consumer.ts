@@ -14,9 +14,10 @@ import type { LogError } from '../errors.ts';
 import type { Busy } from '../messages/writer.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
-import type { StreamSource } from '../streams/calls.ts';
+import { type StreamSource, tooOld } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
+import { singleKey } from './internals.ts';
 import { Job, type JobContext } from './job.ts';
 import { LookAhead, maxWaitingMs } from './lookAhead.ts';
 import { type Neighbour, Suspects } from './suspects.ts';
@@ -149,7 +150,9 @@ class Worker implements Busy, Neighbour {
   }
 
   async #run(): Promise<void> {
-    if (!(await this.#context.calls.put(this.#options))) return;
+    const { calls } = this.#context;
+    if (!(await calls.put(this.#options))) return;
+    if (singleKey in this.#options && !calls.sharesLeases) throw tooOld();
     await new Promise<void>((resolve) => {
       this.#ended = resolve;
       this.#advance();
@@ -224,9 +227,10 @@ class Worker implements Busy, Neighbour {
   async #claim(leases: number): Promise<void> {
     const { calls, yielding } = this.#context;
     const { worker = '' } = this.#options;
+    const max = singleKey in this.#options ? 1 : this.#lookAhead.leaseMessages;
     this.#asked += leases;
     try {
-      const first = await calls.claim({ worker, max: this.#lookAhead.leaseMessages, leases }, this.#claiming);
+      const first = await calls.claim({ worker, max, leases }, this.#claiming);
       if (!first) return;
       yielding.noteLoopRan();
       this.#lookAhead.noteAnswer(first);

@@ -2,7 +2,7 @@
 
 import { InvalidAnswer } from '../errors.ts';
 import { confirmed, jsonHeaders, jsonType, type StreamSource, write } from '../streams/calls.ts';
-import { askLines } from '../streams/listings.ts';
+import { askLines } from '../streams/lines.ts';
 import { envelopeOf } from '../streams/reader.ts';
 import type { DeadLetter, Group, LetterChoice } from '../types.ts';
 import { groupPathOf } from './groupCalls.ts';

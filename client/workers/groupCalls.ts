@@ -140,9 +140,13 @@ export class GroupCalls {
     return this.#settings?.tries !== 0;
   }
 
+  get sharesLeases(): boolean {
+    return this.#format >= formatOfSharedLeases;
+  }
+
   /** Resolves with undefined if no message came in time, or `leave` aborts first. */
   claim({ worker, max, leases }: ClaimOptions, leave?: Signal): Promise<Lease | undefined> {
-    const isShared = leases !== undefined && this.#format >= formatOfSharedLeases;
+    const isShared = leases !== undefined && this.sharesLeases;
     // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
     const query = `leases=${leases ?? 1}${isShared ? '&shared=true' : ''}${this.#waits ? '' : '&timeout=0'}`;
     return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', { leave, query, firstTryMs: claimTryMs });

@@ -6,6 +6,8 @@ import type { Lease } from './groupCalls.ts';
 /** A delivery has its job under this key. */
 export const jobKey = Symbol();
 export const settlingKey = Symbol();
+/** A worker with this option gets one message in each lease, but unlike one with `max: 1` it claims ahead. It needs log format 7. */
+export const singleKey = Symbol();
 
 const leaseOf = (delivery: Delivery<unknown>): Lease => Reflect.get(delivery, jobKey).lease;
 
@@ -14,12 +16,18 @@ export const isSuspect = (delivery: Delivery<unknown>): boolean => leaseOf(deliv
 export const isFirstOfLease = (delivery: Delivery<unknown>): boolean =>
   leaseOf(delivery).messages[0]?.offset === delivery.offset;
 
+/** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
+export const delayStart = (delivery: Delivery<unknown>): (() => void) => Reflect.get(delivery, jobKey).delayStart();
+
 /** What happens when a handler's results are written. No other message of the lease may have results. */
 export interface Settling {
   /** Gets the new tail of each stream. */
   written?(offsets: readonly string[]): void;
-  /** Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again. */
-  refused(refusal: LogError): readonly Append[];
+  /**
+   * Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again.
+   * Null gives the message back.
+   */
+  refused(refusal: LogError): readonly Append[] | null;
 }
 
 export const withSettling = (results: Append[], settling: Settling): readonly Append[] =>

@@ -46,6 +46,7 @@ export class Job {
   /** When the newest handler began, and when to tell that to a group that has a rate. */
   #startedAt = 0;
   #reportStartAt = Infinity;
+  #startsLater = false;
   /** Why the job was cut short. */
   #end: Error | undefined;
   #isAborted = false;
@@ -131,7 +132,7 @@ export class Job {
         this.#deadline = now + handlerMs;
         this.#startedAt = Infinity;
         const handling = handle(deliveryOf(message, this));
-        if (this.lease.rate_ms) this.#noteStart(message);
+        if (!this.#startsLater) this.#noteStart(message);
         const returned = await handling;
         this.#deadline = Infinity;
         if (this.#end || !this.#keep(returned ?? [])) break;
@@ -144,9 +145,15 @@ export class Job {
 
   /** The time is taken after the handler has been called, so that it is not before anything that the handler takes for its start. */
   #noteStart(message: Lease['messages'][number]): void {
-    const { messages, rate_ms: rateMs = 0 } = this.lease;
+    const { messages, rate_ms: rateMs } = this.lease;
+    if (!rateMs) return;
     this.#startedAt = this.#context.runtime.monotonicNow();
     if (message === messages.at(-1)) this.#reportStartAt = this.#startedAt + rateMs / 2;
+  }
+  /** For a lease with one message, whose handler reports its own start. */
+  delayStart(): () => void {
+    this.#startsLater = true;
+    return () => this.#noteStart(this.lease.messages[0] as Lease['messages'][number]);
   }
   get #startedMsAgo(): number {
     return Math.max(0, Math.floor(this.#context.runtime.monotonicNow() - this.#startedAt));
@@ -233,12 +240,19 @@ export class Job {
     return calls.settle(last.receipt, results.joined(), this.#failure, lease.rate_ms && this.#startedMsAgo);
   }
 
+  /** Returns whether there are other results to send. */
   #fallBack(error: LogError): boolean {
+    const withoutKnown = error.code === 'OFFSET_CONFLICT' && this.results.without(error.stream ?? '');
+    if (withoutKnown) {
+      this.results = withoutKnown;
+      return true;
+    }
     const settling = this.#settling;
     if (!settling) return false;
     this.#settling = undefined;
     this.results = new Results();
-    this.#keep(settling.refused(error));
+    const others = settling.refused(error);
+    if (others) this.#keep(others);
     return true;
   }
 

@@ -2,6 +2,7 @@
 
 import { byteLength } from '../messages/write.ts';
 import { type EncodedAppend, encodeAppend } from '../streams/calls.ts';
+import { flatten, isConditional } from '../streams/conditional.ts';
 import type { Append } from '../types.ts';
 
 /** A write has at most 4 MiB. This leaves room for the receipt and for an error text, whose characters can take six bytes each. */
@@ -17,6 +18,12 @@ export class Results {
   /** Whether each stream gets bytes or JSON. */
   readonly #isBinary = new Map<string, boolean>();
   readonly #routings = new Map<string, string>();
+  readonly #finished = new Set<string>();
+  /** The results of each message as its handler returned them, and the streams of `ifNew` that a node has found to exist. */
+  readonly #returned: (readonly Append[])[] = [];
+  readonly #known: readonly string[];
+  /** Those streams, and the ones that these results create. */
+  #taken: Set<string> | undefined;
   #bytes = 0;
   #count = 0;
   #timers = 0;
@@ -25,20 +32,28 @@ export class Results {
   /** The number of messages whose results have been added, even if they had none. */
   messages = 0;
 
+  constructor(known: readonly string[] = []) {
+    this.#known = known;
+  }
+
   get isEmpty(): boolean {
     return this.#appends.length === 0;
   }
 
   /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
-  add(appends: readonly Append[]): boolean {
-    const isEmpty = ({ values, expected, timers }: Append): boolean =>
-      (values ?? (timers && []))?.length === 0 && expected === undefined && Object.keys(timers ?? {}).length === 0;
+  add(returned: readonly Append[]): boolean {
+    if (returned.some(isConditional)) this.#taken ??= new Set(this.#known);
+    const appends = this.#taken ? flatten(returned, this.#taken) : returned;
+    const isEmpty = ({ values, expected, timers, finish }: Append): boolean =>
+      (values ?? (timers && []))?.length === 0 &&
+      (expected ?? finish) === undefined &&
+      Object.keys(timers ?? {}).length === 0;
     const added = appends
       .filter((append) => !isEmpty(append))
       .map((append) => ({ message: this.messages, stream: append.stream, append, encoded: encodeAppend(append) }));
     for (const { stream, append, encoded } of added) {
       const { values, tenant, priority } = append;
-      const expected = append.expected ?? append.expectedTimers;
+      const expected = append.ifNew ? '-1' : (append.expected ?? append.expectedTimers);
       const { head, items, timers } = encoded;
       const isBinary = values?.[0] instanceof Uint8Array;
       const isNew = !this.#isBinary.has(stream);
@@ -48,6 +63,9 @@ export class Results {
       if (isNew) this.#routings.set(stream, routing);
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
       if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
+      // A finish applies to the joined values too, so it would make the groups pass the later ones.
+      if (!isNew && (append.finish || this.#finished.has(stream))) return false;
+      if (append.finish) this.#finished.add(stream);
       this.hasConditions ||= expected !== undefined;
       this.#isBinary.set(stream, isBinary);
       this.#count += items.length + Number(isNew);
@@ -58,8 +76,17 @@ export class Results {
     if (this.#bytes > maxBytes || this.#count > maxCount || this.#isBinary.size > maxStreams) return false;
     if (this.#timers > maxTimers) return false;
     this.#appends.push(...added);
+    this.#returned.push(returned);
     this.messages++;
     return true;
+  }
+
+  /** The same results for the case that this stream is not new. Returns undefined if none depends on that. */
+  without(stream: string): Results | undefined {
+    if (!this.#taken?.has(stream) || this.#known.includes(stream)) return undefined;
+    const results = new Results([...this.#known, stream]);
+    for (const returned of this.#returned.slice(0, this.messages)) results.add(returned);
+    return results;
   }
 
   /** The places of the messages that have results, for any stream or for this one. */

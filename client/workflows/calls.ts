@@ -5,9 +5,6 @@ import type { CallOptions } from '../types.ts';
 /** The options for the next request of a call, whose deadline covers all its requests. */
 export type Bounds = () => CallOptions;
 
-export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$/.test(Object(error).code);
-export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
-
 export const notStarted = (stream: string): LogError =>
   new LogError('STREAM_NOT_FOUND', `${stream} has not been started, or has been deleted`, {
     outcome: 'not_done',

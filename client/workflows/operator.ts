@@ -1,9 +1,10 @@
 /** An operator's calls: `list`, `describe`, `retry` and `cancel`. They need no XState, so the command can use them too. */
 
+import { isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
-import { type Bounds, beforeWriting, isMissing, lacksRight, notStarted } from './calls.ts';
+import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import { taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
 import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';

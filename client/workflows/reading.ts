@@ -1,11 +1,11 @@
 /** Reads the history of an instance from a node. */
 import { maxLast } from '../limits.ts';
-import { noOffset, type StreamSource } from '../streams/calls.ts';
+import { isMissing, lacksRight, noOffset, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { adopting } from './adoption.ts';
-import { type Bounds, isMissing, lacksRight } from './calls.ts';
+import type { Bounds } from './calls.ts';
 import { type Fold, History } from './history.ts';
 import { isLegacy } from './instance.ts';
 import { isEvent, isOfTimer, type Message } from './messages.ts';

@@ -1,10 +1,11 @@
 /** Implements `result()`. */
 
 import { LogError } from '../errors.ts';
-import { whenAborted } from '../runtime/waiting.ts';
+import { lacksRight } from '../streams/calls.ts';
 import { readPages } from '../streams/reader.ts';
+import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
-import { type Bounds, lacksRight, notStarted } from './calls.ts';
+import { type Bounds, notStarted } from './calls.ts';
 import type { MachineOf } from './fold.ts';
 import type { History } from './history.ts';
 import { type Instance, isLegacy, isOver } from './instance.ts';
@@ -12,30 +13,15 @@ import type { Instances } from './instances.ts';
 import { isMismatch } from './mismatch.ts';
 import { isUnstored, restore } from './values.ts';
 
-export async function resultOf(
+export const resultOf = (
   instances: Instances,
   machineOf: MachineOf,
   stream: string,
-  { signal, timeoutMs = Infinity }: CallOptions,
-): Promise<unknown> {
-  const { runtime } = instances.source;
-  const ended = timeoutMs < 2 ** 31 ? new AbortController() : undefined;
-  const cancelTimer = ended && runtime.setTimer(timeoutMs, () => ended.abort(), true);
-  const unsubscribe = ended && whenAborted(signal, () => ended.abort(signal?.reason));
-  try {
-    const stop = ended?.signal ?? signal;
-    const bounds = instances.boundsOf({ ...(stop && { signal: stop }), timeoutMs: Infinity });
-    return outcomeOf(stream, await waitForEnd(instances, machineOf, stream, bounds));
-  } catch (error) {
-    if (Object(error).code !== 'ABORTED' || signal?.aborted) throw error;
-    throw new LogError('TIMEOUT', `${stream} has not finished within ${timeoutMs} ms; is a worker running?`, {
-      stream,
-    });
-  } finally {
-    cancelTimer?.();
-    unsubscribe?.();
-  }
-}
+  options: CallOptions,
+): Promise<unknown> =>
+  waitUntilFinished(instances.source.runtime, stream, options, async (bounds) =>
+    outcomeOf(stream, await waitForEnd(instances, machineOf, stream, instances.boundsOf(bounds))),
+  );
 
 async function waitForEnd(
   instances: Instances,

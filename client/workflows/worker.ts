@@ -7,6 +7,7 @@
 
 import { RetryLater } from '../errors.ts';
 import type { Append, Consumer, Delivery } from '../types.ts';
+import { together } from '../workers/together.ts';
 import { isMismatch } from './mismatch.ts';
 import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
@@ -42,18 +43,12 @@ export function work(
         const later = new RetryLater({ afterMs: handOverMsAfter(delivery.failures), reason: error.message });
         throw Object.assign(later, { cause: error });
       });
-  const groups = [
+  return together([
     log.consume(name, { ...shared, streams: `${name}/*` }, handlerOf(name, recorder)),
     log.consume(
       `${name}.tasks`,
       { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs },
       handlerOf(`${name}.tasks`, tasks),
     ),
-  ];
-  const stop = (): Promise<void> => Promise.all(groups.map((group) => group.stop())).then(() => {});
-  const done = Promise.race(groups.map((group) => group.done)).then(stop, (error) =>
-    stop().finally(() => Promise.reject(error)),
-  );
-  done.catch(() => {}); // The error has gone to `notice`.
-  return { done, stop };
+  ]);
 }

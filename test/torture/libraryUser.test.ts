@@ -71,6 +71,9 @@ class FalseLog implements Log<string> {
   appendAll(): never {
     return this.stream();
   }
+  queue(): never {
+    return this.stream();
+  }
   consume(): never {
     return this.stream();
   }

@@ -20,7 +20,8 @@ import {
 import { rawSource } from '../../../client/raw.ts';
 import { onAbort } from '../../../client/runtime/waiting.ts';
 import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../../client/streams/calls.ts';
-import { askLines, listings } from '../../../client/streams/listings.ts';
+import { askLines } from '../../../client/streams/lines.ts';
+import { listings } from '../../../client/streams/listings.ts';
 import { readPages } from '../../../client/streams/reader.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
 import { offsetText } from '../../../http/request/offsets.ts';

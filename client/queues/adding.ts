@@ -1,0 +1,106 @@
+/** Writes prepared jobs: in the order of their calls if they share a sequence, and in few writes if there are many. */
+import { LogError } from '../errors.ts';
+import { maxJoinedBytes } from '../limits.ts';
+import { byteLength } from '../messages/write.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
+import { appendAll, type StreamSource } from '../streams/calls.ts';
+import { appendIfNew, flatten, isConditional } from '../streams/conditional.ts';
+import type { CallOptions } from '../types.ts';
+import type { PreparedJob } from './types.ts';
+
+const maxStreamsInWrite = 100;
+const maxWritesInFlight = 8;
+
+/** Resolves with whether the job is new. */
+export async function addOne(source: StreamSource, job: PreparedJob, options: CallOptions): Promise<boolean> {
+  if (isConditional(job)) return (await appendIfNew(source, [job], options)).known.size === 0;
+  await appendAll(source, [job], options);
+  return true;
+}
+
+/** Concurrent writes may be committed in any order, so the calls that add to one sequence wait for each other. */
+export class SequenceOrder {
+  readonly #newest = new Map<string, Promise<unknown>>();
+
+  run<R>(sequence: string | undefined, add: () => Promise<R>): Promise<R> {
+    // A request of a Cloudflare Worker must not wait for a promise of another.
+    if (sequence === undefined || isWorker) return add();
+    const adding = this.#newest.get(sequence)?.then(add, add) ?? add();
+    const forget = (): boolean => this.#newest.get(sequence) === adding && this.#newest.delete(sequence);
+    this.#newest.set(sequence, adding);
+    adding.then(forget, forget);
+    return adding;
+  }
+}
+
+/** Resolves with whether each job is new. Of two with the same id, the first counts. */
+export async function addMany(
+  source: StreamSource,
+  jobs: readonly PreparedJob[],
+  options: CallOptions,
+): Promise<boolean[]> {
+  const taken = new Set<string>();
+  const distinct = jobs.filter(({ stream }) => taken.size < taken.add(stream).size);
+  const batches = batchesOf(distinct);
+  const width = distinct.some(({ also }) => also) ? 1 : maxWritesInFlight;
+  const added = new Set<PreparedJob>();
+  for (let i = 0; i < batches.length; i += width) {
+    const writes = batches.slice(i, i + width).map((batch) => addBatch(source, batch, added, options));
+    // Nothing is still being written when the caller hears of a failure.
+    const failure = (await Promise.allSettled(writes)).find((result) => result.status === 'rejected');
+    if (failure)
+      throw batches.length > 1 || added.size > 0 ? partly(failure.reason, added.size, jobs.length) : failure.reason;
+  }
+  return jobs.map((job) => added.has(job));
+}
+
+function batchesOf(jobs: readonly PreparedJob[]): PreparedJob[][] {
+  const batches: PreparedJob[][] = [];
+  let streams = Infinity;
+  let bytes = 0;
+  for (const job of jobs) {
+    const ownStreams = job.also ? 2 : 1;
+    const ownBytes = byteLength(JSON.stringify(job));
+    if (streams + ownStreams > maxStreamsInWrite || bytes + ownBytes > maxJoinedBytes) {
+      batches.push([]);
+      streams = 0;
+      bytes = 0;
+    }
+    batches.at(-1)?.push(job);
+    streams += ownStreams;
+    bytes += ownBytes;
+  }
+  return batches;
+}
+
+/** A refusal names only one job that is known, and there may be many. So then each job goes by itself. */
+async function addBatch(source: StreamSource, batch: PreparedJob[], added: Set<PreparedJob>, options: CallOptions) {
+  try {
+    await appendAll(source, flatten(batch, new Set()), options);
+    for (const job of batch) added.add(job);
+  } catch (error) {
+    if ((error as LogError).code !== 'OFFSET_CONFLICT') throw error;
+    const order = new SequenceOrder();
+    let failure: unknown;
+    const add = async (job: PreparedJob): Promise<void> => {
+      try {
+        if (!failure && (await addOne(source, job, options))) added.add(job);
+      } catch (error) {
+        failure ??= error;
+      }
+    };
+    if (isWorker) for (const job of batch) await add(job);
+    else await Promise.all(batch.map((job) => order.run(job.also?.[0]?.stream, () => add(job))));
+    if (failure) throw failure;
+  }
+}
+
+function partly(error: unknown, added: number, all: number): unknown {
+  if (!(error instanceof LogError)) return error;
+  return new LogError(error.code, `${error.message} (at least ${added} of the ${all} jobs have been added)`, {
+    ...error,
+    cause: error.cause,
+    outcome: 'unknown',
+    hint: `${error.hint ?? ''} Repeating the call is safe if the jobs have ids.`.trim(),
+  });
+}

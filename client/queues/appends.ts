@@ -1,0 +1,53 @@
+/** Builds the appends that add a job or set a schedule. Pure. */
+import { byteLength } from '../messages/write.ts';
+import type { Append, Due, Schedule } from '../types.ts';
+import { checkHeaders, checkKey } from './checks.ts';
+import { type JobMessage, type Layout, ownTimer, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
+import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
+
+const maxTimerBytes = 4_096;
+
+/** A job without an id of the caller's cannot be known, so its append needs no condition. */
+export function jobAppend(layout: Layout, value: unknown, options: JobOptions, newId: () => string): PreparedJob {
+  const { id = newId(), sequence, headers, tenant, priority, at, afterMs } = options;
+  checkKey('id', id);
+  if (sequence !== undefined) checkKey('sequence', sequence);
+  checkHeaders(headers);
+  if (at !== undefined && afterMs !== undefined) throw new TypeError('a job can have at or afterMs, not both');
+  const job: JobMessage = { value, headers, id: sequence && id, sequence, at, after_ms: afterMs };
+  const stream = layout.streamOf(id);
+  const record = { id, stream, values: [job], keep: true, tenant, priority, ifNew: options.id !== undefined };
+  if (at === undefined && afterMs === undefined)
+    return sequence ? { ...record, finish: {}, also: [copyOf(layout, id, job, options)] } : record;
+
+  const due = { at, afterMs } as Due;
+  const fits = byteLength(JSON.stringify(job)) <= maxTimerBytes;
+  if (sequence && fits) {
+    const timers = { [id]: { ...due, value: job } };
+    return { ...record, finish: {}, also: [{ ...copyOf(layout, id, job, options), values: [], timers }] };
+  }
+  const wake: WakeMessage = { wake: true, priority };
+  return { ...record, finish: {}, timers: { [ownTimer]: { ...due, value: fits ? job : wake } } };
+}
+
+/** Appends the copy of a job that a worker gets. */
+export function copyOf(layout: Layout, id: string, job: JobMessage, { tenant, priority }: JobSettings): Append {
+  const stream = job.sequence ? layout.streamOf(job.sequence, 'sequences') : layout.streamOf(id);
+  return { stream, values: [job], keep: true, tenant, priority };
+}
+
+export function scheduleAppend(layout: Layout, name: string, value: unknown, options: Schedule & JobSettings): Append {
+  const { headers, tenant, priority, cron, everyMs } = options;
+  checkKey('the name of a schedule', name);
+  checkHeaders(headers);
+  if ((cron ?? everyMs) === undefined) throw new TypeError('a schedule needs cron or everyMs');
+  const job: JobMessage = { value, headers };
+  return {
+    stream: layout.streamOf(name, 'schedules'),
+    timers: { [ownTimer]: { ...options, value: job } },
+    keep: true,
+    ttlSeconds: scheduleTtlSeconds,
+    tenant,
+    priority,
+  };
+}

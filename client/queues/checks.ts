@@ -1,0 +1,81 @@
+/** Checks what applications give to a queue, so that a mistake is an error instead of a lost option or a damaged value. */
+import { LogError } from '../errors.ts';
+import type { StandardSchema, Validation } from './types.ts';
+
+/** The options of BullMQ that have another name here. */
+const ourNames: Readonly<Record<string, string>> = {
+  jobId: 'id',
+  delay: 'afterMs',
+  attempts: 'the tries of work()',
+  backoff: 'the backoffMs of work()',
+  limiter: 'limit',
+  pattern: 'cron',
+  every: 'everyMs',
+  tz: 'timeZone',
+  removeOnComplete: 'the keepFinished of queue()',
+};
+
+export function checkOptions(call: string, options: object, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null) throw new TypeError(`the options of ${call} must be an object`);
+  for (const name in options) {
+    if (known.includes(name)) continue;
+    const advice = Object.hasOwn(ourNames, name) ? `use ${ourNames[name]}` : `it has ${known.join(', ')}`;
+    throw new TypeError(`${call} has no option "${name}"; ${advice}`);
+  }
+}
+
+export function checkKey(what: string, key: unknown): asserts key is string {
+  if (typeof key !== 'string' || key === '') throw new TypeError(`${what} must be a string that is not empty`);
+}
+
+export function checkHeaders(headers: unknown): void {
+  if (headers === undefined) return;
+  if (tagOf(headers) !== 'Object' || Object.values(headers as object).some((text) => typeof text !== 'string'))
+    throw new TypeError('headers must be a plain object of strings');
+}
+
+const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
+
+/** Throws if JSON would lose a part of the value without a word, as it does with a `Map`, bytes or NaN. */
+export function checkJson(value: unknown, path: string, parents: unknown[] = []): void {
+  if (value == null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return;
+  if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
+  const tag = tagOf(value);
+  if (tag !== 'Object' && tag !== 'Array')
+    throw new TypeError(`${path} is ${tag === 'Number' ? value : `of the type ${tag}`}, which JSON cannot store`);
+  if (parents.includes(value)) throw new TypeError(`${path} refers to itself, which JSON cannot store`);
+  parents.push(value);
+  for (const key in value) {
+    const part = (value as Record<string, unknown>)[key];
+    if (typeof part !== 'string') checkJson(part, `${path}.${key}`, parents);
+  }
+  parents.pop();
+}
+
+export type Schema = StandardSchema<unknown, unknown>;
+
+/** Returns the schema's output, as a promise only if the schema is asynchronous. */
+export function validated(schema: Schema, value: unknown): unknown {
+  const validation = schema['~standard'].validate(value);
+  return validation instanceof Promise ? validation.then(outputOf) : outputOf(validation);
+}
+
+function outputOf(validation: Validation<unknown>): unknown {
+  if (!validation.issues) return validation.value;
+  const issues = validation.issues.map(({ message, path = [] }) => {
+    const keys = path.map((part) => String(typeof part === 'object' ? part.key : part));
+    return keys.length > 0 ? `${keys.join('.')}: ${message}` : message;
+  });
+  throw new LogError('JOB_INVALID', `the value does not match the queue's schema: ${issues.join('; ')}`, {
+    outcome: 'not_done',
+    cause: validation.issues,
+  });
+}
+
+/** Checks a value that is to be added. The schema sees it as a worker will, so a `Date` is a string. */
+export function checkValue(value: unknown, schema: Schema | undefined): Promise<unknown> | undefined {
+  if (value === undefined) throw new TypeError('a job needs a value; use null if it has none');
+  checkJson(value, 'value');
+  const output = schema && validated(schema, JSON.parse(JSON.stringify(value)));
+  return output instanceof Promise ? output : undefined;
+}

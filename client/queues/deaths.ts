@@ -1,0 +1,63 @@
+/**
+ * Handles the messages of the group NAME.dead, which reads the queue's dead letters. The nodes write those, also after a crash. For
+ * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
+ */
+import { isMissing } from '../streams/calls.ts';
+import { readStream } from '../streams/reader.ts';
+import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
+import type { QueueContext } from './job.ts';
+import { isOutcome, isWake, type Outcome } from './layout.ts';
+import { isRecordOf, readRecord } from './records.ts';
+import { resultsOf } from './results.ts';
+import { boundsOf, endOfRun } from './runner.ts';
+import { endOfSequence } from './tidying.ts';
+
+export async function noteDeath(
+  context: QueueContext,
+  group: Group,
+  message: Delivery<Omit<DeadLetter<unknown>, 'letter'>>,
+): Promise<readonly Append[]> {
+  const { layout, source } = context;
+  const { stream, offset, value, error, failures = 0 } = Object(message.value) as typeof message.value;
+  if (typeof stream !== 'string' || typeof offset !== 'string' || !stream.startsWith(layout.prefix)) return [];
+  const bounds = boundsOf(message);
+  const letter = message.offset;
+  const dead: Outcome = { state: 'dead', error: error ?? 'no reason was given', failures, letter };
+  const { folder, key } = layout.placeOf(stream);
+  if (folder === 'schedules') return resultsOf(await endOfDeadRun(context, stream, offset, dead, bounds), stream);
+
+  const end = folder === 'sequences' ? await endOfSequence(source(), stream, offset, bounds) : undefined;
+  const id = folder === 'sequences' ? Object(value).id : key;
+  const name = folder === 'sequences' ? typeof id === 'string' && id && layout.streamOf(id) : stream;
+  const record = name ? await readRecord(source(), name, bounds) : undefined;
+  // A record without a job is what another program has put there by mistake.
+  const isOwn =
+    record && (!record.added || (record.added.offset < letter && (isWake(value) || isRecordOf(record, value))));
+  if (!name || !isOwn) return resultsOf([], undefined, end);
+  const { outcome } = record;
+  // The job was cancelled while its last try failed. An operator has nothing to do about that.
+  if (outcome?.state === 'cancelled') await group.discard({ letter, signal: message.signal }).catch(() => {});
+  const isOpen = !outcome || (outcome.state === 'dead' && outcome.letter !== letter);
+  return resultsOf(isOpen ? [layout.last(name, dead, record.tail)] : [], name, end);
+}
+
+/** If an outcome follows the run already, a later run may have begun, and must not be ended. */
+async function endOfDeadRun(
+  { source }: QueueContext,
+  stream: string,
+  offset: string,
+  dead: Outcome,
+  bounds: CallOptions,
+): Promise<Append[]> {
+  let tail = offset;
+  try {
+    for await (const later of readStream(source(), stream, { ...bounds, after: offset }, false)) {
+      if (isOutcome(later.value)) return [];
+      tail = later.offset;
+    }
+  } catch (error) {
+    if (isMissing(error) || /^OFFSET_/.test(Object(error).code)) return [];
+    throw error;
+  }
+  return [endOfRun(stream, dead, tail)];
+}

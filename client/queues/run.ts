@@ -1,0 +1,115 @@
+/** One call of a handler: what it gets, and what it leaves besides its result. */
+import { LogError } from '../errors.ts';
+import { whenAborted } from '../runtime/waiting.ts';
+import { appendAll } from '../streams/calls.ts';
+import { readStream } from '../streams/reader.ts';
+import type { Append, Delivery } from '../types.ts';
+import { checkJson } from './checks.ts';
+import type { QueueContext } from './job.ts';
+import { isOutcome, type JobMessage } from './layout.ts';
+import type { RunningJob } from './types.ts';
+
+/** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
+const watchAfterMs = 250;
+const noHeaders = Object.freeze({});
+
+export class Run {
+  readonly attached: Append[] = [];
+  isCancelled = false;
+  readonly #context: QueueContext;
+  readonly #delivery: Delivery<unknown>;
+  readonly #id: string;
+  /** The runs of a schedule have no record. */
+  readonly #record: string | undefined;
+  #abort: AbortController | undefined;
+  #stopWatching: (() => void) | undefined;
+  #isOver = false;
+  #newestProgress: unknown;
+  /** The write of `#newestProgress`, while it waits for the one before it. */
+  #nextReport: Promise<void> | undefined;
+  #lastReport: Promise<unknown> | undefined;
+
+  constructor(context: QueueContext, delivery: Delivery<unknown>, id: string, record: string | undefined) {
+    this.#context = context;
+    this.#delivery = delivery;
+    this.#id = id;
+    this.#record = record;
+  }
+
+  jobWith({ headers = noHeaders }: JobMessage, value: unknown): RunningJob<never> {
+    const { tenant, failures, due } = this.#delivery;
+    const job = {
+      id: this.#id,
+      value: value as never,
+      headers,
+      tenant,
+      failures,
+      due,
+      progress: (progress: unknown) => this.#report(progress),
+      attach: (...appends: Append[]) => this.#attach(appends),
+    };
+    Object.defineProperty(job, runKey, { value: this });
+    return Object.defineProperty(job, 'signal', signalProperty) as RunningJob<never>;
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#stopWatching?.();
+  }
+
+  #attach(appends: readonly Append[]): void {
+    if (this.#isOver)
+      throw new TypeError('attach was called after the handler had returned; await the work that calls it');
+    if (!appends.every((append) => typeof append?.stream === 'string'))
+      throw new TypeError("attach takes appends, such as what a queue's prepare returns");
+    // The job itself is known, so adding it again adds nothing.
+    this.attached.push(...appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record)));
+  }
+
+  #report(progress: unknown): Promise<void> {
+    const { layout, source } = this.#context;
+    checkJson(progress, 'progress');
+    this.#newestProgress = progress ?? null;
+    this.#nextReport ??= Promise.resolve(this.#lastReport).then(async () => {
+      this.#nextReport = undefined;
+      await appendAll(source(), [layout.last(layout.streamOf(this.#id, 'progress'), this.#newestProgress)], {});
+    });
+    this.#lastReport = this.#nextReport.catch(() => {});
+    return this.#nextReport;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#abort) return this.#abort.signal;
+    const abort = new AbortController();
+    const { signal } = this.#delivery;
+    this.#abort = abort;
+    whenAborted(signal, () => abort.abort(signal.reason));
+    const record = this.#record;
+    if (record && !this.#isOver)
+      this.#stopWatching = this.#context.source().runtime.setTimer(watchAfterMs, () => {
+        // If this fails, the result is still refused.
+        this.#watch(record, abort).catch(() => {});
+      });
+    return abort.signal;
+  }
+
+  async #watch(stream: string, abort: AbortController): Promise<void> {
+    const watching = new AbortController();
+    this.#stopWatching = () => watching.abort();
+    whenAborted(abort.signal, this.#stopWatching);
+    for await (const { value } of readStream(this.#context.source(), stream, { signal: watching.signal }, true)) {
+      if (!isOutcome(value) || value.state !== 'cancelled') continue;
+      this.isCancelled = true;
+      return abort.abort(new LogError('JOB_CANCELLED', `${stream} has been cancelled`, { stream }));
+    }
+  }
+}
+
+const runKey = Symbol();
+/** A signal takes longer to make than many handlers run, so it is made on demand. All jobs share this getter. */
+const signalProperty = {
+  enumerable: true,
+  get(this: { readonly [runKey]: Run }): AbortSignal {
+    return this[runKey].signal;
+  },
+};

@@ -1,0 +1,142 @@
+/** The public types of job queues. ../types.ts exports them. See docs/jobs.md. */
+import type { Append, CallOptions, Due, Schedule } from '../commonTypes.ts';
+import type { Consumer, WorkerOptions } from '../workers/types.ts';
+
+/** What a value of type `T` is after it has been stored as JSON. For example, a `Date` becomes a string. */
+export type Stored<T> = T extends string | number | boolean
+  ? T
+  : T extends { toJSON(): infer Json }
+    ? Json
+    : T extends object
+      ? { [Key in keyof T]: Stored<T[Key]> }
+      : T;
+
+/** The part of [Standard Schema](https://standardschema.dev) that a queue uses. Zod, Valibot and ArkType implement it. */
+export interface StandardSchema<Input, Output> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+export type Validation<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly ValidationIssue[] };
+export interface ValidationIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** Options for `queue()`. */
+export interface QueueOptions<Value, Delivered> {
+  /** Checks each value when it is added, and again before a handler gets it. The handler gets the schema's output. */
+  readonly schema?: StandardSchema<Value, Delivered> | undefined;
+  /**
+   * A finished job is deleted after `seconds`, or once `count` jobs have finished after it, but never within five seconds. The process
+   * that finishes a job decides that, so set it in the workers. Default: one day, and 100,000.
+   */
+  readonly keepFinished?: { readonly seconds?: number | undefined; readonly count?: number | undefined } | undefined;
+}
+
+/** What a job and a schedule have in common. */
+export interface JobSettings extends Pick<Append, 'tenant' | 'priority'> {
+  /** Strings that travel with the value, such as a trace id. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Options for one job. With `at` or `afterMs`, it does not start earlier than that. */
+export type JobOptions = JobSettings &
+  (Due | { readonly at?: never; readonly afterMs?: never }) & {
+    /** While a job with this id is known, adding it again adds nothing. Default: a new id. */
+    readonly id?: string | undefined;
+    /** Jobs with the same sequence run one at a time, in the order in which they were added or, if delayed, became due. */
+    readonly sequence?: string | undefined;
+  };
+
+/** A job queue, as returned by `queue()`. `Value` is what you add, and `Delivered` is what a handler gets. */
+export interface Queue<Value, Result, Delivered = Stored<Value>> {
+  /** Adds a job, and resolves once a majority of the nodes has it on disk. Automatic retries never add it twice. */
+  add(value: Value, options?: JobOptions & CallOptions): Promise<AddedJob<Result>>;
+  /**
+   * Adds any number of jobs, after it has checked all values. They go in several writes, to each of which the timeout applies.
+   *
+   * @param options The options of all jobs, or a function that returns those of each.
+   */
+  addAll(
+    values: Iterable<Value>,
+    options?: (JobOptions & { readonly id?: never }) | ((value: Value, index: number) => JobOptions),
+    callOptions?: CallOptions,
+  ): Promise<AddedJob<Result>[]>;
+  /** Returns the job as an append, for `appendAll()` or a handler's results. It is added if and only if that write is committed. */
+  prepare(value: Value, options?: JobOptions): PreparedJob;
+  /** Runs a job at each time of a schedule, but skips the times at which its last run is unfinished. Setting the same again changes nothing. */
+  schedule(name: string, value: Value, options: Schedule & JobSettings & CallOptions): Promise<void>;
+  /** Ends a schedule, and resolves with whether it existed. A run that is due already still happens. */
+  unschedule(name: string, options?: CallOptions): Promise<boolean>;
+  /** Returns a handle for the job with this id, without contacting a node. */
+  job(id: string): Job<Result>;
+  /** Runs jobs until it is stopped. Any number of processes may do that. */
+  work(handle: JobHandler<Delivered, Result>, options?: QueueWorkerOptions): Consumer;
+}
+
+export interface PreparedJob extends Append {
+  readonly id: string;
+}
+
+/** A handle for one job. Calls to a job that was never added, or has been cleaned up, fail with JOB_NOT_FOUND. */
+export interface Job<Result> {
+  readonly id: string;
+  /** Waits for what the handler returns, by default without a timeout. Rejects with JOB_DEAD or JOB_CANCELLED. */
+  result(options?: CallOptions): Promise<Stored<Result>>;
+  /** Says where the job is now. It does not fail for a missing job, but has the state `unknown`. */
+  status(options?: CallOptions): Promise<JobStatus<Result>>;
+  /** Resolves with what a handler has last passed to `progress`, or with undefined. */
+  progress(options?: CallOptions): Promise<unknown>;
+  /**
+   * Resolves with true if the job is cancelled, and with false if it is done or dead. If its handler has begun, its signal aborts, and
+   * neither its result nor what it has attached is written.
+   */
+  cancel(options?: CallOptions): Promise<boolean>;
+}
+export interface AddedJob<Result> extends Job<Result> {
+  /** False if a job with this id was known, so that nothing was added. */
+  readonly isNew: boolean;
+}
+
+export type JobStatus<Result = unknown> =
+  | { readonly state: 'unknown' | 'cancelled' }
+  | { readonly state: 'delayed'; readonly until: Date }
+  /** It waits for an earlier job of its sequence, for the end of a pause, for a limit of the queue, or for a free worker. */
+  | { readonly state: 'waiting'; readonly waitsFor: 'sequence' | 'pause' | 'limit' | 'worker' }
+  | { readonly state: 'running'; readonly worker: string; readonly failures: number; readonly progress?: unknown }
+  /** A try has failed, and the next is not before `until`. */
+  | { readonly state: 'retrying'; readonly until: Date; readonly failures: number; readonly error: string }
+  | { readonly state: 'done'; readonly result: Stored<Result> }
+  | { readonly state: 'dead'; readonly failures: number; readonly error: string };
+
+/** Options for `work()`. If you omit a setting of the queue's consumer group, that keeps its value. */
+export interface QueueWorkerOptions extends Omit<WorkerOptions, 'streams' | 'from' | 'max' | 'concurrency'> {
+  /** How many jobs this worker runs at once. Default: 10. */
+  readonly concurrency?: number | undefined;
+}
+
+/** Runs one job, and returns its result. If it throws, the job is tried again, unless it throws `PermanentFailure`. */
+export type JobHandler<Delivered, Result> = (job: RunningJob<Delivered>) => Result | Promise<Result>;
+
+/** What a handler gets. */
+export interface RunningJob<Delivered> {
+  /** It is the same in every try, so other systems can use it as an idempotency key. Each run of a schedule has its own. */
+  readonly id: string;
+  readonly value: Delivered;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly tenant: string | undefined;
+  /** How many tries have failed before this one. */
+  readonly failures: number;
+  /** For a run of a schedule, the time for which it was planned. */
+  readonly due: Date | undefined;
+  /** Aborts if the job is cancelled, has timed out, or has gone to another worker. */
+  readonly signal: AbortSignal;
+  /** Publishes any JSON value as the job's progress. You need not await it: while one is being written, only the newest waits. */
+  readonly progress: (progress: unknown) => Promise<void>;
+  /** Adds appends, such as prepared jobs, to the write that stores the result. So they happen exactly once, and only if the job is done. */
+  readonly attach: (...appends: Append[]) => void;
+}

@@ -1,0 +1,31 @@
+/** The request that all listings share. */
+
+import { Attempts } from '../connection/attempts.ts';
+import { InvalidAnswer } from '../errors.ts';
+import type { CallOptions } from '../types.ts';
+import { ask, type StreamSource, tracked } from './calls.ts';
+
+/** Reads an answer with one JSON object per line. Each must have a text in one of the `names` fields. */
+export function askLines<T>(
+  source: StreamSource,
+  path: string,
+  options: CallOptions & { readonly parse?: (line: string) => unknown },
+  ...names: string[]
+): Promise<T[]> {
+  return tracked(source, options, (bounds) =>
+    ask(source, {
+      ...bounds,
+      overHttp: true,
+      tries: new Attempts('read'),
+      call: (tryMs) => ({ path: `${path}${path.includes('?') ? '&' : '?'}timeout=${tryMs}` }),
+      read: async ({ response }) => {
+        const lines = (await response.text()).split('\n');
+        const isComplete = lines.pop() === '';
+        const entries = lines.map((line) => Object((options.parse ?? JSON.parse)(line)));
+        if (isComplete && entries.every((entry) => names.some((name) => typeof entry[name] === 'string')))
+          return entries;
+        throw new InvalidAnswer(`a list of ${names[0]}s`);
+      },
+    }),
+  );
+}
