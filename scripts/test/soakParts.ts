@@ -30,6 +30,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files: /torture.*\.soak\./,
     script: (minutes) => ['torture', `--minutes=${minutes / 2}`],
   },
+  queue: { about: 'a job queue at full speed for 20 minutes', files: /\/queue\.soak\./ },
   processes: {
     about: 'power cuts, packet faults, floods, mixed releases and Windows',
     files: /^test\/processes\/.*\.soak\./,

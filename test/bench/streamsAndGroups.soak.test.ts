@@ -73,6 +73,7 @@ Scenarios('each scenario for groups records its figures', () => {
 
 Scenarios('each variant of the application records its figures', () =>
   eachRecordsFigures(oneNode, [
+    'queue',
     'application-conflicts',
     'application-aged',
     'application-backlog',

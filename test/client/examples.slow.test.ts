@@ -23,7 +23,8 @@ const codeIn = (page: string): string[] =>
 
 /** What each example prints when it runs against a fresh cluster. */
 const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]])[] = [
-  ['README.md', /^invoices\/17 \{ due: 30 \}\n$/],
+  ['README.md', /^sent to ann@example.com\n$/],
+  ['docs/jobs.md', /^cat.small.png\n$/, /^delayed\n$/, /^JOB_DEAD\n1\n$/, /^true\n$/, /^2031\nJOB_INVALID\n$/],
   [
     'docs/client.md',
     /^1 tea\n$/,
@@ -58,6 +59,7 @@ Examples('compile strictly, and print what they should', async () => {
     symlinkSync(join(root, 'node_modules', '@types', 'node'), join(folder, 'node_modules', '@types', 'node'));
     symlinkSync(join(root, 'node_modules', 'undici-types'), join(folder, 'node_modules', 'undici-types'));
     symlinkSync(join(root, 'node_modules', 'xstate'), join(folder, 'node_modules', 'xstate'));
+    symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
     const ownPorts: Record<string, number> = { 8101: await freePort(), 9101: await freePort() }; // For `serve`.
     await withTestCluster({}, async (cluster) => {

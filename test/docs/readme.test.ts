@@ -31,6 +31,7 @@ const pages = [
   'docs/command.md',
   'docs/configuration.md',
   'docs/consumers.md',
+  'docs/jobs.md',
   'docs/limits.md',
   'docs/dashboard.md',
   'docs/kubernetes.md',

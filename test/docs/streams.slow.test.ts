@@ -1,4 +1,5 @@
-/** Runs the curl examples and the syslog-ng configuration of docs/streams.md against a node. */
+/** Runs the curl examples of docs/streams.md and docs/jobs.md, and the syslog-ng configuration, against a node. */
+
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,14 +8,15 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { connect } from '../../client/node.ts';
 import type { TestNode } from '../../testing/cluster.ts';
 import { needs } from '../support/needs.ts';
 import { atNodes, callAt } from '../support/nodeCalls.ts';
 import { until } from '../support/waiting.ts';
 
-const page = readFileSync(new URL('../../../docs/streams.md', import.meta.url), 'utf8');
-const blocksOf = (language: string): string[] =>
-  [...page.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].flatMap(([, name, text = '']) =>
+const textOf = (page: string): string => readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
+const blocksOf = (language: string, page = 'streams.md'): string[] =>
+  [...textOf(page).matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].flatMap(([, name, text = '']) =>
     name === language ? [text] : [],
   );
 /** Leaves out proxy settings, so that every request stays on loopback. */
@@ -22,18 +24,37 @@ const env = { PATH: process.env.PATH };
 
 const Page = suite('docs/streams.md');
 
+/** A command gets the real offsets in place of those that earlier outputs have shown. */
+async function runExamples(node: TestNode, page: string, count: number): Promise<void> {
+  const offsets = /\d{16}_/g;
+  const blurred = (text: string): string => text.trim().replace(offsets, '_');
+  const real = new Map<string, string | undefined>();
+  const examples = blocksOf('console', page).join('').split(/^\$ /m).slice(1);
+  assert.ok(examples.length >= count);
+  for (const example of examples) {
+    const [command = '', ...shown] = example.split('\n');
+    const local = command.replace(/:800\d/, `:${node.port}`).replace(offsets, (offset) => real.get(offset) ?? offset);
+    const { stdout } = await promisify(execFile)('sh', ['-c', local], { env });
+    assert.is(blurred(stdout), blurred(shown.join('\n')), command);
+    for (const [i, offset] of (shown.join().match(offsets) ?? []).entries())
+      real.set(offset, stdout.match(offsets)?.[i]);
+  }
+}
+
 (needs('curl') ? Page : Page.skip)(
-  'shows what its curl commands print',
+  'shows what its curl commands print, and so does docs/jobs.md',
   atNodes(async ([node]) => {
-    const blurred = (text: string): string => text.trim().replace(/\d{16}_/g, '_');
-    const examples = blocksOf('console').join('').split(/^\$ /m).slice(1);
-    assert.ok(examples.length >= 4);
-    for (const example of examples) {
-      const [command = '', ...shown] = example.split('\n');
-      const local = command.replace(/:800\d/, `:${node.port}`);
-      const { stdout } = await promisify(execFile)('sh', ['-c', local], { env });
-      assert.is(blurred(stdout), blurred(shown.join('\n')), command);
-    }
+    await runExamples(node, 'streams.md', 4);
+    await runExamples(node, 'jobs.md', 3);
+    const log = connect(node.url);
+    assert.equal(
+      await log
+        .queue('pdf')
+        .job('17')
+        .status()
+        .finally(() => log.close()),
+      { state: 'cancelled' },
+    );
   }),
 );
 

@@ -39,7 +39,7 @@ export interface Side {
   readonly more?: Readonly<Record<string, string>>;
   /** The load generator leaves it alone, because its contests have a warm-up of their own. */
   readonly skipsWarmUp?: boolean;
-  /** How it runs the README's application. Default: as this log does. */
+  /** How it runs the shop application. Default: as this log does. */
   readonly openShop?: OpenShop;
   /** Runs before the warm-up. */
   prepare?(leader: Endpoint, bench: Bench): Promise<void>;

@@ -1,4 +1,5 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
+
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { rateLimitUse } from '../groups/rateLimit.ts';
@@ -12,6 +13,7 @@ import { bullShop } from '../shop/bullShop.ts';
 import { bill, billing, billWithLimits, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
 import { natsShop } from '../shop/natsShop.ts';
 import { buryingShop } from '../shop/ourShop.ts';
+import { queueShop } from '../shop/queueShop.ts';
 import { rabbitShop } from '../shop/rabbitShop.ts';
 import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
@@ -74,11 +76,12 @@ const sixtyFour = (scenario: string, text: string) => [
 const inShop = (side: Side): Side => ({ ...side, skipsWarmUp: true });
 const aged = inShop({ ...own, prepare: age });
 const newLog = inShop({ ...own, name: 'new-log' });
+const onRabbit = inShop({ name: 'rabbitmq', system: rabbitmq, way: 'none', openShop: rabbitShop });
 /** Only this log is aged. The others begin empty. */
 const shops = (wanted: BenchOptions): Side[] =>
   among(wanted, [
     aged,
-    inShop({ name: 'rabbitmq', system: rabbitmq, way: 'none', openShop: rabbitShop }),
+    onRabbit,
     inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }),
     inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop }),
   ]);
@@ -166,11 +169,17 @@ export const presets: readonly Comparison[] = [
   },
   {
     name: 'application',
-    words:
-      "the README's application places and bills orders on an aged log, beside RabbitMQ, NATS JetStream and BullMQ",
+    words: 'an application places and bills orders on an aged log, beside RabbitMQ, NATS JetStream and BullMQ',
     isLong: true,
     sides: shops,
     contests: () => [logSize('at first'), warmUp, ...placing, bareAppend, ...billing],
+  },
+  {
+    name: 'queue',
+    words: "a queue's add and work with default settings, on an aged log, beside RabbitMQ",
+    isLong: true,
+    sides: (wanted) => among(wanted, [{ ...aged, openShop: queueShop }, onRabbit]),
+    contests: () => [warmUp, place(64), bill(10)],
   },
   {
     name: 'application-conflicts',

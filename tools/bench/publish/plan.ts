@@ -27,6 +27,7 @@ export const steps: readonly Step[] = [
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
   { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
+  { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 110, isOptional: true, needs: ['rabbitmq'] },
   { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 120, isOptional: true },
   { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 120, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
@@ -47,7 +48,7 @@ export const steps: readonly Step[] = [
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
   { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 340, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
-  { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 145, isOptional: true },
+  { scenario: 'tls', options: '--runs 11 --seconds 0.3', seconds: 100, isOptional: true },
 ];
 
 /** `--publish --only` also accepts `post`, which is saved but appears in no table. */

@@ -74,7 +74,7 @@ export const streamRows: readonly PublishedRow[] = [
   inStreams('stream-conditional')('stream-conditional 64', 'conditional appends', { systems: ['ours', 'etcd'] }),
 ];
 
-const shop = rowsOf('application', "The README's application");
+const shop = rowsOf('application', 'An application');
 const libraries = { systems: ['ours', 'rabbitmq', 'nats', 'bullmq'] } as const;
 
 export const applicationRows: readonly PublishedRow[] = [

@@ -209,6 +209,17 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
   return [...figures, sheet.figure(scenario, `${row} ratio`, '', sides[1])];
 }
 
+function queue(sheet: Sheet): string {
+  const rates = (id: string): Cells => pairOf(sheet, 'queue', id, '/s', ['ours', 'rabbitmq']);
+  return table(
+    ['', 'this log', 'RabbitMQ', 'this log ÷ RabbitMQ'],
+    [
+      ['`add`, 64 callers', ...rates('place 64')],
+      ['`work`', ...rates('bill 10')],
+    ],
+  );
+}
+
 function conditions(sheet: Sheet): string {
   const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
     pairOf(sheet, scenario, id, '/s', sides);
@@ -382,6 +393,7 @@ function tls(sheet: Sheet): string {
 export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: application(sheet),
+  queue: queue(sheet),
   conditions: conditions(sheet),
   limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),

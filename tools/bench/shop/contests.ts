@@ -1,5 +1,5 @@
 /**
- * The rows of the README's application. Every turn has orders of its own, and as many as the side has lately managed in a turn's
+ * The rows of the application. Every turn has orders of its own, and as many as the side has lately managed in a turn's
  * time. A billing turn is timed from its first job until the last invoice is durable. Then each order must have exactly one.
  */
 import { median } from '../book.ts';

@@ -1,4 +1,4 @@
-/** The README's application, as each system runs it through its official library: orders are placed, and each gets one invoice. */
+/** The application, as each system runs it through its official library: orders are placed, and each gets one invoice. */
 import type { Endpoint } from '../systems.ts';
 
 export interface Order {
