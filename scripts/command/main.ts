@@ -16,6 +16,7 @@ const commands: Readonly<Record<string, () => Promise<Command>>> = {
   timers: async () => (await import('./streams/timers.ts')).timers,
   groups: async () => (await import('./groups/groups.ts')).groups,
   group: async () => (await import('./groups/group.ts')).group,
+  jobs: async () => (await import('./jobs/jobs.ts')).jobs,
   workflows: async () => (await import('./workflows/workflows.ts')).workflows,
   status: async () => (await import('./cluster/status.ts')).status,
   incidents: async () => (await import('./cluster/incidents.ts')).incidents,

@@ -32,6 +32,7 @@ Page('lists the commands, and shows only options that exist', async () => {
     'timers',
     'groups',
     'group',
+    'jobs',
     'workflows',
     'status',
     'incidents',

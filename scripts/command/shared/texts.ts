@@ -37,12 +37,18 @@ function jsonLines(file: string, parse: typeof messageIn): TextReader {
     });
 }
 
-/** The client library parses and encodes the value, which must not change it. */
 function valueIn(file: string, line: number, json: string): string {
+  const fault = jsonValueError(json);
+  if (fault !== undefined) throw new InputFault(file, line, fault);
+  return bounded(file, line, json);
+}
+
+/** Says why a text cannot be stored as JSON. The client library parses and encodes the value, which must not change it. */
+export function jsonValueError(json: string): string | undefined {
   try {
     JSON.parse(json);
   } catch (error) {
-    throw new InputFault(file, line, `this is not JSON: ${(error as Error).message}`);
+    return `this is not JSON: ${(error as Error).message}`;
   }
   const numbers = json
     .replace(/\\./g, '')
@@ -51,9 +57,7 @@ function valueIn(file: string, line: number, json: string): string {
   const changed = numbers?.find(
     (text) => !Number.isFinite(+text) || (/^\d+$/.test(text) && !Number.isSafeInteger(+text)),
   );
-  if (changed)
-    throw new InputFault(file, line, `the number ${changed} is too large to stay exact. Write it as a string`);
-  return bounded(file, line, json);
+  return changed && `the number ${changed} is too large to stay exact. Write it as a string`;
 }
 
 const form = 'Each line must be "text" or {"message": "text"}';

@@ -1,0 +1,47 @@
+/** Formats a job's status, for people and as JSON. Pure. */
+import type { JobStatus } from '../../../client/node.ts';
+import { counted } from '../shared/counted.ts';
+import { visible } from '../shared/visible.ts';
+
+const causes = {
+  sequence: 'an earlier job of its sequence',
+  pause: 'the end of a pause',
+  limit: 'a limit of the queue',
+  worker: 'a free worker',
+};
+
+export const wordsOf = (id: string, status: JobStatus): string =>
+  linesOf(`The job ${id}`, status)
+    .map((line) => visible(line, true))
+    .join('\n');
+
+function linesOf(job: string, status: JobStatus): string[] {
+  switch (status.state) {
+    case 'unknown':
+    case 'cancelled':
+      return [`${job} is ${status.state}.`];
+    case 'delayed':
+      return [`${job} is delayed until ${status.until.toISOString()}.`];
+    case 'waiting':
+      return [`${job} is waiting for ${causes[status.waitsFor]}.`];
+    case 'running': {
+      const history = status.failures > 0 ? `, after ${counted(status.failures, 'failure')}` : '';
+      return [`${job} is running on ${status.worker}${history}.`, ...labelled('Progress', status.progress)];
+    }
+    case 'retrying':
+      return [
+        `${job} will be retried at ${status.until.toISOString()}, after ${counted(status.failures, 'failure')}.`,
+        `Error: ${status.error}`,
+      ];
+    case 'done':
+      return [`${job} is done.`, ...labelled('Result', status.result)];
+    case 'dead':
+      return [`${job} is dead, after ${counted(status.failures, 'failure')}.`, `Error: ${status.error}`];
+  }
+}
+
+const labelled = (label: string, value: unknown): string[] =>
+  value === undefined ? [] : [`${label}: ${JSON.stringify(value)}`];
+
+export const jsonOf = (status: JobStatus): object =>
+  status.state === 'waiting' ? { state: status.state, waits_for: status.waitsFor } : status;

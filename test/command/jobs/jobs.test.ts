@@ -1,0 +1,130 @@
+/** `distributed-log jobs`, with workers of the library. */
+import * as assert from 'uvu/assert';
+import { connect, type Log, PermanentFailure } from '../../../client/node.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { behindProxy } from '../proxy.ts';
+import { Call, run } from '../running.ts';
+import { type User, userSuite } from '../user.ts';
+
+const Jobs = userSuite('distributed-log jobs');
+
+const test = (name: string, body: (user: User, log: Log<string>) => Promise<void>): void =>
+  Jobs(name, (user) => {
+    const log = connect(user.urls, { notice: () => {} });
+    return body(user, log).finally(() => log.close({ timeoutMs: 0 }));
+  });
+const printed = async (user: User, line: string | string[], input?: string): Promise<string> =>
+  (await user.succeeds(line, input)).out;
+
+test('adds a job with its options, says if its id is known, and waits for the result', async (user, log) => {
+  const add = 'jobs mail --id a/1 --tenant acme --priority 1 --headers {"trace":"t"} --add';
+  assert.is(await printed(user, `${add} {"to":"ada"}`), 'Added the job a/1.\n');
+  assert.is(await printed(user, `${add} 2`), 'The job a/1 is known already, so nothing was added.\n');
+  assert.is(await printed(user, `${add} 2 --json`), '{"queue":"mail","id":"a/1","is_new":false}\n');
+  assert.is((await log.listStreams({ prefix: 'jobs/mail/' }))[0]?.priority, 1);
+
+  log.queue('mail').work(({ value, tenant, headers }) => [value, tenant, headers]);
+  assert.is(await printed(user, 'jobs mail a/1 --wait'), '[{"to":"ada"},"acme",{"trace":"t"}]\n');
+  const { out, err } = await user.succeeds('jobs mail --add=-1 --wait');
+  assert.is(out, '[-1,null,{}]\n');
+  const [, id] = /^Added the job (\S+)\.\n$/.exec(err) ?? [];
+  assert.is(await printed(user, `jobs mail ${id}`), `The job ${id} is done.\nResult: [-1,null,{}]\n`);
+});
+
+test('reads the same value from files of any encoding and line ends, and names a bad file', async (user, log) => {
+  log.queue('echo').work(({ value }) => value);
+  const text = '{\n  "name": "Zoë"\n}\n';
+  const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`;
+  const addFile = (content: string | Buffer) => ['jobs', 'echo', '--wait', '--add-file', user.file('job', content)];
+  for (const content of [text, windows, Buffer.from(windows, 'utf16le'), Buffer.from(windows, 'utf16le').swap16()])
+    assert.is(await printed(user, addFile(content)), '{"name":"Zoë"}\n');
+  assert.is(await printed(user, 'jobs echo --wait --add-file -', windows), '{"name":"Zoë"}\n');
+  assert.is(await printed(user, ['jobs', 'echo', '--wait', '--add', windows]), '{"name":"Zoë"}\n');
+
+  await user.fails(addFile('\r\n'), /job: it is empty/);
+  await user.fails(addFile('1\n2\n'), /job: this is not JSON.*one JSON value/);
+  await user.fails(addFile(Buffer.from(text, 'latin1')), /job, line 2: this is not UTF-8/);
+  await user.fails(addFile(JSON.stringify('x'.repeat(5_000_000))), /MiB|bytes/);
+  await user.fails(['jobs', 'echo', '--add-file', `${user.folder}/none`], /none: no such file/);
+});
+
+test('shows why a job waits, its progress and its error, without control characters', async (user, log) => {
+  const shows = (id: string, pattern: RegExp) =>
+    untilTrue(`${id} to match ${pattern}`, async () => pattern.test(await printed(user, `jobs q ${id}`)));
+  await user.succeeds('jobs q --id first --sequence s --add "hang"');
+  await user.succeeds('jobs q --id second --sequence s --add 2');
+  await user.succeeds('jobs q --id later --at 2030-01-31T10:00:00+01:00 --add 3');
+  await user.succeeds('jobs q --id soon --after-ms 3600000 --add 3');
+  await user.succeeds('jobs q --id flaky --add "fail"');
+  await shows('first', /^The job first is waiting for a free worker\.\n$/);
+  await shows('later', /is delayed until 2030-01-31T09:00:00\.000Z\./);
+  await shows('soon', /is delayed until/);
+  const second = JSON.parse(await printed(user, 'jobs q second --json'));
+  assert.equal(second, { queue: 'q', id: 'second', state: 'waiting', waits_for: 'sequence' });
+
+  log.queue('q').work(
+    async ({ value, progress }) => {
+      if (value === 'fail') throw new Error('busy');
+      if (value === 'die') throw new PermanentFailure('no\x1b[2J\nway');
+      await progress('half\x9b');
+      await new Promise(() => {});
+    },
+    { worker: 'w1', backoffMs: 600_000 },
+  );
+  await shows('first', /^The job first is running on w1\.\nProgress: "half\\u009b"\n$/);
+  await shows('flaky', /will be retried at \S+, after 1 failure\.\nError: .*busy\n$/);
+  await user.fails(
+    'jobs q --id bad\x07 --add "die" --wait',
+    /^Added the job bad\\u0007\.\n.*no\\u001b\[2J\\u000away\n$/,
+  );
+  await shows('bad\x07', /^The job bad\\u0007 is dead, after 1 failure\.\nError: .*no\\u001b\[2J\\u000away\n$/);
+});
+
+test('cancels an unfinished job, and fails for a finished or unknown one', async (user, log) => {
+  await user.succeeds('jobs q --id open --add 1');
+  assert.is(await printed(user, 'jobs q open --cancel'), 'The job open is cancelled.\n');
+  await user.fails('jobs q open --cancel', /nothing to cancel\. The job open is cancelled/);
+  await user.fails('jobs q open --wait', /has been cancelled/);
+  log.queue('q').work(() => {});
+  assert.is(await printed(user, 'jobs q --id over --add 1 --wait'), 'null\n');
+  await user.fails('jobs q over --cancel', /nothing to cancel\. The job over is done/);
+  for (const option of ['--json', '--wait', '--cancel']) await user.fails(`jobs q none ${option}`, /has no job none/);
+});
+
+test('says how to find the job after Ctrl-C, or if the answer is lost', async (user) => {
+  const waiting = new Call(user.urls, ['jobs', 'q', '--id', 'slow', '--add', '1', '--wait']);
+  await waiting.says(/Added/);
+  waiting.ctrlC.abort();
+  assert.is((await waiting.ended).code, 130);
+  assert.match(waiting.err, /not cancelled the job\. See: .* jobs q slow\n$/);
+
+  const { code, err } = await behindProxy(
+    user.node.url,
+    (request, response) => request.method === 'POST' && response.writeHead(502).end(),
+    (url) => run([url], ['jobs', 'q', '--add', '1', '--timeout', '0.3']),
+  );
+  assert.is(code, 4, err);
+  assert.match(err, /To check: .* jobs q [\w-]+\n$/);
+});
+
+test('refuses bad arguments, and writes nothing', async (user, log) => {
+  for (const [line, fault] of [
+    ['jobs', 'QUEUE: (nothing given)'],
+    ['jobs q', 'ID: (nothing given)'],
+    ['jobs a/b --add 1', 'QUEUE: the name of a queue'],
+    ['jobs q --add {to:1}', '--add: this is not JSON'],
+    ['jobs q --add 9007199254740993', 'too large to stay exact'],
+    ['jobs q --add 1 --add-file -', 'cannot be used together'],
+    ['jobs q 17 --add 1', 'gets its id from --id'],
+    [`jobs q --add 1 --id ${'x'.repeat(2_000)}`, '--id: too long'],
+    ['jobs q --add 1 --headers {"n":1}', 'a JSON object of strings'],
+    ['jobs q --add 1 --at tomorrow', '--at: tomorrow'],
+    ['jobs q --add 1 --at 2030-01-31T09:00:00Z --after-ms 1', 'cannot be used together'],
+    ['jobs q 17 --priority 1', '--priority: needs --add'],
+    ['jobs q 17 --wait --cancel', 'cannot be used together'],
+  ] as const)
+    assert.match((await user.exits(2, line)).err, fault, line);
+  assert.equal(await log.listStreams(), []);
+});
+
+Jobs.run();
