@@ -3,6 +3,7 @@
  *
  * - A program gets the nodes' addresses in DISTRIBUTED_LOG_URLS, and the leader is killed while it works. Its exit code is ours.
  * - A page is served until Ctrl-C, and the user kills nodes in the dashboard. If it has a worker, that restarts whenever it is killed.
+ * - A service is a server and such a worker. Both run until Ctrl-C, and the user calls the server with curl.
  * - However the example ends, the nodes are stopped and their folder is removed.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -17,10 +18,11 @@ import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from 
 import { serveSite } from './site.ts';
 
 const examples = [
-  { name: 'chat', isPage: true, about: 'a web page with rooms and scrollback' },
-  { name: 'ledger', isPage: false, about: 'concurrent transfers that never overdraw' },
-  { name: 'orders', isPage: false, about: 'a durable workflow for each order, whose worker is killed' },
-  { name: 'webhooks', isPage: false, about: 'timers, retries, pauses and dead letters, against a flaky receiver' },
+  { name: 'chat', kind: 'page', about: 'a web page with rooms and scrollback' },
+  { name: 'jobs', kind: 'service', about: 'a web server with job queues, for you to call with curl' },
+  { name: 'ledger', kind: 'program', about: 'concurrent transfers that never overdraw' },
+  { name: 'orders', kind: 'program', about: 'a durable workflow for each order, whose worker is killed' },
+  { name: 'webhooks', kind: 'program', about: 'timers, retries, pauses and dead letters, against a flaky receiver' },
 ] as const;
 type Example = (typeof examples)[number];
 
@@ -37,7 +39,7 @@ const killAfterMessages = 30;
 /** The killed node stays down for longer than any program runs. */
 const downMs = 300_000;
 const leaderWithinMs = 30_000;
-/** A killed worker stays down long enough for the user to see that its orders wait. */
+/** A killed worker stays down long enough for the user to see that its work waits. */
 const workerDownMs = 5_000;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -86,8 +88,21 @@ async function runProgram({ name }: Example, cluster: Cluster, interrupted: Abor
   return code ?? 1;
 }
 
+/** Resolves with the server's exit code. */
+async function runService(example: Example, cluster: Cluster, interrupted: AbortSignal): Promise<number> {
+  say(`>> Kill a node at ${urlsOf(cluster)[0]}/dashboard#network. Ctrl-C stops the nodes and deletes their data.`);
+  const server = launch(`${example.name}/server.js`, cluster);
+  interrupted.addEventListener('abort', () => server.kill());
+  const ended = new AbortController();
+  const working = keepWorker(example, cluster, AbortSignal.any([interrupted, ended.signal]));
+  const [code] = await once(server, 'exit');
+  ended.abort();
+  await working;
+  return code ?? 1;
+}
+
 async function run(example: Example, port: number | null, page: boolean, interrupted: AbortSignal): Promise<number> {
-  const site = example.isPage || page ? await serveSite(example.name) : undefined;
+  const site = example.kind === 'page' || page ? await serveSite(example.name) : undefined;
   say('>> Starting three nodes …');
   const cluster = await startCluster({ nodes: 3, port, wan: false, env: site && { ALLOWED_ORIGINS: site.origin } });
   try {
@@ -95,6 +110,7 @@ async function run(example: Example, port: number | null, page: boolean, interru
     if (interrupted.aborted) return 1;
     const urls = urlsOf(cluster);
     say(`>> They run at ${urls.join(', ')}.`);
+    if (example.kind === 'service') return await runService(example, cluster, interrupted);
     if (!site) return await runProgram(example, cluster, interrupted);
     site.urls = urls;
     say(`\n  Open in two windows:   ${site.origin}/`);

@@ -1,4 +1,4 @@
-/** The examples that check their own results, run as `npm run example` runs them. */
+/** The examples without a page, run as `npm run example` runs them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
@@ -31,6 +31,23 @@ Programs('webhooks delivers every event to a flaky receiver, while the leader is
   }),
 );
 
+Programs('jobs answers the requests that it suggests, and its worker runs their jobs', () =>
+  withExample('jobs', async ({ child, says, ends, text }) => {
+    await says(/curl.*thumbnails.*'/);
+    const urls = [...text().matchAll(/curl -X POST '(.*)'/g)].map(([, url = '']) => url);
+    const post = async (url = ''): Promise<string> => {
+      const response = await fetch(url, { method: 'POST' });
+      return `${response.status} ${await response.text()}`;
+    };
+    assert.match((await Promise.all(urls.map(post))).join(''), /^201 .*\n202 .*\n200 small-cat\.png\n$/);
+    assert.is(await post(urls[0]), '409 This user exists.\n');
+    await says(/Mail to ada@example\.com: Welcome!/);
+    await says(/The CRM has stored \/acme\//);
+    child.kill('SIGINT');
+    assert.is(await ends(), 130, text());
+  }),
+);
+
 Programs('exits with 1 when the result of an example does not hold', () =>
   withExample('ledger', async ({ says, ends, text }, ports) => {
     await says(/Opened \d accounts/);
@@ -46,7 +63,8 @@ Programs('lists the examples when the name is missing or unknown', async () => {
   for (const args of [[], ['shop']]) {
     const { ends, text } = run(runner, args, {});
     assert.is(await ends(), 2);
-    for (const name of ['chat', 'ledger', 'orders', 'webhooks']) assert.match(text(), `npm run example -- ${name} `);
+    for (const name of ['chat', 'jobs', 'ledger', 'orders', 'webhooks'])
+      assert.match(text(), `npm run example -- ${name} `);
   }
 });
 
