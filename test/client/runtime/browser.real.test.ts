@@ -64,7 +64,15 @@ const program = `
     await pool.done;
     for await (const { value } of log.stream('doubled').read()) return worker + ' ' + value;
   };
-  Object.assign(window, { log, seen, told, write, stream, useNamedStreams, consume, end: () => end });
+  const useQueue = async () => {
+    const squares = log.queue('squares');
+    const job = await squares.add(7, { id: 'té/7', sequence: 'page' });
+    const late = await squares.add(8, { afterMs: 3_600_000 });
+    const { isNew } = await squares.add(9, { id: job.id });
+    const seen = [await job.result(), await job.status(), isNew, (await late.status()).state, await late.cancel()];
+    return [...seen, await late.result().catch(({ code }) => code)];
+  };
+  Object.assign(window, { log, seen, told, write, stream, useNamedStreams, consume, useQueue, end: () => end });
 `;
 
 interface Visit {
@@ -177,6 +185,12 @@ test('neither misses nor duplicates messages when its node is killed, or when it
     const refusal = await page.evaluate('try { log.consume() } catch ({ message }) { message }');
     assert.match(String(refusal), 'import distributed-log/client/full');
     assert.match(await page.evaluate<string>('consume()'), /^worker-\w{6} 42$/);
+
+    const squaring = others.queue<number, number>('squares').work(({ value }) => value ** 2);
+    const ofQueue = await page.evaluate('useQueue()').finally(() => squaring.stop());
+    assert.equal(ofQueue, [49, { state: 'done', result: 49 }, false, 'delayed', true, 'JOB_CANCELLED']);
+    const noWorker = await page.evaluate("try { log.queue('squares').work(() => {}) } catch ({ message }) { message }");
+    assert.match(String(noWorker), 'import distributed-log/client/full');
   });
 });
 

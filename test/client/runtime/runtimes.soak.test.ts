@@ -40,36 +40,51 @@ const program = `
   });
   await pool.done;
   const replica = await log.state('done', { initial: 2, reduce: (sum, value) => sum + value });
+  const squares = log.queue('squares');
+  squares.work(({ value }) => value ** 2);
+  const square = await (await squares.add(7, { sequence: 's' })).result();
   await log.close();
   const { outcome } = await connect(nowhere, { timeoutMs: 500 }).append('x').catch((error) => error);
-  console.log([count, replica.state, outcome].join(' '));
+  console.log([count, replica.state, square, outcome].join(' '));
 `;
 
 for (const [name, command] of [
   ['Bun', () => [executable('@oven', 'bin/bun'), '--no-install']],
   ['Deno', () => [executable('@deno', 'deno'), 'run', '--allow-all', '--no-lock']],
 ] as const) {
-  Runtimes(`${name} appends, consumes and replicates, and knows that a refused connection wrote nothing`, () =>
-    withTestCluster({}, async ({ urls }) => {
-      const file = join(tools, 'program.mjs');
-      writeFileSync(file, program);
-      const [path = '', ...args] = command();
-      const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
-      const words = [...args, file, `http://127.0.0.1:${await freePort()}`, ...urls];
-      assert.is(
-        (await promisify(execFile)(path, words, { cwd: root, env, timeout: 60_000 })).stdout,
-        '2 42 not_done\n',
-      );
-    }),
+  Runtimes(
+    `${name} appends, consumes, replicates and runs jobs, and knows that a refused connection wrote nothing`,
+    () =>
+      withTestCluster({}, async ({ urls }) => {
+        const file = join(tools, 'program.mjs');
+        writeFileSync(file, program);
+        const [path = '', ...args] = command();
+        const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
+        const words = [...args, file, `http://127.0.0.1:${await freePort()}`, ...urls];
+        assert.is(
+          (await promisify(execFile)(path, words, { cwd: root, env, timeout: 60_000 })).stdout,
+          '2 42 49 not_done\n',
+        );
+      }),
   );
 }
 
 const worker = (urls: readonly string[]): string => `
   import { connect } from './dist/client/index.js';
   const log = connect(${JSON.stringify(urls)});
+  const echoes = log.queue('echoes');
+  async function useQueue(name) {
+    const first = await echoes.add(name + ' first', { sequence: 'shared' });
+    const [second] = await echoes.addAll([name + ' second'], { sequence: 'shared' });
+    const once = await echoes.add('once', { id: 'once' });
+    const late = await echoes.add(name, { afterMs: 3_600_000 });
+    const results = await Promise.all([first, second, once].map((job) => job.result({ timeoutMs: 60_000 })));
+    return [...results, (await first.status()).state, await late.cancel()].join();
+  }
   export default {
     async fetch(request) {
       const name = new URL(request.url).pathname.slice(1);
+      if (name.startsWith('jobs/')) return new Response(await useQueue(name.slice(5)));
       const first = log.append(name + ' first');
       await new Promise((resolve) => setTimeout(resolve, 1));
       const [a, b] = await Promise.all([first, log.append(name + ' second'), log.stream('named').append([name])]);
@@ -88,26 +103,43 @@ const configuration = (port: number): string => `
   );
 `;
 
-Runtimes('a Cloudflare Worker shares one client between concurrent requests, and keeps the order of each', () =>
-  withTestCluster({}, async ({ urls }) => {
-    const port = await freePort();
-    const stdin = { contents: worker(urls), resolveDir: root };
-    buildSync({ stdin, bundle: true, format: 'esm', outfile: join(tools, 'worker.js') });
-    writeFileSync(join(tools, 'config.capnp'), configuration(port));
-    const args = ['serve', join(tools, 'config.capnp')];
-    const workerd = spawn(executable('@cloudflare', 'bin/workerd'), args, { stdio: 'inherit' });
-    const ask = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
-    const log = connect(urls);
-    try {
-      const together = (round: number) => Promise.all(Array.from({ length: 20 }, (_, i) => ask(`${round}.${i}`)));
-      const answers = await until('workerd to listen', () => together(1).catch(() => undefined));
-      assert.equal([...answers, ...(await together(2))], Array(40).fill('true'));
-      assert.is(new Set((await all(log.read({ linearizable: true }))).map(({ value }) => value)).size, 80);
-    } finally {
-      workerd.kill();
-      await log.close();
-    }
-  }),
+Runtimes(
+  'a Cloudflare Worker shares one client and one queue between concurrent requests, and keeps the order of each',
+  () =>
+    withTestCluster({}, async ({ urls }) => {
+      const port = await freePort();
+      const stdin = { contents: worker(urls), resolveDir: root };
+      buildSync({ stdin, bundle: true, format: 'esm', outfile: join(tools, 'worker.js') });
+      writeFileSync(join(tools, 'config.capnp'), configuration(port));
+      const args = ['serve', join(tools, 'config.capnp')];
+      const workerd = spawn(executable('@cloudflare', 'bin/workerd'), args, { stdio: 'inherit' });
+      const ask = async (name: string) => (await fetch(`http://127.0.0.1:${port}/${name}`)).text();
+      const log = connect(urls);
+      try {
+        const together = (round: number) => Promise.all(Array.from({ length: 20 }, (_, i) => ask(`${round}.${i}`)));
+        const answers = await until('workerd to listen', () => together(1).catch(() => undefined));
+        assert.equal([...answers, ...(await together(2))], Array(40).fill('true'));
+        assert.is(new Set((await all(log.read({ linearizable: true }))).map(({ value }) => value)).size, 80);
+
+        const ran: string[] = [];
+        log.queue<string, string>('echoes').work(({ value }) => {
+          ran.push(value);
+          return value;
+        });
+        for (const round of [1, 2]) {
+          const names = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
+          assert.equal(
+            await Promise.all(names.map((name) => ask(`jobs/${name}`))),
+            names.map((name) => `${name} first,${name} second,once,done,true`),
+          );
+          for (const name of names) assert.ok(ran.indexOf(`${name} first`) < ran.indexOf(`${name} second`), name);
+        }
+        assert.is(ran.length, 2 * 20 + 1);
+      } finally {
+        workerd.kill();
+        await log.close();
+      }
+    }),
 );
 
 Runtimes.run();
