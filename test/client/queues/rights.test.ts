@@ -1,0 +1,66 @@
+/** The rights that docs/security.md lists for queues are enough, and a missing one is an error. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { PermanentFailure } from '../../../client/node.ts';
+import { tokensFor } from '../../support/nodeCalls.ts';
+import { failureOf } from '../outcomes.ts';
+import { clientTests } from '../world.ts';
+
+const Rights = suite('queues: rights');
+const test = clientTests(Rights);
+
+const workerRights = ['read:jobs/q/', 'write:jobs/q/', 'read=dead/q', 'write=dead/q', 'write=dead/q.dead'] as const;
+const [guarded, producing = '', waiting = '', cancelling = '', working = '', ...lacking] = tokensFor(
+  ['write:jobs/q/'],
+  ['read:jobs/q/', 'read=dead/q'],
+  ['read:jobs/q/', 'write:jobs/q/', 'read=dead/q', 'write=dead/q'],
+  workerRights,
+  ...workerRights.map((missing) => workerRights.filter((right) => right !== missing)),
+);
+
+test(
+  'a producer, a waiter and a worker need no more than the listed rights',
+  async ({ client }) => {
+    const queueOf = (auth: string) => client({ auth }).log.queue<string, string>('q');
+    const producer = queueOf(producing);
+    const waiter = queueOf(waiting);
+    await producer.add('plain', { id: 'plain' });
+    assert.is((await producer.add('again', { id: 'plain' })).isNew, false);
+    await producer.addAll(['first', 'die'], (id) => ({ id, sequence: 's' }));
+    await producer.add('late', { id: 'late', afterMs: 3_600_000 });
+    await producer.schedule('nightly', 'report', { cron: '30 2 * * *' });
+    assert.is(await producer.unschedule('nightly'), true);
+    assert.is(await queueOf(cancelling).job('late').cancel(), true);
+
+    const states: string[] = [];
+    queueOf(working).work(async ({ id, value, progress }) => {
+      if (value === 'die') throw new PermanentFailure('on purpose');
+      await progress(1);
+      states.push((await waiter.job(id).status()).state);
+      return value;
+    });
+    for (const id of ['plain', 'first']) assert.is(await waiter.job(id).result(), id);
+    assert.equal(states, ['running', 'running']);
+    assert.is((await failureOf(waiter.job('die').result())).code, 'JOB_DEAD');
+
+    const job = producer.job('plain');
+    for (const call of [() => job.result(), () => job.status(), () => job.cancel(), () => waiter.add('x')])
+      assert.is((await failureOf(call())).code, 'RIGHT_MISSING');
+  },
+  guarded,
+);
+
+for (const [i, right] of workerRights.entries())
+  test(
+    `a worker without ${right} stops with RIGHT_MISSING`,
+    async ({ client }) => {
+      await client({ auth: producing }).log.queue('q').add(1);
+      const { done } = client({ auth: lacking[i] ?? '' })
+        .log.queue('q')
+        .work(() => {});
+      assert.is((await failureOf(done)).code, 'RIGHT_MISSING');
+    },
+    guarded,
+  );
+
+Rights.run();
