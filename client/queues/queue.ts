@@ -58,8 +58,8 @@ export function queueOf<Value, Result, Delivered>(
   const context = { layout, source, schema };
   const order = new SequenceOrder();
 
-  // Ids begin with the time, so that they sort roughly by age. They cannot be guessed.
-  const newId = (): string => `${source().runtime.now().toString(36)}-${randomName(source().runtime, 3)}`;
+  // Ids begin with the time, so that they sort roughly by age. The other 64 bits are random.
+  const newId = (): string => `${source().runtime.now().toString(36)}-${randomName(source().runtime, 2)}`;
   const added = ({ id }: PreparedJob, isNew: boolean): AddedJob<Result> =>
     Object.assign(new JobHandle<Result>(context, id), { isNew });
 

@@ -20,6 +20,14 @@ export interface Runtime {
   workflowThrew?(failure: { readonly group: string; readonly stream: string; readonly error: unknown }): void;
 }
 
+/** Each call of `getRandomValues` takes microseconds, however little it returns. */
+const randomWords = /* @__PURE__ */ new Uint32Array(256);
+let wordsLeft = 0;
+function random(): number {
+  wordsLeft ||= crypto.getRandomValues(randomWords).length;
+  return (randomWords[--wordsLeft] as number) / 2 ** 32;
+}
+
 export const standardRuntime: Runtime = {
   now: () => Date.now(),
   monotonicNow: () => performance.now(),
@@ -28,7 +36,7 @@ export const standardRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
-  random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
+  random,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
 };
