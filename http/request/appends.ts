@@ -103,7 +103,9 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
     : decodedAll(parsed(members.get('base64')));
   if (!messages || (messages.length + timers.length === 0 && !finish) || (!isJson && members.has('values')))
     return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
-  const contentType = isJson ? 'application/json' : 'application/octet-stream';
+  const ownType = isJson ? 'application/json' : 'application/octet-stream';
+  // An append that only finishes its stream fits any type.
+  const contentType = messages.length + timers.length > 0 ? ownType : null;
   const ifMissing = { keep };
   return {
     head: {

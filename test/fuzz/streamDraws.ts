@@ -63,7 +63,12 @@ const state = { isClosed: flag, isDeleted: flag, seq: maybe(text), copy: maybe(c
 const point = { offset: number, count: number };
 const cut = fc.oneof(fc.constant(uncut), record({ offset: number, count: number.filter((count) => count > 0) }));
 const finishLimits = { keepSeconds: maybe(fc.nat()), keepStreams: maybe(fc.nat()) };
-const finish = maybe(record({ ...point, ...finishLimits }));
+const finish = maybe(
+  record({ ...point, at: number, ...finishLimits }).map((drawn) => ({
+    ...drawn,
+    at: Math.max(drawn.at, drawn.offset),
+  })),
+);
 const row = record({
   id: number,
   name: text,

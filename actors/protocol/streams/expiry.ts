@@ -95,9 +95,10 @@ export class Expiry {
     this.#surplus.forget(id);
   }
 
-  isDue(clock: number): boolean {
+  isDue(clocks: Clocks): boolean {
+    const { clock } = clocks;
     if (this.#table.expiring === 0 || clock < this.#gathersUntil) return false;
-    if (this.#surplus.firstAt(clock) !== undefined) return true;
+    if (this.#surplus.firstAt(clocks) !== undefined) return true;
     return clock >= Math.min(this.#stepAt, this.#heap.first?.at ?? this.#stepAt);
   }
 
@@ -105,7 +106,7 @@ export class Expiry {
   takeExpired(clocks: Clocks, max: number, format = formatOfSharedLeases): StreamRow[] {
     const [table, { clock }] = [this.#table, clocks];
     const expired: StreamRow[] = [];
-    if (!this.isDue(clock)) return expired;
+    if (!this.isDue(clocks)) return expired;
     if (clock >= this.#stepAt) this.#sweep(clocks);
     for (let seen = 0; seen < max && (this.#heap.first?.at ?? Number.POSITIVE_INFINITY) <= clock; seen++) {
       const { id } = this.#heap.takeFirst() as Check;
@@ -113,25 +114,29 @@ export class Expiry {
       const stream = table.streams.get(id);
       if (!stream) continue;
       const { row } = stream;
-      const { ttlSeconds, expiresAt } = row.settings;
+      const { expiresAt } = row.settings;
       const waitsForLag = expiresAt === null || Date.parse(expiresAt) > clocks.wallNow;
       if (this.#leftMsOf(row, clocks) > 0) this.#watch(row, clocks);
-      else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format))
-        this.#checkIn(id, Math.max(minRecheckMs, (ttlSeconds ?? 0) * 1000), clock);
+      else if (waitsForLag ? isBusy(table, stream, format) : isPinned(table, row, format)) this.#checkAgain(row, clock);
       else {
         this.#surplus.forget(id);
         expired.push(row);
       }
     }
-    this.#takeSurplus(expired, clock, max, format);
-    if (expired.length > 0 && !this.isDue(clock)) this.#gathersUntil = clock + gatherMs;
+    this.#takeSurplus(expired, clocks, max, format);
+    if (expired.length > 0 && !this.isDue(clocks)) this.#gathersUntil = clock + gatherMs;
     return expired;
   }
 
+  /** A stream that is only finished is left to the next sweep, because millions of those may wait for their timers. */
+  #checkAgain(row: StreamRow, clock: number): void {
+    if (canExpire(row)) this.#checkIn(row.id, Math.max(minRecheckMs, (row.settings.ttlSeconds ?? 0) * 1000), clock);
+  }
+
   /** A stream that is busy stays, and the next sweep counts it again. */
-  #takeSurplus(expired: StreamRow[], clock: number, max: number, format: number): void {
+  #takeSurplus(expired: StreamRow[], clocks: Clocks, max: number, format: number): void {
     for (let seen = expired.length; seen < max; seen++) {
-      const id = this.#surplus.firstAt(clock);
+      const id = this.#surplus.firstAt(clocks);
       if (id === undefined) return;
       this.#surplus.forget(id);
       const stream = this.#table.streams.get(id);
@@ -159,9 +164,9 @@ export class Expiry {
     return (this.#usedAt?.get(row.id) ?? row.usedAt) + ttlSeconds * 1000 + slackMsOf(ttlSeconds) - clock;
   }
   #watch(row: StreamRow, clocks: Clocks): void {
-    const { clock, wallNow } = clocks;
+    const { clock } = clocks;
     this.#checkIn(row.id, this.#leftMsOf(row, clocks), clock);
-    if (row.finish && !row.isDeleted) this.#surplus.note(row, clock + finishGraceMs - Math.max(0, wallNow - row.time));
+    if (row.finish && !row.isDeleted) this.#surplus.note(row, clock);
   }
   /** A check that comes too early does no harm, so an earlier one stays. */
   #checkIn(id: StreamId, ms: number, clock: number): void {

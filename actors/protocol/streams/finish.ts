@@ -17,6 +17,8 @@ export interface FinishLimits {
 export interface Finish extends FinishLimits {
   readonly offset: Lamport;
   readonly count: number;
+  /** When that was. It is later than `offset` if the append had no message. */
+  readonly at: Lamport;
 }
 
 /** Whatever its limits are, a finished stream stays this long, so that those who wait for its last message can read it. */
@@ -25,6 +27,18 @@ export const finishGraceMs = 5_000;
 /** The limits that apply now. A later message ends them, but leaves the groups where the finish has put them. */
 export const finishOf = (row: { readonly finish: Finish | null; readonly count: number }): Finish | null =>
   row.finish?.count === row.count ? row.finish : null;
+
+export function writeFinish(out: ByteWriter, finish: Finish): void {
+  out.varint(finish.offset).varint(finish.count);
+  writeFinishLimits(out.varint(finish.at - finish.offset), finish);
+}
+export function readFinish(from: ByteReader): Finish {
+  const offset = from.varint();
+  const count = from.varint();
+  const at = offset + from.varint();
+  const { keepSeconds, keepStreams } = readFinishLimits(from);
+  return { offset, count, at, keepSeconds, keepStreams };
+}
 
 export function writeFinishLimits(out: ByteWriter, { keepSeconds, keepStreams }: FinishLimits): void {
   out.varint((keepSeconds ?? -1) + 1).varint((keepStreams ?? -1) + 1);

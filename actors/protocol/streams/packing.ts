@@ -9,7 +9,7 @@
 import { ByteReader, type ByteWriter } from '../formats/bytes.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from '../groups/rows.ts';
 import type { Packing } from '../packedMap.ts';
-import { type Finish, readFinishLimits, writeFinishLimits } from './finish.ts';
+import { readFinish, writeFinish } from './finish.ts';
 import {
   isUsual,
   type ProducerRow,
@@ -69,7 +69,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   if (copy) writeCopy(out, copy);
   if (cut.count > 0) writePoint(out, cut);
   if (seq !== null) out.text(seq);
-  if (finish) writeFinishLimits(out.varint(finish.offset).varint(finish.count), finish);
+  if (finish) writeFinish(out, finish);
   out.varint(positions.length);
   for (const position of positions)
     if (isAtTail(position, row)) out.varint(position.group);
@@ -104,12 +104,6 @@ function read(from: ByteReader): Stream {
     positions.push(group > 0 ? atTailOf(group, row) : readPosition(from));
   }
   return { row, positions };
-}
-
-function readFinish(from: ByteReader): Finish {
-  const { offset, count } = readPoint(from);
-  const { keepSeconds, keepStreams } = readFinishLimits(from);
-  return { offset, count, keepSeconds, keepStreams };
 }
 
 /** A text of up to 16 KiB has one or two bytes of length before it. */

@@ -5,14 +5,16 @@
  */
 import type { Lamport } from '../epoch.ts';
 import { Heap } from '../heap.ts';
-import { finishOf } from './finish.ts';
+import type { Clocks } from './expiry.ts';
+import { finishGraceMs, finishOf } from './finish.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 
 interface Entry {
   readonly id: StreamId;
   readonly finishedAt: Lamport;
-  /** The reading of the stream clock from which it may be deleted. */
-  readonly graceEndsAt: number;
+  /** The wall time of its last write, and the stream clock when this leader learned of that. */
+  readonly writtenAt: number;
+  readonly notedAt: number;
   readonly list: List;
 }
 
@@ -31,15 +33,14 @@ export class Surplus {
   readonly #overfull = new Set<List>();
 
   /** Call this when a stream may have become finished, or may have ceased to be. */
-  note(row: StreamRow, graceEndsAt: number): void {
+  note(row: StreamRow, clock: number): void {
     const finish = finishOf(row);
     if (finish?.keepStreams == null) return this.forget(row.id);
-    const key = `${finish.keepStreams} ${row.name.slice(0, row.name.lastIndexOf('/') + 1)}`;
-    const known = this.#entries.get(row.id);
-    if (known?.finishedAt === finish.offset && known.list.key === key) return;
+    if (this.#entries.get(row.id)?.finishedAt === finish.at) return;
     this.forget(row.id);
+    const key = `${finish.keepStreams} ${row.name.slice(0, row.name.lastIndexOf('/') + 1)}`;
     const list = this.#lists.get(key) ?? this.#newList(key, finish.keepStreams);
-    const entry = { id: row.id, finishedAt: finish.offset, graceEndsAt, list };
+    const entry = { id: row.id, finishedAt: finish.at, writtenAt: row.time, notedAt: clock, list };
     this.#entries.set(row.id, entry);
     list.oldest.add(entry);
     if (++list.size > list.max) this.#overfull.add(list);
@@ -53,11 +54,14 @@ export class Surplus {
     if (list.size === 0) this.#lists.delete(list.key);
   }
 
-  /** A stream that may be deleted now. It stays first until it is forgotten. */
-  firstAt(clock: number): StreamId | undefined {
+  /**
+   * A stream that may be deleted now. It stays first until it is forgotten. Its grace also ends by the stream clock, so that a write
+   * under a wall clock that ran far ahead does not hold up its whole folder.
+   */
+  firstAt({ clock, wallNow }: Clocks): StreamId | undefined {
     for (const { oldest } of this.#overfull) {
-      const { id, graceEndsAt } = oldest.first as Entry;
-      if (graceEndsAt <= clock) return id;
+      const { id, writtenAt, notedAt } = oldest.first as Entry;
+      if (Math.max(wallNow - writtenAt, clock - notedAt) >= finishGraceMs) return id;
     }
     return undefined;
   }

@@ -256,7 +256,13 @@ export class StreamTable {
       cut: row.cut,
       seq: append.seq ?? row.seq,
       finish: finish
-        ? { offset: tail, count, keepSeconds: finish.keepSeconds, keepStreams: finish.keepStreams }
+        ? {
+            offset: tail,
+            count,
+            at: at + messages.length,
+            keepSeconds: finish.keepSeconds,
+            keepStreams: finish.keepStreams,
+          }
         : row.finish,
       isClosed: append.close,
       isDeleted: row.isDeleted,

@@ -46,7 +46,7 @@ export class Expirer {
     return this.clock - this.#table.clock >= everyMs;
   }
   get isDue(): boolean {
-    return this.#expiry.isDue(this.clock) || this.needsTick;
+    return this.#expiry.isDue(this.#clocks) || this.needsTick;
   }
 
   takeExpired(max: number): StreamRow[] {

@@ -124,4 +124,37 @@ Lifetime(
   }),
 );
 
+test('a stream of any type can be finished, which its listing and the position of a group show', async ([node]) => {
+  await put(node, 'groups/end', { streams: 'end/*' });
+  const [tail] = (await append(node, { stream: 'end/1', base64: ['AA=='] })).json.offsets as string[];
+  const shown = async () => {
+    const [row] = await get(node, 'streams?prefix=end/');
+    const [group] = await get(node, 'groups?stream=end/1');
+    return [row?.finished_to, row?.finish, Object(group?.position).acknowledged_to, group?.lag];
+  };
+  assert.equal(await shown(), [undefined, undefined, undefined, 1]);
+  const finish = { keep_seconds: 600, keep_streams: 10 };
+  assert.equal((await append(node, { stream: 'end/1', finish })).json.offsets, [tail]);
+  assert.equal(await shown(), [tail, finish, tail, 0]);
+  await append(node, { stream: 'end/1', base64: ['AA=='] });
+  assert.equal(await shown(), [tail, undefined, tail, 1]);
+});
+
+test('a finish with anything but its two limits is refused', async ([node]) => {
+  const wrong = [
+    true,
+    null,
+    [],
+    { keep: 1 },
+    { keep_seconds: -1 },
+    { keep_seconds: '1' },
+    { keep_streams: 0.5 },
+    { keep_streams: 1e9 },
+  ];
+  for (const finish of wrong) {
+    const { status, json } = await append(node, { stream: 'wrong', values: [1], finish });
+    assert.match(`${status} ${json.detail}`, /^400 append 1: "(finish|keep_seconds|keep_streams)" must be/);
+  }
+});
+
 Lifetime.run();

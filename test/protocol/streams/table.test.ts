@@ -40,6 +40,7 @@ function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number, 
     const name = aName();
     world.clock++;
     const producer = { id: random.pick([...'pqr']), epoch: random.int(2), sequence: random.int(2) };
+    const finish = { keepSeconds: random.pick([null, 0, 5]), keepStreams: random.pick([null, 1]) };
     world.write(
       random.pick([
         create(name, { keep: random.chance(0.5), ttlSeconds: random.pick([null, 5]) }, 'first'),
@@ -56,6 +57,7 @@ function writeAtRandom(world: StreamWorld, random: SeededRandom, count: number, 
         change(name, random.chance(0.5), random.pick([null, 5])),
         append(name, { ifMissing: { keep: true }, ttlSeconds: 3 }, 'four'),
         truncation(world, name),
+        append(name, { ifMissing: { keep: false }, finish }, ...random.pick([[], ['five']])),
       ]),
     );
     world.own(...producersToForget(world.table, world.table.named(name)?.id ?? 0, world.limits));
@@ -155,6 +157,7 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
         ...group.positionIn(id),
         lag: count - group.positionIn(id).count,
       }));
+      for (const { id, finish } of rows) assert.ok(group.positionIn(id).count >= (finish?.count ?? 0));
       const ready = streams.filter(({ lag, lease, isBackingOff }) => lag > 0 && !lease && !isBackingOff);
       assert.is(group.readyCount, ready.length);
       for (let steps = 0; steps < 10; steps++) group.sweep();
@@ -237,8 +240,9 @@ Table('has an image whose bytes change only together with the number of its layo
   );
   world.write(create('p/b', forkOf('p/a'), 'two'));
   world.write(toGroup({ kind: 'claim', group: 1, worker: 'w', max: 1 }));
+  world.write(append('p/b', { finish: { keepSeconds: 1, keepStreams: null } }));
   const bytes = Buffer.concat([...encodeImage(world.table.image().image, 300)]);
-  assert.equal([imageLayout, crc32(bytes)], [2, 3_946_976_316]);
+  assert.equal([imageLayout, crc32(bytes)], [3, 2_283_567_314]);
 });
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
