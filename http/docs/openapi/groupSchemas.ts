@@ -207,6 +207,10 @@ export const groupSchemas = {
       waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
       retry_at: time('When its back-off ends.'),
       paused: flag('The stream is paused.'),
+      acknowledged_to: {
+        ...ref('Offset'),
+        description: 'With `GET /v1/groups?stream=`, the offset up to which the group has passed the messages, if any.',
+      },
     },
   ),
   Claim: object(

@@ -1,7 +1,9 @@
 /** The schemas of named streams. */
+import { finishGraceMs } from '../../../actors/protocol/streams/finish.ts';
 import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../../actors/protocol/streams/limits.ts';
 import { defaultPriority, maxTenantBytes, worstPriority } from '../../../actors/protocol/streams/rows.ts';
 import { scheduleLimits } from '../../../actors/protocol/streams/schedules.ts';
+import { maxKeepSeconds, maxKeepStreams } from '../../request/finish.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 
 const offsetForm = '\\d{16}_0{16}';
@@ -86,7 +88,7 @@ export const streamSchemas = {
   },
   Envelope: object('A message with its stream and offset.', envelopePlace, envelopeContent),
   StreamAppend: object(
-    'Messages for one stream, as either `values` or `base64`, and changes to its timers. With timers, it needs no messages.',
+    'Messages for one stream, as either `values` or `base64`, and changes to its timers. With `timers` or `finish`, it needs no messages.',
     { stream },
     {
       values: { type: 'array', items: {}, description: 'The messages for a JSON stream.' },
@@ -106,7 +108,26 @@ export const streamSchemas = {
         ),
         maxItems: timerLimits.inWrite,
       },
+      finish: {
+        ...ref('FinishLimits'),
+        description:
+          'Finishes the stream: every consumer group passes all its messages, including these, and its leases end. It needs log format 7.',
+      },
       ...newRouting,
+    },
+  ),
+  FinishLimits: object(
+    `When a finished stream is deleted. Without a limit it stays. It always stays for ${finishGraceMs / 1000} seconds, and while it ` +
+      'has a timer, a pause or a waiting replay. A later message ends the limits.',
+    {},
+    {
+      keep_seconds: { ...whole('Deletes it this long after its last write.'), maximum: maxKeepSeconds },
+      keep_streams: {
+        ...whole(
+          'Deletes it once this many streams of its folder, with the same `keep_streams`, have finished after it.',
+        ),
+        maximum: maxKeepStreams,
+      },
     },
   ),
   NewTimer: object(
@@ -160,6 +181,8 @@ export const streamSchemas = {
       forked_from: { ...streamName, description: 'The source of a fork, if the caller may read it.' },
       timers: whole('The number of its pending timers, if it has any.'),
       truncated_to: { ...ref('Offset'), description: 'The offset of the last truncated message.' },
+      finished_to: { ...ref('Offset'), description: 'Its tail when it was last finished. Groups start after this.' },
+      finish: { ...ref('FinishLimits'), description: 'Its limits, if no message follows `finished_to`.' },
       written_at: time('Its last write, unless that was before log format 6.'),
       positions: list(ref('ListedPosition'), 'With `groups=true`, the positions of the groups that read it.'),
     },
