@@ -39,6 +39,7 @@ export class GroupsRestore {
   readonly #groups: readonly ListedGroup[];
   /** By the name of their stream. */
   readonly #letters = new Map<string, LettersRestore>();
+  readonly #held = new Set<string>();
   readonly #calls: StreamCalls;
   readonly #job: RestoreJob;
   #stage: 'new' | 'paused' | 'inUse' = 'new';
@@ -60,8 +61,14 @@ export class GroupsRestore {
 
   /** Call this for each piece of the file, in order. */
   learn(piece: StreamPiece): void {
-    this.#letters.get(piece.settings.stream)?.learn(piece.offsets);
+    const { stream } = piece.settings;
+    for (const origin of this.#letters.get(stream)?.learn(piece) ?? []) this.#held.add(origin);
+    if (piece.finish?.limits && piece.positions.some(({ paused }) => paused)) this.#held.add(stream);
     this.notes.learn(piece);
+  }
+  /** Whether a pause or a waiting replay keeps this finished stream from being cleaned up. Ask only after the whole file is learned. */
+  holds(stream: string): boolean {
+    return this.#held.has(stream);
   }
 
   /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
@@ -129,9 +136,13 @@ export class GroupsRestore {
   }
 
   /** Call this after all positions are set. */
-  async finish(): Promise<void> {
-    if (this.count === 0) return;
+  async markLetters(): Promise<void> {
     for (const letters of this.#letters.values()) await letters.apply(this.#calls);
+  }
+
+  /** This is the last step of a restore. */
+  async resume(): Promise<void> {
+    if (this.count === 0) return;
     if (!this.isInUse) await this.#requirePaused();
     const resume = this.#groups.filter(({ paused }) => !paused).map(({ group }) => group);
     await this.#calls.send('POST', restorePath, { resume });

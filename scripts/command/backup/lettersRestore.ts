@@ -5,10 +5,12 @@
  * states with the restored stream. Only open letters can be replayed or discarded, which makes it safe to repeat.
  */
 import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { objectIn } from '../../../client/connection/failure.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
 import { lettersInWrite } from '../../../http/groups/letters.ts';
 import type { ListedGroup } from '../../../http/groups/progress.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
+import type { StreamPiece } from './streamsFile.ts';
 
 /** The call that gives an open letter its old state. Discards go first, because they can make room for replays (`LETTER_LIMIT`). */
 const actions = ['discard', 'replay'] as const;
@@ -31,9 +33,11 @@ export class LettersRestore {
     this.#replaying = new Set(letters.replaying);
   }
 
-  /** Takes the old offsets of the next letters in the file. */
-  learn(offsets: readonly string[]): void {
-    for (const offset of offsets) this.#actions.push(this.#actionFor(offset));
+  /** Takes the next letters in the file. Returns the streams in which those wait that are being replayed. */
+  learn({ offsets, values }: StreamPiece): string[] {
+    const wanted = offsets.map((offset) => this.#actionFor(offset));
+    this.#actions.push(...wanted);
+    return values.filter((_, i) => wanted[i] === 'replay').flatMap((letter) => objectIn(`${letter}`).stream ?? []);
   }
   #actionFor(offset: string): Action | undefined {
     if (offset <= this.#finishedTo || this.#finished.has(offset)) return 'discard';

@@ -18,7 +18,8 @@ import { Pieces } from '../shared/pieces.ts';
 import type { RestoreJob } from './jobs.ts';
 import { BackupParser } from './record.ts';
 import { wordsOfTotals } from './streamsFile.ts';
-import { planStreams, restoreStreams } from './streamsRestore.ts';
+import { planStreams } from './streamsPlan.ts';
+import { restoreStreams } from './streamsRestore.ts';
 
 /** The first log format that can skip ids. */
 const formatOfGaps = 3;

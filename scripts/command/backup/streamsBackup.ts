@@ -273,7 +273,8 @@ class Draft {
 
   async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
     const { file, totals } = this;
-    file.append(jsonLine({ ...settingsOf(row), positions: row.positions }));
+    const { finished_to, finish, positions } = row;
+    file.append(jsonLine({ ...settingsOf(row), finished_to, finish, positions }));
     const start = file.size;
     if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
     let count = known?.count ?? 0;

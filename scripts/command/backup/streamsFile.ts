@@ -9,7 +9,8 @@
  *   {"streams":1,"messages":1}                                                  the trailer, which shows that no line is lost
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
- * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams.
+ * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams,
+ * and savedFinish.ts what a finish adds.
  * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
@@ -33,6 +34,7 @@ import {
   type Timing,
 } from '../shared/streamCalls.ts';
 import type { NameSet } from './nameSet.ts';
+import { finishError, type ListedFinish, type SavedFinish, savedFinishOf } from './savedFinish.ts';
 import { areGroups, arePositions, type SavedPosition, savedPositionOf } from './savedGroups.ts';
 
 export const streamsPathOf = (path: string): string => `${path}.streams`;
@@ -49,7 +51,7 @@ export interface Header {
   /** Missing if the command or the node was from before 0.10.0. */
   readonly saved_groups?: readonly ListedGroup[] | undefined;
 }
-interface StreamLine extends StreamSettings {
+interface StreamLine extends StreamSettings, ListedFinish {
   readonly positions?: readonly ListedPosition[] | undefined;
 }
 export interface Totals {
@@ -123,6 +125,7 @@ export interface StreamPiece {
   readonly values: readonly Buffer[];
   /** The offsets that the values had in the old log. */
   readonly offsets: readonly string[];
+  readonly finish?: SavedFinish | undefined;
   readonly isLast: boolean;
   /** The last piece has the stream's timers, and the positions of groups in it. */
   readonly timers: readonly SavedTimer[];
@@ -144,8 +147,9 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
   let bytes = 0;
   function* endPiece(isLast: boolean): Generator<StreamPiece> {
     const positions = (isLast && stream?.positions?.map((position) => savedPositionOf(position, count))) || [];
+    const finish = stream && savedFinishOf(stream, offsets, count === values.length);
     if (stream)
-      yield { settings: settingsOf(stream), values, offsets, isLast, timers: isLast ? timers : [], positions };
+      yield { settings: settingsOf(stream), values, offsets, finish, isLast, timers: isLast ? timers : [], positions };
     if (isLast) timers = [];
     values = [];
     offsets = [];
@@ -204,6 +208,8 @@ class StreamsParser {
         throw this.#fault('the positions of groups in this line are damaged');
       const routing = routingOf(fields.tenant, fields.priority);
       if (typeof routing === 'string') throw this.#fault(routing);
+      const wrongFinish = finishError(fields);
+      if (wrongFinish) throw this.#fault(wrongFinish);
       this.#streams++;
       this.#lastOffset = '';
       return fields;

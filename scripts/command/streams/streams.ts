@@ -64,6 +64,7 @@ function cellsOf(row: ListedStream): readonly string[] {
     row.keep && 'kept',
     row.closed && 'closed',
     row.truncated_to && 'truncated',
+    row.finish && wordsOfFinish(row.finish),
     row.tenant && `tenant ${row.tenant}`,
     row.priority && `priority ${row.priority}`,
     row.timers && counted(row.timers, 'timer'),
@@ -72,6 +73,14 @@ function cellsOf(row: ListedStream): readonly string[] {
     row.forked_from && `fork of ${row.forked_from}`,
   ];
   return [row.stream, `${row.messages}`, `${row.bytes}`, row.content_type, notes.filter(Boolean).join(', ')];
+}
+
+function wordsOfFinish({ keep_seconds, keep_streams }: NonNullable<ListedStream['finish']>): string {
+  const limits = [
+    ...(keep_seconds === undefined ? [] : [`${keep_seconds} s`]),
+    ...(keep_streams === undefined ? [] : [counted(keep_streams, 'newer stream')]),
+  ];
+  return limits.length > 0 ? `finished (deleted after ${limits.join(' or ')})` : 'finished';
 }
 
 export const staleCallsTo = (url: string, context: CommandContext): StreamCalls =>
