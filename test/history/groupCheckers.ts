@@ -16,8 +16,8 @@ export const groupInvariants = {
 export type Trace =
   | { readonly kind: 'result' | 'dead'; readonly offset: number }
   | { readonly kind: 'lost'; readonly count: number; readonly start: number }
-  /** A restore has moved the position past so many messages. */
-  | { readonly kind: 'restored'; readonly count: number };
+  /** A restore or a finish has moved the position past so many messages. */
+  | { readonly kind: 'restored' | 'finished'; readonly count: number };
 
 /** What one group did with one stream. */
 export interface Consumption {

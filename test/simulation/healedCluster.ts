@@ -115,6 +115,9 @@ export class HealedCluster {
     const expiring = (): readonly string[] => this.#users.streams?.expiring ?? [];
     const haveExpired = waitFor(cluster, () => invariants.broken.length > 0 || expiring().length === 0, convergeMsMax);
     invariants.check(haveExpired, 'I38', () => `these streams outlive their time to live: ${expiring()}`);
+    const overdue = (): readonly string[] => this.#users.workers?.overdue ?? [];
+    const areCleanedUp = waitFor(cluster, () => invariants.broken.length > 0 || overdue().length === 0, convergeMsMax);
+    invariants.check(areCleanedUp, 'I38', () => `these finished streams outlive their limits: ${overdue()}`);
     this.#users.workers?.stop();
     invariants.check(
       waitFor(cluster, () => this.#users.clients.questions.unanswered.length === 0, answerMsMax),

@@ -70,6 +70,8 @@ export interface GroupsPlan {
   readonly hasControl: boolean;
   /** Whether the operator, if there is control, also moves groups forward as a restore does. */
   readonly hasRestores?: boolean;
+  /** Whether the groups also read streams that get finished (finisher.ts). */
+  readonly hasFinishes?: boolean;
 }
 
 export interface Plan {
@@ -196,6 +198,7 @@ const drawGroups = (random: SeededRandom): GroupsPlan => ({
   churn: random.pick([0, 0, 0.2]),
   hasControl: random.fork('control').chance(0.7),
   hasRestores: random.fork('restores').chance(0.4),
+  hasFinishes: random.fork('finishes').chance(0.5),
 });
 
 function trimChance({ archive }: PlanOptions, hasStreams: boolean): number {

@@ -4,7 +4,7 @@ import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
-import { smallGroupRun, smallRestoredRun } from './groups/smallRun.ts';
+import { smallFinishedRun, smallGroupRun, smallRestoredRun } from './groups/smallRun.ts';
 import { diskLosses, drawPlan } from './plan.ts';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -89,6 +89,13 @@ Simulation(
     ]);
   },
 );
+
+Simulation('finishes streams under leases, and cleans them up across failovers', () => {
+  const result = runSimulation({ seed: 1, faults: ['stop'], ...smallFinishedRun });
+  assert.equal(result.broken, [], wrongWith(result));
+  for (const name of ['leasesFinished', 'cleanedByAge', 'cleanedByCount'] as const)
+    assert.ok(result.counts[name] > 0, name);
+});
 
 Simulation('archives the log, reads from the bucket and restores it, and repeats such a run exactly', () => {
   const options = { seed: 1, nodes: 3, safetyMs: 2500, faults: ['trim'], groups: false, archive: true } as const;

@@ -64,6 +64,7 @@ export class Totals {
       `groups       ${n('leases')} leases (${n('leasesRunOut')} ran out, ${n('leasesPostponed')} postponed), ${n('results')} results, ` +
         `${n('deadLetters')} dead letters, ${n('lossNotes')} loss notes, ${n('positionsRestored')} positions restored`,
       `control      ${n('timersFired')} timers fired, ${n('timersCancelled')} cancelled; ${n('lettersReplayed')} letters replayed, ${n('lettersDiscarded')} discarded`,
+      `finishes     ${n('finishes')} (${n('leasesFinished')} ended a lease); ${n('cleanedByAge')} streams cleaned up by age, ${n('cleanedByCount')} by count`,
       `archive      ${n('timelines')} timelines, ${n('chunks')} chunks (${n('expiredChunks')} expired), ${n('deltas')} deltas, ` +
         `${n('bucketFaults')} faults, ${n('downloads')} downloads, ${n('historyReads')} reads at random places ` +
         `(${n('readsUnavailable')} more got 503), ${n('restores')} restores`,

@@ -47,7 +47,7 @@ export const invariants = {
   I25: 'retention by age removes only messages of the agreed age, regardless of wall clocks (R37)',
   I26: "nodes that serve streams at the same commit have the same streams, groups and positions, also after a restart or a new log, and so has the leader's draft (R43, R49, R50)",
   I27: 'a kept stream reads the same before and after any trim (R51)',
-  I28: 'a stream has one lease for each group, which is committed, and only that lease moves the position; a pause grants none (R52, R53, R73)',
+  I28: 'a stream has one lease for each group, which is committed, and only that lease moves the position; a pause grants none; a finish ends it, and no later one has its messages (R52, R53, R73, R86)',
   I29: 'no lease runs out before its time since the last renewal, even if the leader changes (R55, R58)',
   I30: 'automatic voting removes no id and forms no second cluster, and after healing every node votes (R59)',
   I31: 'every object holds committed batches of one cluster and is never overwritten, and chunks do not overlap (R61 to R63)',
@@ -57,7 +57,7 @@ export const invariants = {
   I35: 'a restore equals the log up to its point, knows its keys, and reuses no id or Lamport time (R69)',
   I36: 'a timer fires once, in order and not before its time, unless it was cancelled first; and then never (R71)',
   I37: 'a dead letter is replayed or discarded once, and a replayed one gets one result or is dead again (R74)',
-  I38: 'a time to live ends, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77)',
+  I38: 'a time to live ends and a finished stream is cleaned up, but never early; only an idle stream is deleted as idle; no group handles a message that was truncated before its lease (R47, R77, R86)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 

@@ -32,16 +32,39 @@ export interface Logging {
   readonly steps: readonly Step<Operation>[];
 }
 
+/** How many messages a finish has passed shows only once the traces before it are counted. */
+interface FinishTrace {
+  readonly kind: 'finish';
+  readonly tail: Lamport;
+}
+
+function countedTraces(traces: Progress['traces'], offsets: readonly Lamport[]): Trace[] {
+  let covered = 0;
+  return traces.map((trace) => {
+    const counted: Trace =
+      trace.kind === 'finish'
+        ? { kind: 'finished', count: offsets.filter((offset) => offset <= trace.tail).length - covered }
+        : trace;
+    covered += 'count' in counted ? counted.count : 1;
+    return counted;
+  });
+}
+
 interface Progress {
   readonly group: GroupRow;
   readonly stream: StreamRow;
-  readonly traces: Trace[];
+  readonly traces: (Trace | FinishTrace)[];
   position: Lamport;
   /** When the current lease was granted or last renewed, in milliseconds. */
   renewedAt: number;
   /** The offset of the last truncated message when the newest lease was granted. */
   cut: Lamport;
   ending?: 'deleted' | 'expired';
+}
+
+function pass(progress: Progress, tail: Lamport): void {
+  progress.traces.push({ kind: 'finish', tail });
+  progress.position = tail;
 }
 
 type Place = Pick<Position, 'group' | 'stream' | 'offset' | 'count'>;
@@ -59,6 +82,8 @@ export class GroupLedger {
   readonly #leases = new Map<Lamport, Lamport | undefined>();
   /** The positions that the operator has asked to restore. */
   readonly #restored = new Set<string>();
+  /** The tail of each stream when it was last finished. */
+  readonly #finishedTo = new Map<StreamId, Lamport>();
   readonly counts = {
     leases: 0,
     leasesRunOut: 0,
@@ -81,6 +106,8 @@ export class GroupLedger {
     const [first] = logging.steps;
     const isReplay = first?.head.kind === 'position' && first.head.finished; // letterLedger.ts follows those.
     if (head.kind === 'append' && !isReplay) this.#appended(head.name, messages);
+    if (head.kind === 'append' && head.finish)
+      this.#finished(head.id, messages.length > 0 ? logging.at + messages.length : head.previous);
     if (head.kind === 'ungroup')
       for (const each of this.#progress.values()) if (each.group.id === head.id) each.ending ??= 'deleted';
     const deleted = head.kind === 'delete' && this.#table.get(head.id);
@@ -111,7 +138,7 @@ export class GroupLedger {
         .map(({ offset }) => offset)
         .filter((offset) => offset > after);
       const names = { group: `${group.name} (${group.id})`, stream: `${stream.name} (${stream.id})` };
-      return { ...names, offsets, position, traces, ...(ending && { ending }) };
+      return { ...names, offsets, position, traces: countedTraces(traces, offsets), ...(ending && { ending }) };
     });
   }
 
@@ -154,6 +181,12 @@ export class GroupLedger {
     Object.assign(progress, { position: next.offset, renewedAt: appendedAt });
   }
 
+  #finished(stream: StreamId, tail: Lamport): void {
+    this.#finishedTo.set(stream, tail);
+    for (const progress of this.#progress.values())
+      if (progress.stream.id === stream && !progress.ending) pass(progress, tail);
+  }
+
   #appended(name: string, messages: readonly Buffer[]): void {
     const [, kind, groupName = ''] = /^(results|dead)\/(.*)/.exec(name) ?? [];
     const group = this.#table.groups.named(groupName);
@@ -179,8 +212,12 @@ export class GroupLedger {
 
   #progressOf(group: GroupRow, stream: StreamRow): Progress {
     const key = `${group.id} ${stream.id}` as const;
-    const progress = this.#progress.get(key) ?? { group, stream, traces: [], position: 0, renewedAt: 0, cut: 0 };
+    const known = this.#progress.get(key);
+    if (known) return known;
+    const progress = { group, stream, traces: [], position: 0, renewedAt: 0, cut: 0 };
     this.#progress.set(key, progress);
+    const tail = this.#finishedTo.get(stream.id);
+    if (tail !== undefined) pass(progress, tail);
     return progress;
   }
 }

@@ -56,3 +56,12 @@ export const smallRestoredRun: PlanOptions = {
     return { ...small, groups: small.groups && { ...small.groups, hasRestores: true } };
   },
 };
+
+/** The same with streams that get finished, instead of restores. */
+export const smallFinishedRun: PlanOptions = {
+  ...smallGroupRun,
+  adjust: (plan) => {
+    const small = smallControlledRun.adjust?.(plan) ?? plan;
+    return { ...small, groups: small.groups && { ...small.groups, hasFinishes: true } };
+  },
+};

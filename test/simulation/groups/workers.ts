@@ -9,6 +9,7 @@
  * - It repeats calls, with or without a key, sometimes even after it was answered.
  * - A few messages are poison: they always fail, or always crash their worker. Only a replay may succeed.
  * - If the plan has job control, a worker also sets timers with its results, chooses its back-off, or gives up at once.
+ * - If the plan has finishes, a worker may finish the stream with its `ack` (finisher.ts).
  */
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow, Receipt } from '../../../actors/protocol/groups/rows.ts';
@@ -23,6 +24,7 @@ import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 import type { StreamLedger } from '../streams/ledger.ts';
 import { type Claimed, GroupCalls, type Steps } from './calls.ts';
 import { Controller } from './controller.ts';
+import { Finisher } from './finisher.ts';
 import { resultsOf } from './ledger.ts';
 
 export const noGroupCounts = {
@@ -37,6 +39,11 @@ export const noGroupCounts = {
   lettersDiscarded: 0,
   timersFired: 0,
   timersCancelled: 0,
+  finishes: 0,
+  /** The finishes that ended a lease. */
+  leasesFinished: 0,
+  cleanedByAge: 0,
+  cleanedByCount: 0,
 };
 export type GroupCounts = typeof noGroupCounts;
 
@@ -52,6 +59,7 @@ export class Workers {
   readonly #ledger: StreamLedger;
   readonly #calls: GroupCalls;
   readonly #controller: Controller;
+  readonly #finisher: Finisher;
   readonly #random: SeededRandom;
   readonly #plan: GroupsPlan;
   readonly #hasOtherFaults: boolean;
@@ -69,6 +77,7 @@ export class Workers {
     this.#ledger = streams.ledger;
     this.#calls = new GroupCalls(surroundings, streams, plan.clients.saysSince);
     this.#controller = new Controller(this.#cluster, streams, this.#calls, random.fork('controller'));
+    this.#finisher = new Finisher(this.#cluster, this.#calls, random.fork('finisher'));
     this.#random = random;
     this.#plan = groups;
     this.#sharesLeases = random.fork('sharing').chance(0.5);
@@ -76,11 +85,18 @@ export class Workers {
   }
 
   get counts(): GroupCounts {
-    const { groups, letters, timers } = this.#ledger.committed;
-    return { ...groups.counts, ...letters.counts, ...timers.counts };
+    const { groups, letters, timers, finishes } = this.#ledger.committed;
+    return { ...groups.counts, ...letters.counts, ...timers.counts, ...finishes.counts };
   }
   get hasCaughtUp(): boolean {
     return this.#ledger.committed.table.groups.all.every(({ lag }) => lag === 0);
+  }
+  /** The finished streams that are beyond their limits by the leader's wall clock. */
+  get overdue(): string[] {
+    const { leader } = this.#cluster;
+    const wallNow =
+      leader === null ? Number.MAX_VALUE : this.#cluster.node(leader).root.getSnapshot().context.ports.wallClock.now();
+    return this.#ledger.committed.finishes.overdueAt(wallNow);
   }
   get history(): GroupHistory {
     const { groups, messages, lost } = this.#ledger.committed;
@@ -105,11 +121,13 @@ export class Workers {
     for (const [name, streams] of this.#plan.groups) this.#operate(name, streams);
     for (let i = 1; i <= this.#plan.workers; i++) this.#work(`worker ${i}`);
     if (this.#plan.hasControl) this.#control();
+    if (this.#plan.hasFinishes) this.#finisher.start();
   }
   /** Ends the mishaps and the operator's work. Workers go on at these nodes until they are stopped. */
   heal(nodes: () => readonly NodeId[]): void {
     this.#healthy = nodes;
     this.#controller.isHealed = true;
+    this.#finisher.stop();
   }
   /** Starts no further claims. Call it when the cluster has been quiet for a while. */
   stop(): void {
@@ -199,6 +217,8 @@ export class Workers {
     const crash = (): void => this.#later(50, 500, next);
     const { group, messages, lease } = claimed;
     const { leaseMs } = group;
+    for (const { stream, offset } of claimed.replayed ? [] : messages)
+      this.#ledger.committed.finishes.checkDelivery(stream, Number.parseInt(offset, 10), lease);
     const finish = (): void => {
       const isRepaired = claimed.replayed && (this.#healthy || this.#random.chance(0.5));
       const fates = messages.map(({ offset }) => (isRepaired ? 'succeeds' : this.#fateOf(Number.parseInt(offset, 10))));
@@ -239,7 +259,8 @@ export class Workers {
     const appends = append(resultsOf(name), { contentType: json, ifMissing: { keep: false } }, ...results);
     const more = this.#usesControl() ? this.#random.pick([{ isPermanent: true }, { retryAfterMs: 200 }]) : {};
     const timers = this.#usesControl() ? [this.#controller.timerStep()] : [];
-    return [culprit ? fail(culprit, more) : ack, ...(count > 0 ? [appends] : []), ...timers];
+    const finish = culprit || count === 0 ? [] : this.#finisher.stepsWithAck(messages[0]?.stream ?? '');
+    return [culprit ? fail(culprit, more) : ack, ...(count > 0 ? [appends] : []), ...timers, ...finish];
   }
 
   /** Now and then an answer is lost on its way, so the worker repeats a call that was decided long ago. */

@@ -20,6 +20,7 @@ import { miscountsOf } from '../../support/tableAudit.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import { LetterLedger } from '../groups/letterLedger.ts';
 import { TimerLedger } from '../timers/ledger.ts';
+import { FinishLedger } from './finishLedger.ts';
 import { LifetimeLedger } from './lifetimeLedger.ts';
 import { signatureOfLogged } from './writes.ts';
 
@@ -46,24 +47,29 @@ class Replayed {
   readonly letters: LetterLedger;
   readonly timers: TimerLedger;
   readonly lifetimes: LifetimeLedger;
+  readonly finishes: FinishLedger;
 
   constructor(invariants: Invariants) {
     this.groups = new GroupLedger(this.table, invariants);
     this.letters = new LetterLedger(invariants);
     this.timers = new TimerLedger(invariants);
     this.lifetimes = new LifetimeLedger(this.table, invariants);
+    this.finishes = new FinishLedger(this.table, invariants);
   }
 
   apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
     const [first] = steps;
     if (!first || first.head.kind === 'checkpoint') return;
     const signature = signatureOfLogged(first, this.table);
-    if (tag.origin === 0 && first.head.kind === 'delete' && first.head.id > 0)
-      this.expiries.push({ id: first.head.id, at: firstAt, noticedAt: now });
+    const expired = tag.origin === 0 && first.head.kind === 'delete' ? first.head.id : 0;
+    // The stream clients know nothing of the streams that get finished.
+    const isCleanup = this.finishes.has(expired);
+    if (expired > 0 && !isCleanup) this.expiries.push({ id: expired, at: firstAt, noticedAt: now });
     else if (signature) this.effects.push({ signature, at: firstAt });
+    const ledgers = [this.groups, this.letters, this.timers, this.finishes, ...(isCleanup ? [] : [this.lifetimes])];
     let at = firstAt;
     for (const { head, messages } of steps) {
-      for (const ledger of [this.groups, this.letters, this.timers, this.lifetimes])
+      for (const ledger of ledgers)
         ledger.observe({ head, messages }, { at, appendedAt, isOwn: tag.origin === 0, steps });
       if (head.kind === 'copied') this.counts.copies++;
       if (head.kind === 'append') {

@@ -1,0 +1,127 @@
+/** Follows finished streams through the committed log, with a model of its own (I28, I38). It sees each operation before the table does. */
+import type { Lamport } from '../../../actors/protocol/epoch.ts';
+import type { Position } from '../../../actors/protocol/groups/rows.ts';
+import type { FinishLimits } from '../../../actors/protocol/streams/finish.ts';
+import type { AppendOperation, Operation } from '../../../actors/protocol/streams/operations.ts';
+import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
+import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
+import type { Invariants } from '../../support/invariants.ts';
+import { type Logging, maxClockRate } from '../groups/ledger.ts';
+
+const graceMs = 5_000;
+
+/** A stream that exists, and has been finished at least once. */
+interface Finished {
+  readonly id: StreamId;
+  readonly name: string;
+  /** The Lamport time of its last finish, and when the leader appended that, in real milliseconds. */
+  readonly at: Lamport;
+  readonly appendedAt: number;
+  /** The wall time of its last finish, and of its last write. */
+  readonly finishedAt: number;
+  writtenAt: number;
+  /** Null once a message has followed. */
+  limits: FinishLimits | null;
+}
+
+const folderOf = ({ name }: Finished): string => name.replace(/[^/]*$/, '');
+
+export class FinishLedger {
+  readonly counts = { finishes: 0, leasesFinished: 0, cleanedByAge: 0, cleanedByCount: 0 };
+  readonly #table: StreamTable;
+  readonly #invariants: Pick<Invariants, 'report'>;
+  readonly #finished = new Map<StreamId, Finished>();
+  /** Every finish of a stream with this name, and the stream's tail at that time. */
+  readonly #history = new Map<string, { readonly at: Lamport; readonly tail: Lamport }[]>();
+
+  constructor(table: StreamTable, invariants: Pick<Invariants, 'report'>) {
+    this.#table = table;
+    this.#invariants = invariants;
+  }
+
+  /** Whether the stream has ever been finished. Such a stream has no time to live in a simulation. */
+  has(id: StreamId): boolean {
+    return this.#finished.has(id);
+  }
+
+  observe({ head, messages }: Step<Operation>, logging: Logging): void {
+    if (head.kind === 'append') this.#appended(head, messages.length, logging);
+    if (head.kind === 'position') this.#checkLease(head.position, logging.at);
+    if (head.kind !== 'delete') return;
+    const stream = this.#finished.get(head.id);
+    if (stream && logging.isOwn) this.#checkCleanup(stream, head.time, logging);
+    this.#finished.delete(head.id);
+  }
+
+  /** I28. A worker got this message, and not as a replayed letter. */
+  checkDelivery(stream: string, offset: Lamport, lease: Lamport): void {
+    const finish = this.#history.get(stream)?.findLast(({ at }) => at < lease);
+    if (finish && offset <= finish.tail)
+      this.#invariants.report(
+        'I28',
+        `lease ${lease} delivers ${offset}, although ${stream} was finished at ${finish.at}`,
+      );
+  }
+
+  /** The streams that a leader with this wall time must clean up. */
+  overdueAt(wallNow: number): string[] {
+    return [...this.#finished.values()]
+      .filter((stream) => (this.#isTooOld(stream, wallNow) || this.#isSurplus(stream)) && !this.#isBusy(stream))
+      .map(({ name }) => name);
+  }
+
+  #appended(append: AppendOperation, messages: number, { at, appendedAt, steps }: Logging): void {
+    const { id, name, time, finish } = append;
+    const known = this.#finished.get(id);
+    if (known) known.writtenAt = time;
+    if (known && messages > 0) known.limits = null;
+    if (!finish) return;
+    this.#finished.set(id, { id, name, at, appendedAt, finishedAt: time, writtenAt: time, limits: finish });
+    const tail = messages > 0 ? at + messages : append.previous;
+    this.#history.set(name, [...(this.#history.get(name) ?? []), { at, tail }]);
+    this.counts.finishes++;
+    if (steps.length === 1 && this.#table.groups.all.some(({ held }) => held.get(id)?.lease))
+      this.counts.leasesFinished++;
+  }
+
+  /** The group ledger checks that an acknowledgement belongs to the lease in the table. */
+  #checkLease({ group, stream, lease }: Position, at: Lamport): void {
+    const finishedAt = this.#finished.get(stream)?.at ?? 0;
+    const number = (lease ?? this.#table.groups.get(group)?.held.get(stream)?.lease)?.number;
+    if (number !== undefined && number < finishedAt)
+      this.#invariants.report(
+        'I28',
+        `at ${at}, lease ${number} is valid, although its stream was finished at ${finishedAt}`,
+      );
+  }
+
+  /** The grace may end by the wall clock or by the leader's monotonic one, whose readings are rounded down. */
+  #checkCleanup(stream: Finished, wallNow: number, { at, appendedAt }: Logging): void {
+    const wrong = (words: string): void =>
+      this.#invariants.report('I38', `at ${at}, ${stream.name} is cleaned up ${words}`);
+    if (!stream.limits) return wrong('although a message follows its finish');
+    if (this.#isBusy(stream)) return wrong('although it has a timer, a pause or a waiting replay');
+    const isTooOld = this.#isTooOld(stream, wallNow);
+    if (!isTooOld && !this.#isSurplus(stream)) return wrong('within its limits');
+    const ms = Math.max(wallNow - stream.finishedAt, (appendedAt - stream.appendedAt) * maxClockRate + 1);
+    if (ms < graceMs) return wrong(`${Math.round(ms)} ms after its finish`);
+    this.counts[isTooOld ? 'cleanedByAge' : 'cleanedByCount']++;
+  }
+
+  #isTooOld({ limits, writtenAt }: Finished, wallNow: number): boolean {
+    return wallNow - writtenAt >= Math.max(graceMs, (limits?.keepSeconds ?? Number.POSITIVE_INFINITY) * 1000);
+  }
+  #isSurplus(stream: Finished): boolean {
+    const max = stream.limits?.keepStreams ?? Number.POSITIVE_INFINITY;
+    const isLater = (other: Finished): boolean =>
+      other.at > stream.at && other.limits?.keepStreams === max && folderOf(other) === folderOf(stream);
+    return [...this.#finished.values()].filter(isLater).length >= max;
+  }
+  #isBusy({ id }: Finished): boolean {
+    const { timers, groups } = this.#table;
+    return (
+      timers.hasAny(id) || groups.all.some(({ held, letters }) => held.get(id)?.isPaused || letters.waiting.has(id))
+    );
+  }
+}
