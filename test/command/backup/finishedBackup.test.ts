@@ -129,6 +129,7 @@ Backup('the cleanup may run during a backup and a restore, but spares what a pau
     await cleanup;
   };
   assert.is((await runWith(user, cleanUpAtFirstRead, ['backup', file])).code, 0);
+  assert.not.match(readFileSync(`${file}.streams`, 'utf8'), 's/early');
   await asUser(async (other) => {
     let pause: Promise<void> | undefined;
     const waitBeforePositions = async (path: string): Promise<void> => {
@@ -137,6 +138,7 @@ Backup('the cleanup may run during a backup and a restore, but spares what a pau
     };
     const ran = await runWith(other, waitBeforePositions, ['restore', file]);
     assert.is(ran.code, 0, ran.err);
+    assert.match(ran.err, 'Not restored: 1 expired stream');
     await other.succeeds(['restore', file]);
     await other.node.cluster.advance(20_000);
     assert.equal(
