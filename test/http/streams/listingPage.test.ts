@@ -28,7 +28,15 @@ function expected({ prefix, hasFolders }: Pick<PageRequest, 'prefix' | 'hasFolde
     if (!name.endsWith('/')) return live.find((row) => row.name === name);
     const inside = live.filter((row) => row.name.startsWith(name));
     const count = inside.reduce((sum, row) => sum + row.count, 0);
-    return { name, streams: inside.length, withMessages: inside.length, count, truncated: 0, passed: 0, bytes: 7 * count };
+    return {
+      name,
+      streams: inside.length,
+      withMessages: inside.length,
+      count,
+      truncated: 0,
+      passed: 0,
+      bytes: 7 * count,
+    };
   });
 }
 
