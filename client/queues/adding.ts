@@ -3,6 +3,7 @@ import { LogError } from '../errors.ts';
 import { maxJoinedBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
+import { within } from '../runtime/waiting.ts';
 import { appendAll, type StreamSource } from '../streams/calls.ts';
 import { appendIfNew, flatten, isConditional } from '../streams/conditional.ts';
 import type { CallOptions } from '../types.ts';
@@ -20,17 +21,29 @@ export async function addOne(source: StreamSource, job: PreparedJob, options: Ca
 
 /** Concurrent writes may be committed in any order, so the calls that add to one sequence wait for each other. */
 export class SequenceOrder {
-  readonly #newest = new Map<string, Promise<unknown>>();
+  readonly #newest = new Map<string, Promise<true>>();
 
-  run<R>(sequence: string | undefined, add: () => Promise<R>): Promise<R> {
+  /** `options` bound the wait for the earlier calls. */
+  run<R>(source: StreamSource, sequence: string | undefined, options: CallOptions, add: () => Promise<R>): Promise<R> {
     // A request of a Cloudflare Worker must not wait for a promise of another.
     if (sequence === undefined || isWorker) return add();
-    const adding = this.#newest.get(sequence)?.then(add, add) ?? add();
-    const forget = (): boolean => this.#newest.get(sequence) === adding && this.#newest.delete(sequence);
-    this.#newest.set(sequence, adding);
-    adding.then(forget, forget);
+    const earlier = this.#newest.get(sequence);
+    const adding = earlier ? waitFor(source, earlier, options).then(add) : add();
+    const ended = Promise.allSettled([earlier, adding]).then(() => {
+      if (this.#newest.get(sequence) === ended) this.#newest.delete(sequence);
+      return true as const;
+    });
+    this.#newest.set(sequence, ended);
     return adding;
   }
+}
+
+async function waitFor({ runtime }: StreamSource, earlier: Promise<true>, options: CallOptions): Promise<void> {
+  const { signal, timeoutMs = Infinity } = options;
+  if (await within(runtime, timeoutMs, earlier, signal)) return;
+  if (signal?.aborted)
+    throw new LogError('ABORTED', 'the call was aborted', { outcome: 'not_done', cause: signal.reason });
+  throw new LogError('TIMEOUT', 'an earlier job of the sequence is still being added', { outcome: 'not_done' });
 }
 
 /** Resolves with whether each job is new. Of two with the same id, the first counts. */
@@ -90,7 +103,7 @@ async function addBatch(source: StreamSource, batch: PreparedJob[], added: Set<P
       }
     };
     if (isWorker) for (const job of batch) await add(job);
-    else await Promise.all(batch.map((job) => order.run(job.also?.[0]?.stream, () => add(job))));
+    else await Promise.all(batch.map((job) => order.run(source, job.also?.[0]?.stream, {}, () => add(job))));
     if (failure) throw failure;
   }
 }

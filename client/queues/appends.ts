@@ -23,7 +23,7 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   const due = { at, afterMs } as Due;
   const fits = byteLength(JSON.stringify(job)) <= maxTimerBytes;
   if (sequence && fits) {
-    const timers = { [id]: { ...due, value: job } };
+    const timers = { [stream.slice(layout.prefix.length)]: { ...due, value: job } };
     return { ...record, finish: {}, also: [{ ...copyOf(layout, id, job, options), values: [], timers }] };
   }
   const wake: WakeMessage = { wake: true, priority };

@@ -2,7 +2,7 @@
  * Handles the messages of the group NAME.dead, which reads the queue's dead letters. The nodes write those, also after a crash. For
  * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
  */
-import { isMissing } from '../streams/calls.ts';
+import { isMissing, lacksRight } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
 import type { QueueContext } from './job.ts';
@@ -30,15 +30,28 @@ export async function noteDeath(
   const id = folder === 'sequences' ? Object(value).id : key;
   const name = folder === 'sequences' ? typeof id === 'string' && id && layout.streamOf(id) : stream;
   const record = name ? await readRecord(source(), name, bounds) : undefined;
+  if (isWake(value)) {
+    // A wake dies only with its worker, and the job has not even been tried. So the wake is repeated.
+    await discard(group, letter, bounds);
+    return resultsOf(record?.tail === offset ? [{ stream, values: [value], expected: offset }] : [], stream);
+  }
   // A record without a job is what another program has put there by mistake.
-  const isOwn =
-    record && (!record.added || (record.added.offset < letter && (isWake(value) || isRecordOf(record, value))));
+  const isOwn = record && (!record.added || (record.added.offset < letter && isRecordOf(record, value)));
   if (!name || !isOwn) return resultsOf([], undefined, end);
   const { outcome } = record;
   // The job was cancelled while its last try failed. An operator has nothing to do about that.
-  if (outcome?.state === 'cancelled') await group.discard({ letter, signal: message.signal }).catch(() => {});
+  if (outcome?.state === 'cancelled') await discard(group, letter, bounds);
   const isOpen = !outcome || (outcome.state === 'dead' && outcome.letter !== letter);
   return resultsOf(isOpen ? [layout.last(name, dead, record.tail)] : [], name, end);
+}
+
+/** A worker's token may not allow this, and the letter then stays. */
+async function discard(group: Group, letter: string, bounds: CallOptions): Promise<void> {
+  try {
+    await group.discard({ ...bounds, letter });
+  } catch (error) {
+    if (!lacksRight(error)) throw error;
+  }
 }
 
 /** If an outcome follows the run already, a later run may have begun, and must not be ended. */

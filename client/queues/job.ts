@@ -8,6 +8,7 @@ import {
   jsonHeaders,
   lacksRight,
   type StreamSource,
+  withOneDeadline,
   write,
 } from '../streams/calls.ts';
 import { askLines } from '../streams/lines.ts';
@@ -61,7 +62,8 @@ export class JobHandle<Result> implements Job<Result> {
     throw new LogError('CLOSED', `the client was closed before ${stream} had finished`, { stream });
   }
 
-  async status(options: CallOptions = {}): Promise<JobStatus<Result>> {
+  async status(callOptions: CallOptions = {}): Promise<JobStatus<Result>> {
+    const options = withOneDeadline(this.#context.source(), callOptions);
     const record = await this.#read(options);
     const unfinished = record && !record.outcome ? await this.#unfinishedStatus(record, options) : undefined;
     // The job may have finished while we asked its group.
@@ -109,7 +111,8 @@ export class JobHandle<Result> implements Job<Result> {
     return { stream, group: undefined, isNext: true };
   }
 
-  async progress(options: CallOptions = {}): Promise<unknown> {
+  async progress(callOptions: CallOptions = {}): Promise<unknown> {
+    const options = withOneDeadline(this.#context.source(), callOptions);
     const record = await readRecord(this.#context.source(), this.#stream, options);
     if (!record) throw this.#notFound();
     return this.#progressOf(record, options);
@@ -121,7 +124,8 @@ export class JobHandle<Result> implements Job<Result> {
     return last && last.offset > (added?.offset ?? '') ? last.value : undefined;
   }
 
-  async cancel(options: CallOptions = {}): Promise<boolean> {
+  async cancel(callOptions: CallOptions = {}): Promise<boolean> {
+    const options = withOneDeadline(this.#context.source(), callOptions);
     for (;;) {
       const record = await this.#read(options);
       if (!record) throw this.#notFound();

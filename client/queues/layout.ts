@@ -41,7 +41,7 @@ export const isWake = (message: unknown): message is WakeMessage => Object(messa
 
 /** A schedule's timer keeps its stream from expiring, so this counts only once it has been removed. */
 export const scheduleTtlSeconds = 86_400;
-/** The name of the timer in a record or in a schedule's stream. In a sequence, each has the id of its job. */
+/** The name of the timer in a record or in a schedule's stream. In a sequence, each has the escaped id of its job. */
 export const ownTimer = 'run';
 
 type Folder = 'sequences' | 'schedules' | 'progress';

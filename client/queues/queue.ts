@@ -1,7 +1,7 @@
 /** Implements `queue()`. It is built on streams, timers and two consumer groups; layout.ts shows how. */
 import { randomName } from '../runtime/runtime.ts';
-import { appendAll, cancelTimer, type StreamSource } from '../streams/calls.ts';
-import type { CallOptions, Consumer } from '../types.ts';
+import { appendAll, cancelTimer, type StreamSource, withOneDeadline } from '../streams/calls.ts';
+import type { Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { checkKey, checkOptions, checkValue, type Schema } from './checks.ts';
@@ -66,13 +66,15 @@ export function queueOf<Value, Result, Delivered>(
   return {
     async add(value, options = {}) {
       checkOptions('add', options, addOptions);
-      const job = jobAppend(layout, value, options, newId);
       const checking = checkValue(value, schema);
       checking?.catch(() => {}); // It is awaited when its turn comes.
-      const { signal, timeoutMs } = options;
-      const isNew = await order.run(options.sequence, async () => {
+      // The caller may change the value while the job waits.
+      const mayWait = checking || options.sequence !== undefined;
+      const job = jobAppend(layout, mayWait ? JSON.parse(JSON.stringify(value)) : value, options, newId);
+      const bounds = mayWait ? withOneDeadline(source(), options) : options;
+      const isNew = await order.run(source(), options.sequence, bounds, async () => {
         if (checking) await checking;
-        return addOne(source(), job, { signal, timeoutMs } as CallOptions);
+        return addOne(source(), job, bounds);
       });
       return added(job, isNew);
     },
@@ -98,7 +100,8 @@ export function queueOf<Value, Result, Delivered>(
       checkOptions('prepare', options, jobOptions);
       if (checkValue(value, schema)?.catch(() => {}))
         throw new TypeError('prepare cannot wait for an asynchronous schema; use a queue() without it here');
-      return jobAppend(layout, value, options, newId);
+      // The caller may write it more than once, so even a new id can be known.
+      return { ...jobAppend(layout, value, options, newId), ifNew: true };
     },
 
     async schedule(name, value, options) {

@@ -11,7 +11,11 @@ export function resultsOf(appends: readonly Append[], record: string | undefined
   const isLast =
     end && ![...appends, ...appends.flatMap(({ also = [] }) => also)].some(({ stream }) => stream === end.stream);
   return withSettling(isLast ? [...appends, end] : [...appends], {
+    handlesKnownStreams: true,
     refused: ({ code, stream }) => {
+      // Without a job that is known, the sequence may end after all.
+      const unknown = appends.filter((append) => !(append.ifNew && append.stream === stream));
+      if (code === 'OFFSET_CONFLICT' && unknown.length < appends.length) return resultsOf(unknown, record, end);
       if (isLast && stream === end.stream) return resultsOf(appends, record);
       return stream === record && /^(OFFSET_CONFLICT|STREAM_NOT_FOUND)$/.test(code) ? null : appends;
     },

@@ -37,7 +37,10 @@ export class Run {
   }
 
   jobWith({ headers = noHeaders }: JobMessage, value: unknown): RunningJob<never> {
-    const { tenant, failures, due } = this.#delivery;
+    const { stream, tenant, failures, replayed, time } = this.#delivery;
+    // A dead letter keeps only the time at which its schedule fired.
+    const isReplayedRun = replayed && this.#context.layout.placeOf(stream).folder === 'schedules';
+    const due = this.#delivery.due ?? (isReplayedRun ? time : undefined);
     const job = {
       id: this.#id,
       value: value as never,

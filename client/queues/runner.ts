@@ -48,7 +48,8 @@ export class Runner {
     const { folder, key } = layout.placeOf(stream);
     if (folder === 'progress' || isOutcome(value)) return [];
     if (folder === 'schedules') return this.#runOfSchedule(message, key, noteStart);
-    if (isWake(value)) return this.#wake(message, key, value);
+    // A wake that has died is repeated without a replay (deaths.ts).
+    if (isWake(value)) return replayed ? [] : this.#wake(message, key, value);
     if (folder === 'sequences') return this.#runInSequence(message, noteStart);
     if (replayed) return resultsOf(await this.#runIfOpen(message, key, stream, noteStart), stream);
     const run = await this.#run(message, key, stream, noteStart);

@@ -131,7 +131,7 @@ export interface RunningJob<Delivered> {
   readonly tenant: string | undefined;
   /** How many tries have failed before this one. */
   readonly failures: number;
-  /** For a run of a schedule, the time for which it was planned. */
+  /** For a run of a schedule, the time for which it was planned. In the replay of a dead run, the time at which the schedule fired. */
   readonly due: Date | undefined;
   /** Aborts if the job is cancelled, has timed out, or has gone to another worker. */
   readonly signal: AbortSignal;

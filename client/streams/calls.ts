@@ -82,6 +82,21 @@ export function tracked<R>(
   });
 }
 
+/** Options for the requests of one call. Whenever its timeout is read, that is the time which the call has left. */
+export function withOneDeadline(
+  source: StreamSource,
+  { signal, timeoutMs = source.timeoutMs }: CallOptions,
+): CallOptions {
+  const { runtime } = source;
+  const until = runtime.now() + timeoutMs;
+  return {
+    ...(signal && { signal }),
+    get timeoutMs() {
+      return until - runtime.now();
+    },
+  };
+}
+
 export const write = <R>(
   source: StreamSource,
   options: CallOptions,

@@ -3,9 +3,9 @@
  * without the append. All rounds have the same idempotency key, so at most one of them is committed.
  */
 import type { LogError } from '../errors.ts';
-import type { Append, AppendOptions } from '../types.ts';
-import { appendAll, isMissing, type StreamSource } from './calls.ts';
-import { readStream } from './reader.ts';
+import type { Append, AppendOptions, CallOptions } from '../types.ts';
+import { appendAll, isMissing, type StreamSource, withOneDeadline } from './calls.ts';
+import { readPages } from './reader.ts';
 
 export const isConditional = ({ ifNew, also }: Append): boolean => ifNew === true || also !== undefined;
 
@@ -45,37 +45,51 @@ export async function appendIfNew(
   appends: readonly Append[],
   options: AppendOptions,
 ): Promise<Written> {
-  const { runtime, nodes } = source;
-  const { key = nodes.newKey(), timeoutMs = source.timeoutMs } = options;
-  const until = runtime.now() + timeoutMs;
-  const bounds = (): AppendOptions => ({ ...options, key, timeoutMs: until - runtime.now() });
+  const { key = source.nodes.newKey() } = options;
+  const bounds = withOneDeadline(source, options);
   const tails = new Map<string, string>();
+  let existing: Existing[] | undefined;
   for (;;) {
     const known = new Set(tails.keys());
     const left = flatten(appends, new Set(known));
     try {
-      const offsets = left.length > 0 ? await appendAll(source, left, bounds()) : [];
+      const offsets = left.length > 0 ? await appendAll(source, left, { ...bounds, key }) : [];
       for (const [i, { stream }] of left.entries()) tails.set(stream, offsets[i] as string);
       return { tails, known };
     } catch (error) {
       const { code, stream: refused, tail } = error as LogError;
-      for (const { stream, ifNew } of left) {
-        if (!ifNew) continue;
-        if (code === 'OFFSET_CONFLICT' && stream === refused) tails.set(stream, tail as string);
-        // An earlier call with the caller's key may have left this append out, and a repeat must have the same body.
-        if (code === 'KEY_REUSED' && !left.every((append) => append.ifNew))
-          await noteTail(source, stream, tails, bounds());
+      const optional = left.filter(({ ifNew }) => ifNew).map(({ stream }) => stream);
+      if (code === 'OFFSET_CONFLICT' && optional.includes(refused as string)) {
+        tails.set(refused as string, tail as string);
+        continue;
       }
-      if (tails.size === known.size) throw error;
+      if (code !== 'KEY_REUSED') throw error;
+      // A repeat must have the body of the earlier call with this key. The streams that it left out are older than those it created.
+      existing ??= await oldestFirst(source, optional, bounds);
+      const oldest = existing.shift();
+      if (!oldest || flatten(appends, new Set([...known, oldest.stream])).length === 0) throw error;
+      tails.set(oldest.stream, oldest.tail);
     }
   }
 }
 
-async function noteTail(source: StreamSource, stream: string, tails: Map<string, string>, options: AppendOptions) {
-  try {
-    for await (const { offset } of readStream(source, stream, { ...options, last: 1 }, false))
-      tails.set(stream, offset);
-  } catch (error) {
-    if (!isMissing(error)) throw error;
-  }
+interface Existing {
+  readonly stream: string;
+  readonly id: string;
+  readonly tail: string;
+}
+
+/** Those of the streams that have messages. */
+async function oldestFirst(source: StreamSource, streams: string[], options: CallOptions): Promise<Existing[]> {
+  const existing: Existing[] = [];
+  const look = async (stream: string): Promise<void> => {
+    try {
+      for await (const { messages, headers } of readPages(source, stream, { ...options, last: 1 }, false))
+        if (messages[0]) existing.push({ stream, id: headers.get('stream-id') ?? '', tail: messages[0].offset });
+    } catch (error) {
+      if (!isMissing(error)) throw error;
+    }
+  };
+  await Promise.all(streams.map(look));
+  return existing.sort((a, b) => Number.parseInt(a.id, 10) - Number.parseInt(b.id, 10));
 }

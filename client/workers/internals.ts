@@ -21,6 +21,8 @@ export const delayStart = (delivery: Delivery<unknown>): (() => void) => Reflect
 
 /** What happens when a handler's results are written. No other message of the lease may have results. */
 export interface Settling {
+  /** Whether `refused` also hears of an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
+  readonly handlesKnownStreams?: true;
   /** Gets the new tail of each stream. */
   written?(offsets: readonly string[]): void;
   /**

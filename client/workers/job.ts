@@ -242,7 +242,8 @@ export class Job {
 
   /** Returns whether there are other results to send. */
   #fallBack(error: LogError): boolean {
-    const withoutKnown = error.code === 'OFFSET_CONFLICT' && this.results.without(error.stream ?? '');
+    const mayBeKnown = error.code === 'OFFSET_CONFLICT' && !this.#settling?.handlesKnownStreams;
+    const withoutKnown = mayBeKnown && this.results.without(error.stream ?? '');
     if (withoutKnown) {
       this.results = withoutKnown;
       return true;

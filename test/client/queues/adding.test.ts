@@ -152,4 +152,43 @@ test('a mistake is an error that names it, and adds nothing', async (log) => {
   assert.equal(await namesIn(log, ''), []);
 });
 
+test('a write with a key can be repeated, whichever of its jobs were known', async (log) => {
+  const queue = log.queue<string>('q');
+  await queue.add('old', { id: 'known' });
+  const jobs = ['new', 'known', 'newer'].map((id) => queue.prepare(id, { id }));
+  const write = () => log.appendAll(jobs, { key: 'key' });
+  assert.equal(await write(), await write());
+  assert.equal(
+    (await failureOf(log.appendAll([queue.prepare('other', { id: 'new' })], { key: 'key' }))).code,
+    'KEY_REUSED',
+  );
+});
+
+test('a prepared job without an id is added once, however often it is written', async (log) => {
+  const job = log.queue<string>('q').prepare('once');
+  await log.appendAll([job]);
+  await log.appendAll([job]);
+  assert.equal(await valuesOf(log, job.stream), [{ value: 'once' }]);
+});
+
+test('a job that waits to be added to its sequence keeps its value, and can be aborted', async (log) => {
+  const queue = log.queue<{ n: number }>('q');
+  const value = { n: 0 };
+  const add = (options = {}) => {
+    value.n++;
+    return queue.add(value, { sequence: 's', ...options });
+  };
+  const [first, aborted, ...others] = [add(), failureOf(add({ signal: AbortSignal.abort() })), add(), add()];
+  assert.is((await Promise.race([first.then(() => undefined), aborted]))?.code, 'ABORTED');
+  await Promise.all(others);
+  const runs: number[] = [];
+  queue.work(({ value }) => runs.push(value.n));
+  await log.advance(0);
+  assert.equal(runs, [1, 3, 4]);
+});
+
+test('a delayed job of a sequence can have any id', async (log) => {
+  assert.ok((await log.queue('q').add(1, { id: 'a\nb', sequence: 's', afterMs: 1_000 })).isNew);
+});
+
 Adding.run();

@@ -205,4 +205,38 @@ test('finished jobs go by count and by age, and unfinished ones stay', async (lo
   assert.ok((await queue.add(0, { id: '0' })).isNew);
 });
 
+test('a sequence is cleaned up if its last job has attached a known one', async (log) => {
+  const queue = log.queue<string>('q');
+  queue.work(({ id, attach }) => id === 'last' && attach(queue.prepare('again', { id: 'known', sequence: 's' })));
+  await queue.add('x', { id: 'known' });
+  await (await queue.add('x', { id: 'last', sequence: 's' })).result();
+  await log.advance(10_000);
+  await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
+});
+
+test('a large delayed job runs once, even if the message that wakes it dies', async (log) => {
+  const queue = log.queue<string, number>('q');
+  const job = await queue.add('x'.repeat(5_000), { afterMs: 1_000 });
+  const broken = log.consume('q', { streams: 'jobs/q/*' }, () => Promise.reject(new PermanentFailure('a crash')));
+  await log.advance(2_000);
+  await broken.stop();
+  assert.is((await log.describeGroup('q')).dead, 1);
+  queue.work(({ value }) => value.length);
+  assert.equal([await job.result(), (await log.describeGroup('q')).dead], [5_000, 0]);
+});
+
+test("the replay of a schedule's dead run has a due time", async (log) => {
+  const queue = log.queue<null>('q');
+  const dues: unknown[] = [];
+  queue.work(({ due }) => dues.push(due) === 1 && Promise.reject(new PermanentFailure('not yet')));
+  await queue.schedule('daily', null, { everyMs: dayMs, at: new Date(Date.now() + 1_000) });
+  await log.advance(5_000);
+  await log.group('q').replay();
+  await log.advance(0);
+  assert.equal(
+    dues.map((due) => due instanceof Date),
+    [true, true],
+  );
+});
+
 Working.run();
