@@ -485,6 +485,9 @@ export class SimulatedCluster {
   resume(id: NodeId): void {
     this.network.resume(id);
   }
+  wallSkewOf(id: NodeId): number {
+    return this.#machine(id).wallSkewMs;
+  }
   /** Makes one machine's wall clock jump. This must affect nothing except the timestamps on messages. */
   jumpWall(id: NodeId, ms: number): void {
     this.#machine(id).wallSkewMs += ms;

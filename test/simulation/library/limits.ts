@@ -11,7 +11,7 @@ import type { Journal } from './promises.ts';
 export const limitedGroup = 'limited';
 const schedules = { interval: { everyMs: 700 }, pattern: { cron: '*/2 * * * * *' } };
 
-interface Start {
+export interface Start {
   readonly stream: string;
   readonly tenant: string | undefined;
   readonly worker: string;
@@ -120,21 +120,9 @@ export class Limits {
     for (const name of Object.keys(schedules)) await this.#checkSchedule(process, name);
   }
 
-  /** L17. A worker that is paused or cut off may go on after its lease has run out, and no limit can prevent that. */
-  #checkLimit(whose: string, { concurrency = Infinity, rate }: Limit, all: readonly Start[]): void {
-    const lostLeaseOf = ({ stream, worker, at }: Start) =>
-      this.#lost.findLast((lease) => lease.stream === stream && lease.worker === worker && lease.grantedAt <= at);
-    const starts = all.filter((start) => start.at < (lostLeaseOf(start)?.grantedAt ?? Infinity) + this.#leaseMs / 2);
-    for (const [i, { at }] of starts.entries()) {
-      if (rate && at - (starts[i - rate.max]?.at ?? -Infinity) < rate.perMs)
-        return this.#journal.report(
-          'L17',
-          `${whose} has had ${rate.max + 1} starts within ${rate.perMs} ms, up to ${at}`,
-        );
-      const running = starts.slice(0, i + 1).filter((other) => (other.endedAt ?? 0) > at && !lostLeaseOf(other));
-      if (running.length > concurrency)
-        return this.#journal.report('L17', `${whose} has had ${running.length} handlers at once, at ${at}`);
-    }
+  #checkLimit(whose: string, limit: Limit, starts: readonly Start[]): void {
+    const passed = passedLimit(limit, starts, this.#lost, this.#leaseMs);
+    if (passed) this.#journal.report('L17', `${whose} has had ${passed}`);
   }
 
   /** Checks that the schedule has neither fired twice, drifted nor stopped (L19). */
@@ -160,4 +148,23 @@ export class Limits {
     const last = runs.findLast(({ due }) => timer && due && due < timer.at);
     if (!timer || +timer.at > +(last?.time ?? Infinity) + periodMs) report('has stopped');
   }
+}
+
+/** L17. Says how the limit was passed, if it was. A worker that is paused or cut off may go on after it has lost its lease. */
+export function passedLimit(
+  { concurrency = Infinity, rate }: Limit,
+  all: readonly Start[],
+  lost: readonly LostLease[],
+  leaseMs: number,
+): string | undefined {
+  const lostLeaseOf = ({ stream, worker, at }: Start) =>
+    lost.findLast((lease) => lease.stream === stream && lease.worker === worker && lease.grantedAt <= at);
+  const starts = all.filter((start) => start.at < (lostLeaseOf(start)?.grantedAt ?? Infinity) + leaseMs / 2);
+  for (const [i, { at }] of starts.entries()) {
+    if (rate && at - (starts[i - rate.max]?.at ?? -Infinity) < rate.perMs)
+      return `${rate.max + 1} starts within ${rate.perMs} ms, up to ${at}`;
+    const running = starts.slice(0, i + 1).filter((other) => (other.endedAt ?? 0) > at && !lostLeaseOf(other));
+    if (running.length > concurrency) return `${running.length} handlers at once, at ${at}`;
+  }
+  return undefined;
 }

@@ -5,25 +5,30 @@ import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
+import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
 import type { Link, Server } from './link.ts';
 import { Host } from './scheduler.ts';
 
-/** A lease that has run out. */
+/** A lease that has run out, or has been withdrawn. */
 export interface LostLease {
   readonly stream: string;
   /** The name of the worker's process. */
   readonly worker: string;
   readonly grantedAt: number;
   readonly endedAt: number;
+  readonly isWithdrawn?: true;
 }
 
 export interface NodesWatch {
   granted(): void;
   logged?(head: Operation): void;
+  wrote?(steps: readonly Step<Operation>[]): void;
   ranOut(lease: LostLease): void;
+  /** An append has finished the stream of this lease. */
+  withdrawn?(lease: LostLease): void;
   ended(id: NodeId, how: Ending): void;
 }
 
@@ -61,6 +66,11 @@ export class Nodes {
     return host && http && !isLeaving ? { host, accept: (end) => http.server.emit('connection', end) } : undefined;
   }
 
+  /** Brings the nodes' wall clocks, which begin up to 100 seconds ahead of the application's, to within a third of a second. */
+  narrowSkew(): void {
+    for (const id of this.cluster.nodes) this.cluster.jumpWall(id, -0.997 * this.cluster.wallSkewOf(id));
+  }
+
   /** Ends a node as SIGTERM does: it drains its clients, and then transfers leadership. */
   stop(id: NodeId): void {
     const node = this.#running.get(id);
@@ -94,12 +104,23 @@ export class Nodes {
   #committed(batch: Batch): void {
     if (batch.endIndex <= this.#commit) return;
     this.#commit = batch.endIndex;
-    for (const { tag, steps } of batch.type === 'streams' ? streamWritesOf(batch.copy()) : [])
+    for (const { tag, steps } of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
+      this.#watch.wrote?.(steps);
       for (const { head } of steps) {
         this.#watch.logged?.(head);
         if (head.kind === 'append') this.#streamNames.set(head.id, head.name);
         if (head.kind === 'position') this.#placed(head.position, tag.origin === 0);
       }
+      for (const { head } of steps) if (head.kind === 'append' && head.finish) this.#finished(head.id, head.name);
+    }
+  }
+
+  #finished(id: number, stream: string): void {
+    for (const [key, lease] of this.#leases) {
+      if (!key.endsWith(` ${id}`)) continue;
+      this.#leases.delete(key);
+      this.#watch.withdrawn?.({ ...lease, stream, endedAt: this.cluster.clock.now(), isWithdrawn: true });
+    }
   }
 
   #placed({ group, stream, lease }: Position, isByLeader: boolean): void {

@@ -49,6 +49,8 @@ export interface Plan {
   readonly hasLimits: boolean;
   /** Whether workflows of a generated machine run too. */
   readonly hasGeneratedWorkflows: boolean;
+  /** Whether a job queue takes the place of the jobs of `arrivals`. */
+  readonly hasQueue: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
 }
@@ -77,5 +79,10 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasJointWrites: random.chance(0.4),
     hasGeneratedWorkflows: random.chance(0.3),
     hasLimits: random.chance(0.3),
+    hasQueue: random.chance(0.3),
   };
 }
+
+/** A queue's streams are below `jobs/` too, so the plain group must look elsewhere. */
+export const withRoomForQueue = (plan: Plan): Plan =>
+  plan.hasQueue ? { ...plan, arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } } : plan;

@@ -23,6 +23,14 @@ export const promises = {
   L17: 'no limit on concurrency or rate is ever passed',
   L18: "a tenant's backlog delays another tenant by one lease at most, and a better priority not at all",
   L19: 'a schedule fires at most once for each planned time, does not drift, and never stops by itself',
+  L20: "a queue's job has exactly one outcome, also if a cancellation races with it; only the replay of a dead job gives it another",
+  L21: "every result(), cancel() and status() agrees with the job's outcome",
+  L22: "a handler's attachments are written once if its job is done, and otherwise not at all",
+  L23: 'a job is added once, as its answer says, unless its id is known; a prepared job exists only if its write does',
+  L24: 'the jobs of a sequence run in order, and one at a time',
+  L25: 'no delayed job starts early',
+  L26: 'no unfinished job is deleted, and finished jobs, sequences and progress are cleaned up',
+  L27: "the runs of a queue's schedule neither overlap, nor repeat, nor stop",
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -46,6 +54,22 @@ export const noCounts = {
   restoredInstances: 0,
   limitedStarts: 0,
   scheduledRuns: 0,
+  queueJobs: 0,
+  queuePrepared: 0,
+  /** The jobs that were not added, because their id was known. */
+  queueCollisions: 0,
+  queueRuns: 0,
+  queueScheduledRuns: 0,
+  queueLetters: 0,
+  queueReplays: 0,
+  queueCleanups: 0,
+  /** The answers of `result()`, `status()` and `cancel()` that were compared with the log. */
+  queueAnswers: 0,
+  queueCancels: 0,
+  /** The cancellations that were committed between a job's lease and its start, those during its run, and those that lost. */
+  queueStartsAfterCancel: 0,
+  queueCancelsWhileRunning: 0,
+  queueCancelsTooLate: 0,
   closes: 0,
 };
 export type Counts = typeof noCounts;

@@ -24,8 +24,9 @@ import { Limits, limitedGroup } from './limits.ts';
 import { type AppProcess, Machine, recoveryMs } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { Operator } from './operator.ts';
-import { drawPlan, type LibraryFaultName, type Plan, strikeNames } from './plan.ts';
+import { drawPlan, type LibraryFaultName, type Plan, strikeNames, withRoomForQueue } from './plan.ts';
 import { type Counts, Journal } from './promises.ts';
+import { Queues } from './queues/queues.ts';
 import { Replicas } from './replicas.ts';
 import { Host, runSteps } from './scheduler.ts';
 import { type Application, catalogue, WorkerMachine } from './workers.ts';
@@ -79,6 +80,7 @@ class Run implements Application, Target {
   readonly replicas: Replicas;
   readonly workflows: Workflows;
   readonly limits: Limits;
+  readonly queues: Queues;
   readonly generated: GeneratedWorkflows;
   readonly workers: WorkerMachine[] = [];
   readonly machines: Machine[] = [];
@@ -97,7 +99,7 @@ class Run implements Application, Target {
     this.#options = options;
     this.#root = new SeededRandom(`library ${options.seed}`);
     const drawn = drawPlan(this.#root.fork('plan'), options.faults);
-    this.plan = options.adjust?.(drawn) ?? drawn;
+    this.plan = withRoomForQueue(options.adjust?.(drawn) ?? drawn);
     this.random = this.#root.fork('faults');
     const sizes = { segmentBytes: 8 * 1024 * 1024, tailBytes: 2 * 1024 * 1024 };
     this.nodes = new Nodes(
@@ -110,7 +112,10 @@ class Run implements Application, Target {
       {
         granted: () => this.journal.counts.leases++,
         logged: (head) => this.limits.logged(head),
+        wrote: (steps) => this.plan.hasQueue && this.queues.wrote(steps),
+        withdrawn: (lease) => this.queues.lost(lease),
         ranOut: (lease) => {
+          this.queues.lost(lease);
           this.limits.ranOut(lease);
           this.#checks.ranOut(lease);
         },
@@ -130,6 +135,8 @@ class Run implements Application, Target {
     this.workflows = new Workflows(this.journal);
     this.generated = new GeneratedWorkflows(this.journal, this.#root.fork('machine'));
     this.limits = new Limits(this.journal, this.plan.settings.leaseMs, this.#root.fork('limits'));
+    this.queues = new Queues(this.plan, this.journal, this.#root.fork('queue'));
+    if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
     this.#jointWrites = new JointWrites(this.journal);
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
@@ -195,6 +202,7 @@ class Run implements Application, Target {
         plan.hasWorkflows && this.workflows.place(process, () => this.version, goesOn),
         plan.hasGeneratedWorkflows && this.generated.use(process, () => this.version, goesOn),
         plan.hasLimits && this.limits.produce(process, goesOn),
+        plan.hasQueue && this.queues.produce(process, goesOn),
         plan.hasReplicas && this.replicas.use(process, goesOn),
         plan.hasJointWrites && this.#jointWrites.produce(process, goesOn),
       ]);
@@ -203,6 +211,7 @@ class Run implements Application, Target {
     const operating = plan.faults.includes('operator') && operator.work(goesOn);
     if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
     const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
+    const clerk = plan.hasQueue ? this.#startClerk(goesOn) : undefined;
     await this.#strike(observer);
 
     this.isBusy = false;
@@ -211,16 +220,27 @@ class Run implements Application, Target {
     for (const { link } of this.machines) link.shape = { ...link.shape, bytesPerSecond: fastBytesPerSecond };
     await operating;
     await restoring;
-    while (isProducing || journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage'))
+    while (
+      isProducing ||
+      this.queues.isOperating ||
+      journal.disturbances('any', journal.now).some(({ kind }) => kind === 'outage')
+    )
       await observer.host.sleep(200);
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
     if (await this.#finishes(observer)) await this.#check(observer, operator);
 
-    const processes = [producer, ...this.workers.map(({ process }) => process)];
+    const processes = [producer, ...(clerk ? [clerk] : []), ...this.workers.map(({ process }) => process)];
     for (const process of processes) process.host.soon(() => void process.close(5000));
     while (processes.some(({ isAlive }) => isAlive)) await observer.host.sleep(200);
     await observer.close(5000);
     this.#isOver = true;
+  }
+
+  /** The clerk cancels the queue's jobs, and asks about them. Faults hit its link. */
+  #startClerk(goesOn: () => boolean): AppProcess {
+    const machine = this.#machine('clerk');
+    this.machines.push(machine);
+    return machine.start((process) => this.queues.operate(process, goesOn));
   }
 
   async #strike({ host }: AppProcess): Promise<void> {
@@ -277,6 +297,7 @@ class Run implements Application, Target {
     this.#checks.checkOrder(operator);
     if (this.plan.hasJointWrites) await this.#jointWrites.check(observer);
     if (this.plan.hasLimits && (await this.#finishes(observer, limitedGroup))) await this.limits.check(observer);
+    if (this.plan.hasQueue) await this.queues.check(observer);
     if (this.plan.hasReplicas) await this.replicas.check(observer);
     if (this.plan.hasWorkflows) await this.workflows.check(observer, this.#checks, stallMs);
     if (this.plan.hasGeneratedWorkflows) await this.generated.check(observer, stallMs);

@@ -23,6 +23,7 @@ Scenarios('a seed replays exactly', async () => {
     hasReplicas: true,
     hasWorkflows: true,
     hasLimits: true,
+    hasQueue: false,
     hasGeneratedWorkflows: true,
     arrivals: ['trickle'],
   } as const;

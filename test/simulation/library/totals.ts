@@ -37,6 +37,10 @@ export class LibraryTotals {
       `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
       `generated    ${n('comparedSteps')} steps compared with XState's, ${n('restoredInstances')} instances restored`,
       `pacing       ${n('limitedStarts')} starts under limits, ${n('scheduledRuns')} runs of schedules`,
+      `queues       ${n('queueJobs')} jobs (${n('queuePrepared')} prepared), ${n('queueCollisions')} known ids, ${n('queueRuns')} runs ` +
+        `(${n('queueScheduledRuns')} scheduled), ${n('queueLetters')} deaths, ${n('queueReplays')} replays, ${n('queueCleanups')} cleaned up`,
+      `cancels      ${n('queueCancels')} won (${n('queueStartsAfterCancel')} just before the start, ${n('queueCancelsWhileRunning')} during the run), ` +
+        `${n('queueCancelsTooLate')} lost; ${n('queueAnswers')} answers about jobs compared with the log`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];
   }

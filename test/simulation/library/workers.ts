@@ -7,6 +7,7 @@ import { group, type Jobs, type JobValue } from './jobs.ts';
 import type { Limits } from './limits.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
+import type { Queues } from './queues/queues.ts';
 import type { Replicas } from './replicas.ts';
 import type { Workflows } from './workflows.ts';
 
@@ -16,6 +17,7 @@ export interface Application {
   readonly replicas: Replicas;
   readonly workflows: Workflows;
   readonly limits: Limits;
+  readonly queues: Queues;
   readonly generated: GeneratedWorkflows;
   /** The version of the code that a new process runs. */
   readonly version: number;
@@ -65,7 +67,7 @@ export class WorkerMachine {
   }
 
   #main(process: AppProcess): void {
-    const { plan, jobs, replicas, workflows, generated, limits } = this.#application;
+    const { plan, jobs, replicas, workflows, generated, limits, queues } = this.#application;
     const { journal } = this.machine.world;
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
@@ -77,6 +79,7 @@ export class WorkerMachine {
     if (plan.hasWorkflows) watch(workflows.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasGeneratedWorkflows) watch(generated.work(process, this.version, plan.settings.leaseMs));
     if (plan.hasLimits) watch(limits.work(process));
+    if (plan.hasQueue) watch(queues.work(process, () => this.kill(process)));
     if (plan.hasReplicas) void replicas.use(process, goesOn);
     void this.#makeSmallCalls(process, goesOn);
   }

@@ -113,6 +113,15 @@ export const libraryBugs: readonly LibraryBug[] = [
     plan: { faults: ['nodeKill'], arrivals: [], hasJointWrites: true, faultyMs: 3000 },
     settings: {},
   },
+  {
+    name: "a job's outcome ignores the one before it",
+    file: 'blindOutcome',
+    replaces: 'client/queues/layout',
+    breaks: 'L20',
+    measured: 1,
+    plan: { faults: [], hasQueue: true },
+    settings: {},
+  },
 ];
 
 const small = {
@@ -123,6 +132,7 @@ const small = {
   hasGeneratedWorkflows: false,
   hasLimits: false,
   hasJointWrites: false,
+  hasQueue: false,
 };
 
 export const optionsFor = ({ plan, settings }: LibraryBug, seed: number): LibraryOptions => ({

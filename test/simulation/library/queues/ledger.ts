@@ -1,0 +1,225 @@
+/**
+ * Follows the queue's jobs through the committed log. It knows the names of the queue's streams and the shapes of their messages, but
+ * shares no code with client/queues/. It reports what a single write can break (L20, L22 to L26).
+ */
+import type { AppendOperation, Operation } from '../../../../actors/protocol/streams/operations.ts';
+import type { Step } from '../../../../actors/protocol/streams/steps.ts';
+import type { Journal } from '../promises.ts';
+import { type Draft, type Drafts, effectsStream, ordersStream, prefix, queueName, type RunId } from './model.ts';
+
+export interface Outcome {
+  readonly state: 'done' | 'dead' | 'cancelled' | 'skipped';
+  readonly result?: RunId;
+  readonly error?: string;
+}
+/** What an id stands for from the time `at` on. Without an entry, the id is unknown. */
+export interface Standing {
+  readonly at: number;
+  readonly entry?: Entry;
+  readonly outcome?: Outcome;
+}
+
+/** A job that has been added. */
+export interface Entry {
+  readonly draft: Draft;
+  readonly id: string;
+  /** The leader's wall time before which it must not reach a worker. */
+  readonly dueAt: number;
+  /** The leader's wall time at which the timer of a large job fired. */
+  wokenAt?: number;
+  /** The jobs that were before it in its sequence. It is set once a worker can get the job. */
+  before?: readonly Entry[];
+  readonly outcomes: Outcome[];
+  letters: number;
+  /** Whether the operator has asked for a replay since it became a dead letter. */
+  isReplayed?: boolean;
+  /** The run whose attachments were written. */
+  effect?: RunId;
+  /** Whether its record has been cleaned up. */
+  isGone: boolean;
+  cancelledAt?: number;
+}
+
+interface Message extends Partial<Outcome> {
+  readonly value?: { readonly n?: number };
+  readonly wake?: true;
+}
+
+export const isOver = ({ outcomes, letters }: Entry): boolean => outcomes.length > 0 || letters > 0;
+
+export class Ledger {
+  /** By the job's number. */
+  readonly entries = new Map<number, Entry>();
+  /** The names of the queue's streams that exist, without their prefix. */
+  readonly streams = new Map<number, string>();
+  /** The jobs that each sequence has got. */
+  readonly sequences = new Map<string, Entry[]>();
+  /** The numbers in the orders' stream. */
+  readonly orders: number[] = [];
+  /** The runs whose attachments were written. */
+  readonly effects = new Set<number>();
+  readonly #histories = new Map<string, Standing[]>();
+  readonly #drafts: Drafts;
+  readonly #journal: Journal;
+  /** The replays that are under way. */
+  #replays = 0;
+
+  constructor(drafts: Drafts, journal: Journal) {
+    this.#drafts = drafts;
+    this.#journal = journal;
+  }
+
+  /** What the id has stood for, at any time since `from`. */
+  standingsOf(id: string, from: number): Standing[] {
+    const history = [{ at: -1 }, ...(this.#histories.get(id) ?? [])];
+    return history.slice(history.findLastIndex(({ at }) => at < from));
+  }
+  entryOf(id: string): Entry | undefined {
+    return this.#histories.get(id)?.at(-1)?.entry;
+  }
+
+  /** `replay` must not settle before its outcome is known. */
+  async during(replay: () => Promise<unknown>): Promise<void> {
+    for (const entry of this.entries.values()) entry.isReplayed ||= entry.letters > 0;
+    this.#replays++;
+    await replay();
+    this.#replays--;
+  }
+
+  /** Call it for each committed write. */
+  wrote(steps: readonly Step<Operation>[]): void {
+    const results: RunId[] = [];
+    const effects: RunId[] = [];
+    const appends = steps.flatMap(({ head, messages }) => (head.kind === 'append' ? [{ head, messages }] : []));
+    // A write may have a job's copy before its record.
+    const isCopy = ({ head }: (typeof appends)[number]): number => Number(head.name.startsWith(`${prefix}sequences/`));
+    for (const { head, messages } of appends.sort((a, b) => isCopy(a) - isCopy(b))) {
+      const values = () => messages.map((message) => JSON.parse(`${message}`));
+      if (head.name === effectsStream) effects.push(...values());
+      else if (head.name === ordersStream) this.orders.push(...values());
+      else if (head.name === `dead/${queueName}`) for (const letter of values()) this.#died(letter);
+      else if (head.name.startsWith(prefix)) results.push(...this.#appended(head, values()));
+    }
+    for (const { head } of steps) if (head.kind === 'delete') this.#deleted(head.id);
+    for (const { run } of results)
+      if (!effects.some((effect) => effect.run === run))
+        this.#journal.report('L22', `the result of run ${run} was written without its attachments`);
+    for (const effect of effects)
+      this.#tookEffect(
+        effect,
+        results.some(({ run }) => run === effect.run),
+      );
+  }
+
+  /** Returns the results among the messages. */
+  #appended(head: AppendOperation, messages: readonly Message[]): RunId[] {
+    const name = head.name.slice(prefix.length);
+    const [folder, key] = name.split('/');
+    this.streams.set(head.id, name);
+    if (folder === 'progress') return [];
+    if (head.settings && !head.settings.keep) this.#journal.report('L26', `retention may remove ${head.name}`);
+    if (folder === 'sequences') for (const { value } of messages) this.#released(value?.n, head.time, key);
+    else if (key === undefined) for (const message of messages) this.#recorded(name, message, head);
+    return messages.flatMap(({ result }) => result ?? []);
+  }
+
+  #recorded(id: string, message: Message, { time, finish }: AppendOperation): void {
+    const journal = this.#journal;
+    const known = this.entryOf(id);
+    const draft = this.#drafts.all[message.value?.n ?? -1];
+    if (message.state) this.#ended(id, message as Outcome);
+    if (message.wake && known) known.wokenAt = time;
+    if (!draft) return;
+    if (known) {
+      if (known.draft === draft) this.#released(draft.n, time);
+      else journal.report('L23', `job ${draft.n} was added as ${id}, which job ${known.draft.n} still has`);
+      return;
+    }
+    // The replay of a dead job that has been cleaned up writes its record again.
+    const earlier = this.entries.get(draft.n);
+    if (earlier?.letters === 0) journal.report('L23', `job ${draft.n} was added twice`);
+    const { at, afterMs = 0 } = draft.options;
+    const entry = earlier ?? {
+      draft,
+      id,
+      dueAt: at ? +at : afterMs && time + afterMs,
+      outcomes: [],
+      letters: 0,
+      isGone: false,
+    };
+    entry.isGone = false;
+    this.entries.set(draft.n, entry);
+    this.#note(id, { entry });
+    journal.tell(`job ${draft.n} is added: ${id}, ${draft.kind}, ${JSON.stringify(draft.options)}`);
+    if (!finish) this.#released(draft.n, time);
+  }
+
+  /** A message that a worker will get has been written, at the leader's wall time `time`. */
+  #released(n: number | undefined, time: number, sequence?: string): void {
+    const journal = this.#journal;
+    const entry = this.entries.get(n ?? -1);
+    if (!entry) return journal.report('L23', `job ${n} is in the sequence ${sequence}, but was never added`);
+    if (entry.before) return journal.report('L23', `job ${n} was given to the workers twice`);
+    if (sequence !== entry.draft.options.sequence) journal.report('L24', `job ${n} is in the sequence ${sequence}`);
+    // A worker copies a large job after its timer has fired, maybe through a leader whose clock is behind.
+    if ((entry.wokenAt ?? time) < entry.dueAt) journal.report('L25', `job ${n} was released before its time`);
+    entry.before = this.sequences.get(sequence ?? '') ?? [];
+    if (sequence) this.sequences.set(sequence, [...entry.before, entry]);
+  }
+
+  #ended(id: string, outcome: Outcome): void {
+    const journal = this.#journal;
+    const entry = this.entryOf(id);
+    if (!entry) return journal.report('L20', `${id} is ${outcome.state}, but has no job`);
+    const { draft, outcomes, letters } = entry;
+    const last = outcomes.at(-1)?.state ?? 'dead';
+    const deaths = outcomes.filter(({ state }) => state === 'dead').length;
+    journal.tell(`job ${draft.n} (${id}) is ${outcome.state}`);
+    if (last !== 'dead' || (outcomes.length > 0 && !entry.isReplayed))
+      journal.report('L20', `job ${draft.n} is ${outcome.state} after it was ${last}`);
+    if (outcome.state === 'dead' && deaths >= letters) journal.report('L20', `job ${draft.n} is dead without a letter`);
+    if (outcome.state === 'done' && outcome.result?.n !== draft.n)
+      journal.report('L20', `job ${draft.n} has the result of job ${outcome.result?.n}`);
+    if (outcome.state === 'cancelled') entry.cancelledAt = journal.now;
+    outcomes.push(outcome);
+    this.#note(id, { entry, outcome });
+  }
+
+  #died({ stream, value, error }: { stream: string; value?: Message; error: string }): void {
+    const entry = this.entries.get(value?.value?.n ?? -1);
+    this.#journal.tell(`job ${entry?.draft.n} in ${stream} becomes a dead letter: ${error}`);
+    if (!entry) return;
+    entry.letters++;
+    entry.isReplayed ||= this.#replays > 0;
+  }
+
+  #tookEffect(effect: RunId, hasResult: boolean): void {
+    const journal = this.#journal;
+    const entry = this.entries.get(effect.n ?? -1);
+    if (entry?.effect || this.effects.has(effect.run))
+      journal.report('L22', `the attachments of job ${effect.n} were written twice`);
+    // If another job has taken the id of a replayed one, there is no place for the result.
+    const isHomeless = entry?.isGone && entry.letters > 0;
+    if ((!hasResult && !isHomeless) || entry?.cancelledAt !== undefined)
+      journal.report('L22', `the attachments of job ${effect.n} were written, but it is not done`);
+    this.effects.add(effect.run);
+    if (entry) entry.effect = effect;
+  }
+
+  #deleted(stream: number): void {
+    const name = this.streams.get(stream);
+    if (name === undefined) return;
+    this.streams.delete(stream);
+    this.#journal.tell(`${prefix}${name} is cleaned up`);
+    const entry = this.entryOf(name);
+    if (!entry) return;
+    if (entry.outcomes.length === 0) this.#journal.report('L26', `job ${entry.draft.n} was deleted unfinished`);
+    entry.isGone = true;
+    this.#journal.counts.queueCleanups++;
+    this.#note(name, {});
+  }
+
+  #note(id: string, standing: Omit<Standing, 'at'>): void {
+    this.#histories.set(id, [...(this.#histories.get(id) ?? []), { ...standing, at: this.#journal.now }]);
+  }
+}
