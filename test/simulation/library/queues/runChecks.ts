@@ -33,7 +33,7 @@ function checkChildren({ ledger, journal }: QueueWorld, runs: readonly Run[]): v
   }
 }
 
-/** A handler may go on after its lease has run out, and nothing can prevent that. */
+/** A handler may go on after its lease has run out, or after `close()` has timed out and left it behind, and nothing can prevent that. */
 function checkOverlaps({ journal }: QueueWorld, runs: readonly Run[], lost: readonly LostLease[]): void {
   const hasLostLease = ({ stream, worker, at, endedAt = Infinity }: Run): boolean =>
     lost.some(
@@ -46,7 +46,8 @@ function checkOverlaps({ journal }: QueueWorld, runs: readonly Run[], lost: read
     );
   const newest = new Map<string, Run>();
   for (const run of runs) {
-    if (!/\/(sequences|schedules)\//.test(run.stream) || hasLostLease(run)) continue;
+    const isLeftBehind = run.process.isClosing && run.endedAt === undefined;
+    if (!/\/(sequences|schedules)\//.test(run.stream) || isLeftBehind || hasLostLease(run)) continue;
     const previous = newest.get(run.stream);
     newest.set(run.stream, run);
     if (previous && (previous.endedAt ?? Infinity) > run.at)
