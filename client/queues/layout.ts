@@ -64,12 +64,13 @@ function unescaped(part: string): string {
 export class Layout {
   readonly name: string;
   readonly prefix: string;
-  readonly #finish: Append['finish'];
+  /** The limits for finished jobs. */
+  readonly finish: Append['finish'];
 
   constructor(name: string, keepSeconds: number, keepStreams: number) {
     this.name = name;
     this.prefix = `jobs/${name}/`;
-    this.#finish = { keepSeconds, keepStreams };
+    this.finish = { keepSeconds, keepStreams };
   }
 
   streamOf(key: string, folder?: Folder): string {
@@ -84,6 +85,6 @@ export class Layout {
 
   /** Appends a message that may be the stream's last, and lets the nodes clean the stream up. */
   last(stream: string, message: unknown, expected?: string): Append {
-    return { stream, values: [message], expected, finish: this.#finish };
+    return { stream, values: [message], expected, finish: this.finish };
   }
 }

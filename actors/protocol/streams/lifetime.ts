@@ -1,7 +1,9 @@
 /** Decides how long a stream's messages stay: changes of `keep` and the time to live, truncation and deletion (R77). */
+
 import type { Lamport } from '../epoch.ts';
 import type { Moment } from '../groups/leases.ts';
 import { isBusy } from './expiry.ts';
+import { finishOf } from './finish.ts';
 import type { StreamLimits } from './limits.ts';
 import type { DeleteOperation, Operation, RefusalReason, TruncateOperation } from './operations.ts';
 import type { Stream } from './packing.ts';
@@ -65,7 +67,10 @@ function truncationOf(row: StreamRow, wanted: StreamRow['cut'], time: number): T
   return { kind: 'truncate', id: row.id, cut, bytes, time: cut === row.cut ? 0 : time };
 }
 
-/** A stream is idle if nobody has written to it since that wall time, and nothing is left to do in it. */
+/**
+ * A stream is idle if nobody has written to it since that wall time, and nothing is left to do in it. One that is finished without limits
+ * waits for a later message, as the record of a job in a sequence does (R86).
+ */
 export function isIdle(
   table: Pick<StreamTable, 'firstTime' | 'timers' | 'groups'>,
   stream: Stream,
@@ -73,7 +78,9 @@ export function isIdle(
   format: number,
 ): boolean {
   const writtenAt = stream.row.time || table.firstTime;
-  return writtenAt > 0 && writtenAt <= since && !isBusy(table, stream, format);
+  const finish = finishOf(stream.row);
+  const waits = finish !== null && finish.keepSeconds === null && finish.keepStreams === null;
+  return writtenAt > 0 && writtenAt <= since && !waits && !isBusy(table, stream, format);
 }
 
 export function deleteIfIdle(

@@ -22,7 +22,8 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   if (view.format.agreed < formatOfTimers) return withUpgradeHint(Promise.reject(tooOld()), 'erasure');
   const again = `${called} streams --erase ${quoted(stream)}`;
   // A stream with a very long name cannot have a snapshot.
-  const names = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);
+  const progress = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, '$1progress/');
+  const names = [...new Set([stream, `snapshots/${stream}`, progress])].filter((name) => nameError(name) === null);
   const { deleted, letters, obstacles } = await orUnsure(removeAll(names, context), again, context);
   const words = [
     deleted.length > 0 ? `Deleted ${deleted.join(' and ')}.` : `There is no stream ${stream}.`,

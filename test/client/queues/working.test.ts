@@ -147,6 +147,27 @@ for (const sequence of [undefined, 's']) {
   });
 }
 
+test('a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it', async (log) => {
+  const queue = log.queue<string>('q', { keepFinished: { seconds: 60 } });
+  const runs: string[] = [];
+  queue.work(({ value }) => Promise.reject(new PermanentFailure(`${runs.push(value)}`)));
+  await log.advance(0);
+  await log.group('q.dead').pause();
+  const dying = await queue.addAll(['plain', 'in a sequence'], (_, i) => (i ? { sequence: 's' } : {}));
+  const calm = await queue.addAll(['plain', 'in a sequence'], (_, i) => ({
+    afterMs: dayMs,
+    ...(i && { sequence: 't' }),
+  }));
+  await log.advance(0);
+  for (const job of [...dying, ...calm]) assert.ok(await job.cancel());
+  await log.advance(120_000);
+  for (const job of calm) await untilTrue('the cleanup', async () => (await job.status()).state === 'unknown');
+  assert.is(await log.group('q').replay(), 2);
+  await log.advance(0);
+  assert.is(runs.length, 2);
+  for (const job of dying) assert.equal(await job.status(), { state: 'cancelled' });
+});
+
 test('cancelling a job that backs off lets its sequence go on at once', async (log) => {
   const queue = log.queue<string>('q');
   queue.work(({ value }) => (value === 'stuck' ? Promise.reject(new RetryLater({ afterMs: dayMs })) : value));
@@ -196,6 +217,7 @@ test('finished jobs go by count and by age, and unfinished ones stay', async (lo
   await queue.addAll(numbers(20), (n) => ({ id: `${n}`, sequence: 's' }));
   await queue.add(-1, { id: 'delayed', afterMs: 400 * dayMs });
   await log.advance(100 * dayMs);
+  assert.is(await log.deleteStreams({ prefix: 'jobs/q/1', idleMs: 1_000 }), 0);
   queue.work(() => {});
   await log.advance(10_000);
   const left = async () => (await namesIn(log, 'jobs/')).map((name) => name.slice('jobs/q/'.length)).join();

@@ -52,6 +52,8 @@ export class Ledger {
   readonly entries = new Map<number, Entry>();
   /** The names of the queue's streams that exist, without their prefix. */
   readonly streams = new Map<number, string>();
+  /** The records of cancelled jobs that stay for 30 days, because their `cancel()` could not rule out a dead letter. */
+  readonly lingering = new Set<string>();
   /** The jobs that each sequence has got. */
   readonly sequences = new Map<string, Entry[]>();
   /** The numbers in the orders' stream. */
@@ -117,6 +119,8 @@ export class Ledger {
     const [folder, key] = name.split('/');
     this.streams.set(head.id, name);
     if (folder === 'progress') return [];
+    if (head.finish?.keepSeconds === 30 * 86_400 && messages[0]?.state === 'cancelled') this.lingering.add(name);
+    else if (head.finish) this.lingering.delete(name);
     if (head.settings && !head.settings.keep) this.#journal.report('L26', `retention may remove ${head.name}`);
     if (folder === 'sequences') for (const { value } of messages) this.#released(value?.n, head.time, key);
     else if (key === undefined) for (const message of messages) this.#recorded(name, message, head);

@@ -167,7 +167,8 @@ export class Queues implements QueueWorld {
     const progress = names.filter((name) => name.startsWith('progress/'));
     if (records.length < Math.min(kept, new Set([...this.ledger.entries.values()].map(({ id }) => id)).size))
       return `only ${records.length} finished jobs were kept`;
-    const left = [...sequences, ...records.slice(kept), ...progress.slice(kept)];
+    const usual = records.filter((name) => !this.ledger.lingering.has(name));
+    const left = [...sequences, ...usual.slice(kept), ...progress.slice(kept)];
     return left.length > 0 && `${left.join(', ')} should have been cleaned up`;
   }
 

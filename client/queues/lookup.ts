@@ -1,0 +1,98 @@
+/** What the nodes know about one job: its record, its place in the group, and its dead letters. */
+import { LogError } from '../errors.ts';
+import { isMissing, lacksRight } from '../streams/calls.ts';
+import { askLines } from '../streams/lines.ts';
+import { readPages } from '../streams/reader.ts';
+import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../types.ts';
+import type { QueueContext } from './job.ts';
+import { isRecordOf, type JobRecord, readRecord } from './records.ts';
+
+type Reader = GroupSummary & { readonly position?: GroupPosition & { readonly acknowledged_to?: string } };
+
+/** The queue's group with its position in the stream from which the job is delivered, and whether no other job is before it there. */
+export interface Standing {
+  readonly stream: string;
+  readonly group: Reader | undefined;
+  readonly isNext: boolean;
+}
+
+export class JobLookup {
+  readonly context: QueueContext;
+  readonly id: string;
+  readonly stream: string;
+
+  constructor(context: QueueContext, id: string) {
+    this.context = context;
+    this.id = id;
+    this.stream = context.layout.streamOf(id);
+  }
+
+  /** A dead job has no outcome while its letter is being replayed. */
+  async record(options: CallOptions): Promise<JobRecord | undefined> {
+    const source = this.context.source();
+    const record = await readRecord(source, this.stream, options);
+    if (record?.outcome?.state !== 'dead') return record;
+    const { letter } = record.outcome;
+    const after = letter.replace(/\d+/, (digits) => `${Number(digits) - 1}`.padStart(digits.length, '0'));
+    const isListed = async (replaying: boolean): Promise<boolean> =>
+      (await this.#letters({ after, limit: '1', replaying: `${replaying}` }, options))[0]?.letter === letter;
+    try {
+      if (await isListed(false)) return record;
+      if (await isListed(true)) return { ...record, outcome: undefined };
+    } catch (error) {
+      if (!lacksRight(error)) throw error;
+    }
+    return readRecord(source, this.stream, options); // A replay may just have ended.
+  }
+
+  async standing(sequence: string | undefined, options: CallOptions): Promise<Standing> {
+    const { layout } = this.context;
+    const source = this.context.source();
+    const stream = sequence ? layout.streamOf(sequence, 'sequences') : this.stream;
+    const groups = await askLines<Reader>(source, `/v1/groups?${new URLSearchParams({ stream })}`, options, 'group');
+    const group = groups.find((each) => each.group === layout.name);
+    // The list leaves out a group that we may not see. Asking for it by name says so.
+    if (!group) await this.#askGroup('', options, 'group');
+    if (!sequence) return { stream, group, isNext: true };
+    const after = group?.position?.acknowledged_to ?? 'first';
+    try {
+      for await (const { messages } of readPages(source, stream, { ...options, after }, false))
+        return { stream, group, isNext: !messages[0] || Object(messages[0].value).id === this.id };
+    } catch (error) {
+      if (!isMissing(error) && Object(error).code !== 'OFFSET_GONE') throw error;
+    }
+    return { stream, group: undefined, isNext: true };
+  }
+
+  /** Whether the job has a dead letter that is open or being replayed. */
+  async hasLetter(record: JobRecord, options: CallOptions): Promise<boolean> {
+    const sequence = record.added?.value.sequence;
+    const stream = sequence ? this.context.layout.streamOf(sequence, 'sequences') : this.stream;
+    for (let after = record.added?.offset ?? record.tail; ; ) {
+      const letters = await this.#letters({ stream, after, replaying: 'true' }, options);
+      const last = letters.at(-1);
+      if (!last) return false;
+      if (letters.some(({ value }) => isRecordOf(record, value))) return true;
+      after = last.letter;
+    }
+  }
+
+  #letters(query: Record<string, string>, options: CallOptions): Promise<DeadLetter<unknown>[]> {
+    return this.#askGroup(`/dead?${new URLSearchParams(query)}`, options, 'letter');
+  }
+  /** There is no group before the first worker has started. */
+  #askGroup<T>(path: string, options: CallOptions, field: string): Promise<T[]> {
+    const { layout, source } = this.context;
+    return askLines<T>(source(), `/v1/groups/${layout.name}${path}`, options, field).catch((error) =>
+      error.code === 'GROUP_NOT_FOUND' ? [] : Promise.reject(error),
+    );
+  }
+
+  notFound(): LogError {
+    return new LogError('JOB_NOT_FOUND', `${this.stream} was never added, or has finished and been cleaned up`, {
+      stream: this.stream,
+      outcome: 'not_done',
+      hint: "To keep finished jobs longer, raise keepFinished in the workers' queue().",
+    });
+  }
+}
