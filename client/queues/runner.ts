@@ -4,9 +4,12 @@
  * A job has one outcome, because its record takes only one. For a job that is delivered from its record, the lease ensures that: a
  * cancellation ends it. Any other job's record is read first, and its outcome expects the tail that was read.
  */
+
 import { PermanentFailure } from '../errors.ts';
+import { sleep } from '../runtime/waiting.ts';
+import { listings } from '../streams/listings.ts';
 import type { Append, CallOptions, Delivery } from '../types.ts';
-import { delayStart } from '../workers/internals.ts';
+import { confirmLease, delayStart, giveBack } from '../workers/internals.ts';
 import { copyOf } from './appends.ts';
 import { checkJson, validated } from './checks.ts';
 import { isJob, isOutcome, isWake, type Outcome, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
@@ -19,6 +22,8 @@ import type { JobHandler } from './types.ts';
 
 type Message = Delivery<unknown>;
 type Results = readonly Append[];
+
+const replayPauseMs = 100;
 
 /** A read waits through an outage, so that this costs the job no try. */
 export const boundsOf = ({ signal }: Message): CallOptions => ({ signal, timeoutMs: Infinity });
@@ -109,11 +114,25 @@ export class Runner {
     return job.sequence ? [{ stream, finish: {} }, copy] : [copy];
   }
 
-  /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile. */
+  /**
+   * Noting a death finishes a stream, which would end this lease and let a second worker begin. So a replay waits until all deaths are
+   * noted. Its stream can have no further one while the lease holds.
+   */
+  async #mayReplay(message: Message): Promise<boolean> {
+    const { layout, source } = this.#context;
+    const { lag } = await listings.describeGroup(source(), `${layout.name}.dead`, boundsOf(message));
+    if (lag === 0) return confirmLease(message);
+    await sleep(source().runtime, replayPauseMs);
+    giveBack(message);
+    return false;
+  }
+
+  /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile, or has been given back. */
   async #run(message: Message, id: string, record: string | undefined, noteStart: () => void) {
     const { schema } = this.#context;
     const job = message.value;
     if (!isJob(job)) throw new PermanentFailure('this is not a job, because it has no "value"');
+    if (message.replayed && !(await this.#mayReplay(message))) return undefined;
     const value = schema ? await permanentIfInvalid(async () => validated(schema, job.value)) : job.value;
     const run = new Run(this.#context, message, id, record);
     try {

@@ -177,6 +177,11 @@ export class GroupCalls {
     return (await this.#call('/renew', JSON.stringify({ receipt, alone: true }), 'offsets')) !== undefined;
   }
 
+  /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the lease has ended. */
+  async renew({ receipt }: Lease): Promise<boolean> {
+    return (await this.#call('/renew', JSON.stringify({ receipt }), 'offsets')) !== undefined;
+  }
+
   /** Says that the lease's last message has begun, so that the group's rate does not wait for its end. */
   reportStart({ receipt }: Lease, msAgo: number): Promise<unknown> {
     return this.#call('/renew', JSON.stringify({ receipt, started_ms_ago: msAgo }), 'offsets');

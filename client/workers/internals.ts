@@ -19,6 +19,9 @@ export const isFirstOfLease = (delivery: Delivery<unknown>): boolean =>
 /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
 export const delayStart = (delivery: Delivery<unknown>): (() => void) => Reflect.get(delivery, jobKey).delayStart();
 
+export const confirmLease = (delivery: Delivery<unknown>): Promise<boolean> => Reflect.get(delivery, jobKey).confirm();
+export const giveBack = (delivery: Delivery<unknown>): void => Reflect.get(delivery, jobKey).giveBack();
+
 /** What happens when a handler's results are written. No other message of the lease may have results. */
 export interface Settling {
   /** Whether `refused` also hears of an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */

@@ -104,6 +104,18 @@ export class Job {
     this.#leaveHandler?.();
   }
 
+  /** Resolves with whether the lease still holds. If not, the run has ended. */
+  async confirm(): Promise<boolean> {
+    const holds = await this.#context.calls.renew(this.lease).catch((error) => this.abort(error));
+    if (!holds) this.giveBack();
+    return holds === true;
+  }
+  /** Ends the run without using a try. Whatever the handler returns is dropped. */
+  giveBack(): void {
+    this.keepsPlace = false;
+    this.interrupt(new Error('the message was given back'));
+  }
+
   /** Tells the node that this suspect now runs alone, so that a crash counts against it (R70). Resolves with whether it may run. */
   async confirmAlone(): Promise<boolean> {
     const { runtime, calls, stopping } = this.#context;

@@ -12,7 +12,7 @@ import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
 import type { StreamId, StreamRow } from './rows.ts';
 import { type NameRange, rangeBelow } from './streamMap.ts';
-import { Surplus } from './surplus.ts';
+import { type Clocks, Surplus } from './surplus.ts';
 import type { StreamTable } from './table.ts';
 
 /** A node reports reads at most this often. The leader adds the same time to each deadline, so that no read is overlooked. */
@@ -48,11 +48,6 @@ const restMsAfter = (sweepMs: number): number => Math.max(minRestMs, Math.min(9 
 const gatherMs = 100;
 const minRecheckMs = 1_000;
 
-/** The stream clock and the wall clock. */
-export interface Clocks {
-  readonly clock: number;
-  readonly wallNow: number;
-}
 interface Check {
   readonly id: StreamId;
   readonly at: number;

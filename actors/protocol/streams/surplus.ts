@@ -5,9 +5,14 @@
  */
 import type { Lamport } from '../epoch.ts';
 import { Heap } from '../heap.ts';
-import type { Clocks } from './expiry.ts';
 import { finishGraceMs, finishOf } from './finish.ts';
 import type { StreamId, StreamRow } from './rows.ts';
+
+/** The stream clock and the wall clock. */
+export interface Clocks {
+  readonly clock: number;
+  readonly wallNow: number;
+}
 
 interface Entry {
   readonly id: StreamId;
