@@ -1,0 +1,32 @@
+/** Tells queues and workflows from plain consumer groups, by the pair of groups that each has, and links to their pages. Pure. */
+import type { GroupSummary } from '../../client/types.ts';
+
+type Named = Pick<GroupSummary, 'group' | 'streams'>;
+
+/** A queue, a workflow or a plain group. `helper` is a queue's NAME.dead, or a workflow's NAME.tasks. */
+export interface Worker<G extends Named = GroupSummary> {
+  readonly kind: 'queue' | 'workflow' | 'group';
+  readonly name: string;
+  readonly main: G;
+  readonly helper?: G;
+}
+
+/** Each group is in exactly one of the results. */
+export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
+  const find = (name: string, streams: string): G | undefined =>
+    groups.find((each) => each.group === name && each.streams === streams);
+  const all = groups.map((main): Worker<G> => {
+    const { group: name, streams } = main;
+    const deaths = streams === `jobs/${name}/*` && find(`${name}.dead`, `dead/${name}`);
+    if (deaths) return { kind: 'queue', name, main, helper: deaths };
+    const tasks = streams === `${name}/*` && find(`${name}.tasks`, `tasks/${name}/*`);
+    return tasks ? { kind: 'workflow', name, main, helper: tasks } : { kind: 'group', name, main };
+  });
+  return all.filter(({ main }) => !all.some(({ helper }) => helper === main));
+}
+
+const placeOf = (route: string, ...parts: readonly (string | undefined)[]): string =>
+  [route, ...parts.flatMap((part) => (part === undefined ? [] : encodeURIComponent(part)))].join('/');
+
+export const queueLink = (name: string, jobId?: string): string => placeOf('#queues', name, jobId);
+export const workflowLink = (name: string, instanceId?: string): string => placeOf('#workflows', name, instanceId);

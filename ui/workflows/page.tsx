@@ -1,0 +1,1 @@
+export const WorkflowsPage = () => <div class="consumers" />;
