@@ -30,7 +30,9 @@ addEventListener('hashchange', () => {
   wantsSignIn.value = false;
 });
 /** The pages that the user may open. A token that is limited to prefixes cannot use the feed, which the other pages need. */
-export const openRoutes = computed(() => routes.filter((one) => may('read') || /^(messages|queues|workflows|schedules|consumers)$/.test(one)));
+export const openRoutes = computed(() =>
+  routes.filter((one) => may('read') || /^(messages|queues|workflows|schedules|consumers)$/.test(one)),
+);
 export const route = computed<Route>(() => {
   const name = hash.value.slice(1).split('/', 1)[0];
   return openRoutes.value.find((one) => one === name) ?? openRoutes.value[0] ?? 'overview';

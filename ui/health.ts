@@ -12,7 +12,7 @@ export interface Evidence {
   readonly cluster: ClusterStatus | null;
   /** The nodes' opinions, if they have disagreed about the leader for a while. */
   readonly split: readonly Opinion[];
-  readonly stalls?: Application['stalls'];
+  readonly application?: Pick<Application, 'stalls' | 'dead'>;
   readonly leaderlessMs: number;
   readonly heardAtMs: number;
   /** How long the feed has run without a gap, or null if it is down. */
@@ -20,8 +20,12 @@ export interface Evidence {
 }
 type Reason = (w: Words, f: Formats) => string;
 export interface Health {
-  /** `silent`: the serving node does not respond. `waiting`: it does, but has not said enough yet. */
-  readonly kind: 'healthy' | 'degraded' | 'electing' | 'noMajority' | 'split' | 'silent' | 'waiting';
+  /**
+   * `attention`: the cluster is well, but there are open dead letters. `silent`: the serving node does not respond. `waiting`: it
+   * does, but has not said enough yet.
+   */
+  readonly kind: 'healthy' | 'attention' | 'degraded' | 'electing' | 'noMajority' | 'split' | 'silent' | 'waiting';
+  /** These are about the nodes. consumers/troubles.tsx adds the stalls and dead letters. */
   readonly reasons: readonly Reason[];
 }
 
@@ -32,7 +36,7 @@ const connectSeconds = 3;
 const laggingMs = 3000;
 
 export function healthOf(evidence: Evidence): Health {
-  const { self, members, cluster, split, leaderlessMs, heardAtMs, listenedMs } = evidence;
+  const { self, members, cluster, split, leaderlessMs, heardAtMs, listenedMs, application } = evidence;
   if (listenedMs === null) return { kind: 'silent', reasons: [(w, f) => w.asOf(self, f.clock(heardAtMs))] };
   const leader = leaderOf(members, self);
   const own = members.find(({ node }) => node === self)?.view;
@@ -43,8 +47,8 @@ export function healthOf(evidence: Evidence): Health {
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
   if (leader !== null && !shortfall) {
-    const reasons = [...problems, ...stallsOf(evidence)];
-    return reasons.length > 0 ? { kind: 'degraded', reasons } : { kind: 'healthy', reasons: [(w) => w.allWell] };
+    if (problems.length > 0 || application?.stalls.length) return { kind: 'degraded', reasons: problems };
+    return { kind: application?.dead ? 'attention' : 'healthy', reasons: [(w) => w.allWell] };
   }
 
   const leaderless: Reason = (w, f) => {
@@ -57,12 +61,6 @@ export function healthOf(evidence: Evidence): Health {
   if (!shortfall) return { kind: 'electing', reasons: [leaderless, ...problems] };
   const others = members.filter(({ node }) => reaches(own, node)).flatMap((member) => problemsOf(member, evidence));
   return { kind: 'noMajority', reasons: [shortfall, (w) => w.noMajorityLong, ...others] };
-}
-
-/** Names the group that has waited longest. */
-function stallsOf({ stalls = [] }: Evidence): Reason[] {
-  const [worst] = stalls.toSorted((a, b) => b.oldest_seconds - a.oldest_seconds);
-  return worst ? [(w, f) => w.stalled(worst.group, f.span(worst.oldest_seconds * 1000), stalls.length - 1)] : [];
 }
 
 const opinion =

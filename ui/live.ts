@@ -92,13 +92,13 @@ export const health = computed(() =>
     members: members.value,
     cluster: state.cluster.value,
     split: split.value,
-    stalls: state.application.value.stalls,
+    application: state.application.value,
     leaderlessMs: leaderlessMs.value ?? 0,
     heardAtMs: state.heardAtMs.value,
     listenedMs: isLive.value ? state.heardAtMs.value - state.heardSinceMs.value : null,
   }),
 );
-export const troubledSinceMs = sinceWhen(() => health.value.kind !== 'healthy' && health.value.kind !== 'waiting');
+export const troubledSinceMs = sinceWhen(() => !['healthy', 'attention', 'waiting'].includes(health.value.kind));
 
 /** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
 export function useSubscription(wanted: Partial<Wish>): void {

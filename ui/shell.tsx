@@ -6,6 +6,7 @@ import { type Health, settleMs } from './health.ts';
 import { health, spoken, state, troubledSinceMs } from './live.ts';
 import { format, words } from './preferences.ts';
 import { CurrentPage, shown } from './routes.tsx';
+import { useLoaded } from './usePolled.ts';
 
 function Mismatch() {
   const connection = state.connection.value;
@@ -23,6 +24,7 @@ function Mismatch() {
 
 const looks: Readonly<Record<Health['kind'], readonly [tone: string, mark: string]>> = {
   healthy: ['good', '✓'],
+  attention: ['warn', '⚠'],
   degraded: ['warn', '⚠'],
   electing: ['warn', '◔'],
   noMajority: ['bad', '✕'],
@@ -34,6 +36,8 @@ const looks: Readonly<Record<Health['kind'], readonly [tone: string, mark: strin
 /** The overview always opens with this line. Other pages show it only for trouble that outlasts an ordinary election. */
 function HealthLine() {
   const w = words.value;
+  const { stalls, dead } = state.application.value;
+  const application = useLoaded(stalls.length > 0 || !!dead, () => import('./overview/application.tsx'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind, reasons } = health.value;
   const since = troubledSinceMs.value;
@@ -46,6 +50,7 @@ function HealthLine() {
         <span aria-hidden="true">{mark}</span> {w[kind]}
       </strong>{' '}
       {reasons.map((reason) => reason(w, format.value)).join(' ')}
+      {application && /attention|degraded/.test(kind) && <application.Troubles />}
     </p>
   );
 }

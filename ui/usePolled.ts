@@ -61,3 +61,7 @@ export function usePolled<T>(
   }, inputs);
   return polled;
 }
+
+/** What the first view can do without loads after it. If that fails, their places stay empty. */
+export const useLoaded = <T>(isNeeded: boolean, load: () => Promise<T>): T | undefined =>
+  usePolled(async () => (isNeeded ? load() : undefined), { inputs: [isNeeded], retryMs: Infinity }).value;

@@ -72,6 +72,7 @@ export const words = dictionary(
     noLeaderLong: 'Writes to this node wait for a leader (ten seconds by default) and are then rejected.',
     noMajorityLong: 'Writes to this node wait for a majority (ten seconds by default) and then fail.',
     healthy: 'Healthy',
+    attention: 'Needs attention',
     degraded: 'Degraded',
     noMajority: 'No majority',
     electing: 'Electing a leader',
@@ -82,8 +83,6 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Node ${node} lacks the votes of ${missing} (there are ${all} voters).`,
     lagging: (node: number, time: string) => `Node ${node} is ${time} behind the leader`,
-    stalled: (group: string, age: string, more: number) =>
-      `The group ${group} makes no progress${more ? ` (1 of ${more + 1} such groups)` : ''}: its oldest waiting message is ${age} old.`,
     archiveFails: 'Uploads to the archive are failing: see Cluster',
     split: 'The nodes disagree about the leader',
     opinion: (node: number, leader: string, epoch: string) => `Node ${node} reports ${leader}, epoch ${epoch}`,
@@ -175,22 +174,10 @@ export const words = dictionary(
 
     send: 'Send a message',
     message: 'Message',
-    sendIt: 'Send',
     sending: 'Sending…',
     signIn: 'Sign in',
-    signInToWrite: 'This node requires a token for writes.',
     otherToken: 'Use another token',
-    sentAs: (id: string, lamport: string) => `Committed as id ${id}, Lamport ${lamport}`,
-    mayNotWrite: (name: string, grant: string) =>
-      `The token ${name} lacks the “${grant}” permission, so it cannot write here.`,
-    sendFailed: 'Not sent',
-    outcomeUnknown: 'It may already be in the log, or may still be committed.',
-    notConnected: 'Not connected: sending is disabled until the node is back.',
-    copyCurl: 'Copy as curl',
     copied: 'Copied',
-    copyFailed: 'The browser blocked copying. Here is the command:',
-    sentBefore: 'Sent from here',
-    sendAgain: 'Copy back to the message box',
 
     cluster: 'Cluster',
     lagOf: (count: string) => `${count} behind`,
@@ -254,6 +241,7 @@ export const words = dictionary(
     noLeaderLong: 'Las escrituras en este nodo esperan a un líder (diez segundos por defecto) y después se rechazan.',
     noMajorityLong: 'Las escrituras en este nodo esperan a una mayoría (diez segundos por defecto) y después fallan.',
     healthy: 'En buen estado',
+    attention: 'Requiere atención',
     degraded: 'Degradado',
     noMajority: 'Sin mayoría',
     electing: 'Eligiendo líder',
@@ -264,8 +252,6 @@ export const words = dictionary(
     tooFew: (node: number, missing: string, all: number) =>
       `Al nodo ${node} le faltan los votos de ${missing} (hay ${all} votantes).`,
     lagging: (node: number, time: string) => `El nodo ${node} lleva ${time} de retraso respecto al líder`,
-    stalled: (group: string, age: string, more: number) =>
-      `El grupo ${group} no avanza${more ? ` (1 de ${more + 1} grupos así)` : ''}: su mensaje más antiguo espera desde hace ${age}.`,
     archiveFails: 'Las subidas al archivo están fallando: consulta Clúster',
     split: 'Los nodos no coinciden en quién es el líder',
     opinion: (node: number, leader: string, epoch: string) => `El nodo ${node} indica ${leader}, época ${epoch}`,
@@ -357,22 +343,10 @@ export const words = dictionary(
 
     send: 'Enviar un mensaje',
     message: 'Mensaje',
-    sendIt: 'Enviar',
     sending: 'Enviando…',
     signIn: 'Iniciar sesión',
-    signInToWrite: 'Este nodo requiere un token para escribir.',
     otherToken: 'Usar otro token',
-    sentAs: (id: string, lamport: string) => `Confirmado con id ${id}, Lamport ${lamport}`,
-    mayNotWrite: (name: string, grant: string) =>
-      `El token ${name} no tiene el permiso «${grant}», así que no puede escribir aquí.`,
-    sendFailed: 'No enviado',
-    outcomeUnknown: 'Puede que ya esté en el registro o que aún se confirme.',
-    notConnected: 'Sin conexión: no se puede enviar hasta que vuelva el nodo.',
-    copyCurl: 'Copiar como curl',
     copied: 'Copiado',
-    copyFailed: 'El navegador no permite copiar. Este es el comando:',
-    sentBefore: 'Enviados desde aquí',
-    sendAgain: 'Copiar al campo de mensaje',
 
     cluster: 'Clúster',
     lagOf: (count: string) => `retraso ${count}`,

@@ -127,7 +127,19 @@ export function* outagesIn(nodes: readonly NodePast[], incidents: readonly Incid
     yield;
   }
   const parts = [...outages, ...rest.map((core) => ({ core, blips: [] }))];
-  return (yield* flatMapped(parts, ({ core, blips }) => [outageOf(nodes, core, blips)])).sort(byTime);
+  const judged = (yield* flatMapped(parts, ({ core, blips }) => [outageOf(nodes, core, blips)])).sort(byTime);
+  const harmful = judged
+    .filter(({ harm }) => harm.longest_wait_ms > 0)
+    .map(({ details, harm }) => ({ ...hullOf(details), ms: harm.longest_wait_ms }));
+  return yield* flatMapped(judged, (outage) => [withOverlappingWait(outage, harmful)]);
+}
+
+/** Each wait belongs to one outage. Another outage at the same time has none of its own, but must not be called harmless. */
+function withOverlappingWait(outage: Outage, harmful: readonly (Span & { readonly ms: number })[]): Outage {
+  if (outage.harm.longest_wait_ms > 0) return outage;
+  const span = hullOf(outage.details);
+  const ms = harmful.reduce((most, other) => (overlap(other, span) >= 0 ? Math.max(most, other.ms) : most), 0);
+  return ms > 0 ? { ...outage, harm: { ...outage.harm, overlapping_wait_ms: ms } } : outage;
 }
 
 export const byTime = (a: Span, b: Span): number => a.from - b.from || a.to - b.to;

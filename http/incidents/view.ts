@@ -195,6 +195,8 @@ export interface Harm {
   /** The number of calls that took more than 100 ms. Null if a node's release does not count them. */
   readonly waited: number | null;
   readonly failed: number;
+  /** Only if no wait is attributed to this outage: the longest wait of the outages that overlap it, if they have any. */
+  readonly overlapping_wait_ms?: number;
 }
 
 /** A leader term, which lasts while a majority hears the leader. If `leader` is null, it is a period without a leader. */

@@ -14,6 +14,7 @@ export interface Words {
   readonly phrases: Readonly<Record<'lasted' | 'unended' | 'ongoing' | 'leaderless' | 'upTo' | 'atLeast', string>>;
   readonly unwritable: string;
   readonly harmless: string;
+  readonly overlapping: (wait: string) => string;
   readonly failed: (calls: number) => string;
   readonly duration: (ms: number) => string;
   /** Stands for a duration that has just been given. */
@@ -112,6 +113,7 @@ export const english: Words = {
   },
   unwritable: 'so nobody could write',
   harmless: 'no slow or failed calls recorded',
+  overlapping: (wait) => `clients waited up to ${wait} in an overlapping outage`,
   failed: (calls) => `${calls.toLocaleString('en')} ${calls === 1 ? 'call' : 'calls'} failed`,
   duration,
   thatLong: 'that long',
@@ -148,7 +150,7 @@ function withoutRepeats(text: string, words: Words, before = ''): string {
 /** An outage's length and harm, to be shown after its cause. Only current data can tell that it is ongoing. */
 export function factsOf(outage: Outage, words = english, isCurrent = true): string {
   const { from, to, goes_on, cause, harm, missing, severity } = outage;
-  const { leaderless_ms, longest_wait_ms, failed } = harm;
+  const { leaderless_ms, longest_wait_ms, failed, overlapping_wait_ms } = harm;
   const inCause = 'ms' in cause ? words.duration(cause.ms) : '';
   const fact = (phrase: keyof Words['phrases'], ms: number, ...more: string[]) =>
     ms > 0 ? [{ time: words.duration(ms), texts: [`${words.phrases[phrase]} ${words.duration(ms)}`, ...more] }] : [];
@@ -164,6 +166,7 @@ export function factsOf(outage: Outage, words = english, isCurrent = true): stri
   const order = [inCause, ...all.map(({ time }) => time)];
   const texts = all.sort((a, b) => order.indexOf(a.time) - order.indexOf(b.time)).flatMap((one) => one.texts);
   if (failed > 0) texts.push(words.failed(failed));
-  if (severity === 'minor' && longest_wait_ms === 0) texts.push(words.harmless);
+  if (overlapping_wait_ms) texts.push(words.overlapping(words.duration(overlapping_wait_ms)));
+  else if (severity === 'minor' && longest_wait_ms === 0) texts.push(words.harmless);
   return withoutRepeats(texts.join(', '), words, inCause);
 }

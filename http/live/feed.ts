@@ -11,6 +11,7 @@ import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
+import { openCountOf } from '../groups/letters.ts';
 import type { GroupMonitor } from '../groups/monitor.ts';
 import type { Waits } from '../incidents/view.ts';
 import { History } from './history.ts';
@@ -185,7 +186,9 @@ export class Feed {
     const view = this.#settings.node.streams.view();
     if (view.kind !== 'view') return {};
     const { size, groups } = view.table;
-    return { application: { streams: size, groups: groups.all.length, stalls: this.#settings.groupMonitor.stalls() } };
+    const dead = groups.all.reduce((sum, group) => sum + openCountOf(view, group), 0);
+    const stalls = this.#settings.groupMonitor.stalls();
+    return { application: { streams: size, groups: groups.all.length, dead, stalls } };
   }
 
   /** Caches the hello for one tick, so that a flood of viewers costs little. */

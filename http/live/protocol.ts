@@ -97,6 +97,8 @@ export interface Tick {
 export interface Application {
   readonly streams: number;
   readonly groups: number;
+  /** The open dead letters of all groups. Older releases omit it. */
+  readonly dead?: number;
   readonly stalls: readonly (GroupStall & { readonly group: string })[];
 }
 /** These two are also fields of `GET /v1/groups`, which /docs describes. */

@@ -105,7 +105,7 @@ for (const prefix of ['/', '/log/']) {
         await page.keyboard.press('Escape');
 
         const links = await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').all();
-        assert.is(links.length, 8);
+        assert.is(links.length, 11);
         for (const link of links.reverse()) {
           await link.click();
           await link.and(page.locator('[aria-current]')).waitFor();

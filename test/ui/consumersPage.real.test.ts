@@ -134,7 +134,7 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         await phone.getByLabel('Buscar flujo o mensaje').fill('poison');
         await phone.keyboard.press('Enter');
         await phone.getByRole('link', { name: 'orders/poison' }).click();
-        await see(phone, 'Terminado o fallido');
+        await see(phone, 'Nada por entregar; puede haber mensajes fallidos');
       });
     },
   ));

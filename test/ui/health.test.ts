@@ -76,6 +76,13 @@ Health('is healthy only with a leader and no problem at any node', () => {
   assert.match(after({ 8003: { status: { archive } } }), /^degraded: Uploads to the archive are failing/);
 });
 
+Health('is not healthy with open dead letters or a stalled group', () => {
+  const stall = { group: 'billing', seconds: 30, oldest_seconds: 30, cause: 'unclaimed' } as const;
+  assert.match(new Page().health({ application: { stalls: [], dead: 0 } }), /^healthy: /);
+  assert.match(new Page().health({ application: { stalls: [], dead: 1 } }), /^attention: The cluster has a leader/);
+  assert.match(new Page().health({ application: { stalls: [stall], dead: 1 } }), /^degraded: /);
+});
+
 Health('says "no majority" when the followers are gone, whether or not the leader has stepped down', () => {
   for (const status of [{ leader: 8001 }, leaderless]) {
     const page = new Page().gets(200, { 8001: { status, links: down(8002, 8003) } });

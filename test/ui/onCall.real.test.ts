@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createMachine } from 'xstate';
+import { createMachine, fromPromise } from 'xstate';
 import { connect, type Log, PermanentFailure, RetryLater } from '../../client/node.ts';
 import { workflows } from '../../client/xstate.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
@@ -18,6 +18,10 @@ const test = hasBrowser() ? OnCall : OnCall.skip;
 const checkout = createMachine({
   initial: 'unpaid',
   states: { unpaid: { on: { pay: 'paid' }, after: { 1800000: 'cancelled' } }, paid: {}, cancelled: {} },
+});
+
+const refund = createMachine({
+  invoke: { src: fromPromise(() => Promise.reject(new Error('no such account'))) },
 });
 
 /** Places orders 1200 to 1299. The first 25 die, 1234 backs off, and the others are billed. Then the workers stop. */
@@ -43,6 +47,40 @@ async function find(page: Page, text: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
+/** Adds a failed workflow, a queue and more groups than fit into a low table, and ends the stalls. */
+async function checkQueuesAndWorkflows(page: Page, log: Log<string>): Promise<void> {
+  const [refunds, mail] = [workflows(log, 'refunds', refund, { version: 'v1' }), log.queue('mail')];
+  const workers = [
+    refunds.work(),
+    mail.work(() => 'sent'),
+    workflows(log, 'carts', checkout, { version: 'v1' }).work(),
+    log.consume('billing', { streams: 'orders/*' }, () => {}),
+    ...Array.from({ length: 8 }, (_, i) => log.consume(`audit${i}`, { streams: 'audits/*' }, () => {})),
+  ];
+  try {
+    await log.group('billing').resume({ stream: 'orders/1234' });
+    await refunds.start('<b>R7', undefined);
+    await (await mail.add('hello', { id: 'm17' })).result();
+    await link(page, 'Overview');
+    await see(page, /Needs attention.* Failed workflows: refunds \(1\)\. Open dead letters: billing \(21\)\./);
+    await page.locator('.groups a[href="#queues/mail"]').waitFor();
+    const names = (await rowsIn(page, 'Consumer groups')).map((row) => row.split(' ', 2).join(' '));
+    assert.equal(names.toSpliced(2, 8), ['billing orders/*', 'refunds workflow', 'carts workflow', 'mail queue']);
+    assert.ok(await page.locator('.groups .sideways').evaluate((table) => table.scrollHeight <= table.clientHeight));
+    assert.is(await page.getByText(/^(snapshots|tasks)\//).count(), 0);
+    await judge(page, 'shop failed workflow');
+    await page.getByLabel('Show the groups behind').check();
+    await see(page, 'refunds.tasks');
+    await see(page, 'snapshots/refunds/<b>R7');
+    for (const [text, place] of Object.entries({ '<b>R7': '#workflows/refunds/%3Cb%3ER7', m17: '#queues/mail/m17' })) {
+      await find(page, text);
+      await page.waitForURL(({ hash }) => hash === place);
+    }
+  } finally {
+    await Promise.all(workers.map((worker) => worker.stop()));
+  }
+}
+
 test('answers where an order is, what is stuck, what died, and what happened when', () =>
   withTestCluster({ nodes: 1 }, async (cluster) => {
     const log = connect(cluster.urls, { notice: () => {} });
@@ -63,6 +101,7 @@ test('answers where an order is, what is stuck, what died, and what happened whe
 
       const { page, faults } = await visitOf(browser, `${url}?lang=en`);
       await see(page, /The group billing makes no progress: its oldest waiting message is \d+ (s|min) old/);
+      await see(page, 'Open dead letters: billing (25).');
       await see(page, '"for jane"');
       await page.locator('.card', { hasText: 'Messages sent' }).getByText('128').waitFor();
       assert.is(await page.getByText('No messages yet').count(), 0);
@@ -82,12 +121,17 @@ test('answers where an order is, what is stuck, what died, and what happened whe
       await see(page, '✕ Dead');
       await judge(page, 'shop dead order');
       for (const name of ['Discard', 'Confirm']) await press(page, name);
-      await see(page, '✓ Done');
+      await page.getByText('Nothing to deliver', { exact: true }).waitFor();
+      assert.is(await page.getByText('Done').count(), 0);
       const { dead, replaying } = await log.describeGroup('billing');
       assert.equal([dead, replaying], [21, 3]);
 
       await find(page, '1234');
+      await see(page, 'Found: 2.');
+      await see(page, 'Instance 1234 of the workflow carts');
+      await page.getByLabel('Show helper streams').first().check();
       await see(page, 'Found: 3.');
+      await page.getByLabel('Show helper streams').first().uncheck();
       await judge(page, 'shop search');
       await link(page, 'orders/1234');
       assert.match(`${await rowsIn(page, 'Consumer groups')}`, /Waiting until .+ Failed once: bank is down/);
@@ -98,10 +142,10 @@ test('answers where an order is, what is stuck, what died, and what happened whe
       await see(page, 'Waiting for a worker');
 
       await page.goto(`${url}?lang=en#messages/stream/carts/1234`);
-      await see(page, 'Workflow state: unpaid');
+      await page.locator('.owner a[href="#workflows/carts/1234"]').waitFor();
       assert.match(`${await rowsIn(page, 'Timers')}`, 'xstate.after.1800000');
       await log.stream('carts/1234').append([{ type: 'pay' }]);
-      await see(page, 'There are newer events');
+      await see(page, 'Waiting for a worker');
       await judge(page, 'shop workflow');
 
       const [late] = await log.listStreams({ prefix: 'orders/late' });
@@ -122,6 +166,8 @@ test('answers where an order is, what is stuck, what died, and what happened whe
       await see(page, 'Plain messages');
       await find(page, 'jane');
       for (const text of ['a plain message about Jane', '"for jane"']) await see(page, text);
+
+      await checkQueuesAndWorkflows(page, log);
       assert.equal(
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],

@@ -1,15 +1,17 @@
-/** The table of all groups, for the overview and the Consumers page. */
+/** The table of all groups, queues and workflows, for the overview and the Consumers page. */
 import type { GroupSummary } from '../../client/types.ts';
-import type { GroupHistory } from '../../http/live/protocol.ts';
 import { useList } from '../api.ts';
 import { state } from '../live.ts';
 import { sparkline } from '../overview/sparkline.ts';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import type { Polled } from '../usePolled.ts';
+import { HelperSwitch, showsHelpers } from './helpers.tsx';
+import { workersOf } from './kinds.ts';
+import { failuresPageOf, pageOf, rowsOf, type WatchedGroup } from './owners.ts';
 import { Progress, words } from './parts.tsx';
 
-export type WatchedGroup = GroupSummary & { readonly history: GroupHistory };
+export type { WatchedGroup };
 export const useGroups = (): Polled<readonly WatchedGroup[]> => useList('/v1/groups', { history: true });
 
 /** Says why a group makes no progress, if that is so. */
@@ -25,13 +27,16 @@ export function Stall({ stalled, paused }: GroupSummary) {
   );
 }
 
-function GroupRow(summary: WatchedGroup) {
+function GroupRow(row: ReturnType<typeof rowsOf>[number]) {
   const [w, f] = [words.value, format.value];
-  const { group, streams, lag, leased, backing_off, dead, history } = summary;
+  const { kind, name, total } = row;
+  const { streams, lag, leased, backing_off, dead, history } = total;
   return (
     <tr>
       <th scope="row">
-        <a href={`#consumers/${group}`}>{group}</a> <code class="faint">{streams}</code> <Stall {...summary} />
+        <a href={pageOf(row)}>{name}</a>{' '}
+        {kind === 'group' ? <code class="faint">{streams}</code> : <span class="faint">{w[`kind_${kind}`]}</span>}{' '}
+        <Stall {...total} />
       </th>
       <td class="number">
         <svg
@@ -55,7 +60,7 @@ function GroupRow(summary: WatchedGroup) {
         {dead === 0 ? (
           0
         ) : (
-          <a class="bad" href={`#consumers/${group}/dead`}>
+          <a class="bad" href={failuresPageOf(row)}>
             {f.count(dead)}
           </a>
         )}
@@ -66,14 +71,17 @@ function GroupRow(summary: WatchedGroup) {
 
 export function GroupsPanel({ listed }: { readonly listed: Polled<readonly WatchedGroup[]> }) {
   const w = words.value;
-  const stalledFirst = listed.value?.toSorted((a, b) => Number(!a.stalled) - Number(!b.stalled));
+  const workers = workersOf(listed.value ?? []);
   return (
     <section class="panel consumers groups" aria-labelledby="groups">
-      <h3 id="groups">{w.groups}</h3>
+      <div class="panel-head">
+        <h3 id="groups">{w.groups}</h3>
+        {workers.some(({ helper }) => helper) && <HelperSwitch label={w.showHelperGroups} />}
+      </div>
       <Progress {...listed} />
       <Table label={w.tableOf(w.groups)} texts={[w.group]} numbers={[w.lag, w.rate, w.leased, w.backingOff, w.dead]}>
-        {stalledFirst?.map((summary) => (
-          <GroupRow key={summary.group} {...summary} />
+        {rowsOf(workers, showsHelpers.value).map((row) => (
+          <GroupRow key={row.name} {...row} />
         ))}
       </Table>
     </section>

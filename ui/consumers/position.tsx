@@ -9,7 +9,7 @@ import { words } from './parts.tsx';
 interface PositionProps {
   readonly summary: GroupSummary;
   readonly position: GroupPosition;
-  /** What to say instead of "Done", if the stream may have dead letters. */
+  /** What to say instead of "Nothing to deliver", if the stream may have dead letters. */
   readonly done?: ComponentChildren;
   readonly children: ComponentChildren;
 }
@@ -19,7 +19,8 @@ function stateOf({ summary, position, done }: PositionProps): ComponentChildren 
   const { worker, paused, lag, retry_at, waits_for_archive } = position;
   if (worker !== null) return w.leasedBy(oneLine(worker) || w.unnamed);
   if (paused) return w.paused;
-  if (lag === 0) return done ?? <span class="good">✓ {w.done}</span>;
+  // Passing a message is not success: its dead letter may have been discarded, or the task that it started may be failing.
+  if (lag === 0) return done ?? w.nothingWaits;
   if (summary.paused) return w.groupPaused;
   if (waits_for_archive) return w.waitsForArchive;
   return retry_at ? w.waitsUntil(format.value.moment(Date.parse(retry_at))) : w.waitsForWorker;

@@ -1,5 +1,9 @@
-/** The texts about consumer groups, timers and workflows. Pure. */
+/** The texts about consumer groups and timers, and those that point to queues and workflows. Pure. */
 import { dictionary } from '../words.ts';
+import type { Worker } from './kinds.ts';
+
+type Kind = Worker['kind'];
+const spanishKinds = { group: 'El grupo', queue: 'La cola', workflow: 'El flujo de trabajo' } as const;
 
 export const consumerWords = dictionary(
   {
@@ -32,10 +36,28 @@ export const consumerWords = dictionary(
     because_unclaimed: 'No worker is claiming its messages.',
     because_backing_off: 'Its messages have failed, and wait for a retry.',
     oldest: (age: string) => `The oldest message has waited ${age}.`,
-    done: 'Done',
+    nothingWaits: 'Nothing to deliver',
+    mayBeDead: 'Nothing to deliver; may have dead letters',
     isDead: 'Dead',
+    kind_queue: 'queue',
+    kind_workflow: 'workflow',
+    item_queue: (name: string, id: string) => `Job ${id} of the queue ${name}`,
+    item_workflow: (name: string, id: string) => `Instance ${id} of the workflow ${name}`,
+    itemPage_queue:
+      'Its page shows whether it has run, and what it waits for. This page shows only how messages are delivered.',
+    itemPage_workflow: 'Its page shows its state, tasks and errors. This page shows only how messages are delivered.',
+    items: 'Jobs and workflow instances',
+    showHelperGroups: 'Show the groups behind queues and workflows',
+    showHelperStreams: (count: string) => `Show helper streams (${count})`,
+    failedInstances: 'Failed workflows',
+    openLetters: 'Open dead letters',
+    andMore: (count: string) => `and ${count} more`,
+    stalledSubject: (kind: Kind) => `The ${kind}`,
+    with_queue: ' with its dead letters',
+    with_workflow: ' with its tasks',
+    stalled: (part: string, age: string, more: number) =>
+      `makes no progress${part}${more ? ` (1 of ${more + 1} that are stalled)` : ''}: its oldest waiting message is ${age} old.`,
     paused: 'Paused',
-    doneOrDead: 'Done or dead',
     leasedBy: (worker: string) => `Leased by ${worker}`,
     waitsUntil: (time: string) => `Waiting until ${time}`,
     waitsForWorker: 'Waiting for a worker',
@@ -66,10 +88,6 @@ export const consumerWords = dictionary(
     timers: 'Timers',
     name: 'Name',
     due: 'Due',
-    workflow: 'Workflow state',
-    finished: 'finished',
-    tasks: 'Tasks in progress:',
-    stateIsOld: 'There are newer events, which no worker has handled yet.',
     noSuchGroup: (name: string, seesAll: boolean) =>
       `There is no group “${name}”${seesAll ? '' : ' that your token may read'}.`,
     noGroups: (seesAll: boolean) =>
@@ -110,10 +128,28 @@ export const consumerWords = dictionary(
     because_unclaimed: 'Ningún trabajador reclama sus mensajes.',
     because_backing_off: 'Sus mensajes han fallado y esperan un reintento.',
     oldest: (age: string) => `El mensaje más antiguo espera desde hace ${age}.`,
-    done: 'Terminado',
+    nothingWaits: 'Nada por entregar',
+    mayBeDead: 'Nada por entregar; puede haber mensajes fallidos',
     isDead: 'Fallido',
+    kind_queue: 'cola',
+    kind_workflow: 'flujo de trabajo',
+    item_queue: (name: string, id: string) => `Trabajo ${id} de la cola ${name}`,
+    item_workflow: (name: string, id: string) => `Instancia ${id} del flujo de trabajo ${name}`,
+    itemPage_queue: 'Su página indica si se ha ejecutado y a qué espera. Esta solo muestra la entrega de los mensajes.',
+    itemPage_workflow:
+      'Su página indica su estado, sus tareas y sus errores. Esta solo muestra la entrega de los mensajes.',
+    items: 'Trabajos e instancias de flujos de trabajo',
+    showHelperGroups: 'Mostrar los grupos de las colas y los flujos de trabajo',
+    showHelperStreams: (count: string) => `Mostrar flujos auxiliares (${count})`,
+    failedInstances: 'Flujos de trabajo fallidos',
+    openLetters: 'Mensajes fallidos pendientes',
+    andMore: (count: string) => `y ${count} más`,
+    stalledSubject: (kind: Kind) => spanishKinds[kind],
+    with_queue: ' con sus mensajes fallidos',
+    with_workflow: ' con sus tareas',
+    stalled: (part: string, age: string, more: number) =>
+      `no avanza${part}${more ? ` (1 de ${more + 1} sin avance)` : ''}: su mensaje más antiguo espera desde hace ${age}.`,
     paused: 'En pausa',
-    doneOrDead: 'Terminado o fallido',
     leasedBy: (worker: string) => `Concedido a ${worker}`,
     waitsUntil: (time: string) => `En espera hasta: ${time}`,
     waitsForWorker: 'Esperando a un trabajador',
@@ -144,10 +180,6 @@ export const consumerWords = dictionary(
     timers: 'Temporizadores',
     name: 'Nombre',
     due: 'Vence',
-    workflow: 'Estado del proceso',
-    finished: 'terminado',
-    tasks: 'Tareas en curso:',
-    stateIsOld: 'Hay eventos más recientes que ningún trabajador ha procesado aún.',
     noSuchGroup: (name: string, seesAll: boolean) =>
       `No hay ningún grupo «${name}»${seesAll ? '' : ' que tu token pueda leer'}.`,
     noGroups: (seesAll: boolean) =>

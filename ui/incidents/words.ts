@@ -72,6 +72,7 @@ const spanish: Words = {
   },
   unwritable: 'así que nadie pudo escribir',
   harmless: 'no constan llamadas lentas ni fallidas',
+  overlapping: (wait) => `los clientes esperaron como máximo ${wait} en un incidente simultáneo`,
   failed: (calls) => (calls === 1 ? 'falló 1 llamada' : `fallaron ${formats('es').count(calls)} llamadas`),
   duration: time,
   thatLong: 'ese mismo tiempo',

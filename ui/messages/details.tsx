@@ -1,15 +1,16 @@
-/** What is happening to a stream: the state of its workflow, what each group is doing with it, and its timers. */
+/** What is happening to a stream: the job or workflow instance that it belongs to, what each group is doing with it, and its timers. */
 import type { GroupPosition, GroupSummary, ListedStream } from '../../client/types.ts';
-import type { StateRecord } from '../../client/workflows/types.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Outcome } from '../consumers/actions.tsx';
+import { OwnerLink, useWorkers } from '../consumers/helpers.tsx';
 import { LetterTable, pageRows, useLetters } from '../consumers/letters.tsx';
+import { ownerOf } from '../consumers/owners.ts';
 import { words } from '../consumers/parts.tsx';
 import { PositionRow } from '../consumers/position.tsx';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
-import { linkTo, pathOf } from './address.ts';
+import { pathOf } from './address.ts';
 import { oneLine } from './rowWindow.ts';
 
 type Reader = GroupSummary & { readonly position: GroupPosition };
@@ -27,10 +28,16 @@ export function Details(listed: ListedStream) {
   const w = words.value;
   const groups =
     useList<Reader>('/v1/groups', { stream: listed.stream }).value?.filter(({ position }) => position) ?? [];
+  const owner = ownerOf(useWorkers() ?? [], listed.stream);
   return (
     <div class="consumers details">
       <Outcome />
-      {groups.length > 0 && <Workflow {...listed} />}
+      {owner && (
+        <p class="banner owner">
+          <OwnerLink {...owner} />
+          {owner.id !== undefined && <small>{w[`itemPage_${owner.kind}`]}</small>}
+        </p>
+      )}
       {groups.length > 0 && (
         <Table kind="readers" label={w.tableOf(w.groups)} texts={[w.group, w.status]} numbers={[w.lag, w.actions]}>
           {groups.map((reader) =>
@@ -50,7 +57,7 @@ export function Details(listed: ListedStream) {
 /** `isDead` is undefined if we cannot tell whether the stream has dead letters. */
 function GroupRow({ reader, isDead }: { readonly reader: Reader; readonly isDead: boolean | undefined }) {
   const w = words.value;
-  const done = isDead ? <b class="bad">✕ {w.isDead}</b> : isDead === undefined ? w.doneOrDead : undefined;
+  const done = isDead ? <b class="bad">✕ {w.isDead}</b> : isDead === undefined ? w.mayBeDead : undefined;
   return (
     <PositionRow summary={reader} position={reader.position} done={done}>
       <a href={`#consumers/${reader.group}`}>{reader.group}</a>
@@ -99,44 +106,5 @@ function Timers({ stream, timers: count }: ListedStream) {
           ))}
       </Table>
     </div>
-  );
-}
-
-function Workflow(events: ListedStream) {
-  const records = useStream(`snapshots/${events.stream}`);
-  return records && <State events={events} records={records} />;
-}
-
-/** Replicas keep their snapshots under the same name, and anyone with the right may write there, so no field is trusted. */
-function State({ events, records }: Readonly<Record<'events' | 'records', ListedStream>>) {
-  const w = words.value;
-  const read = useList<{ value: unknown }>(
-    `/v1/stream/${pathOf(records.stream)}`,
-    { envelope: true, last: 1 },
-    records.tail,
-  );
-  const { offset, state, status, tasks, error }: Record<keyof StateRecord, unknown> = Object(read.value?.[0]?.value);
-  // A record from before the stream's creation is about a deleted instance.
-  if (!Array.isArray(tasks) || !(Number.parseInt(textOf(offset), 10) > events.id)) return null;
-  return (
-    <p class="banner faint">
-      {w.workflow}: <b class={error ? 'bad' : 'good'}>{textOf(state)}</b> {status === 'done' && `(${w.finished})`}
-      {error !== undefined && (
-        <small class="bad">
-          {w.error}: {textOf(error)}
-        </small>
-      )}
-      {tasks.length > 0 && (
-        <small>
-          {w.tasks}{' '}
-          {tasks.map(Object).map(({ id, name }) => (
-            <a key={id} href={linkTo(`tasks/${events.stream}/${textOf(id).replace(/[^\w.]/g, '')}`)}>
-              {textOf(name)}{' '}
-            </a>
-          ))}
-        </small>
-      )}
-      {textOf(offset) < events.tail && <small class="warn">{w.stateIsOld}</small>}
-    </p>
   );
 }

@@ -1,11 +1,15 @@
 /** What a search finds besides the messages of the open source: streams by their names and, for the whole log, their messages. */
 import { useEffect, useMemo } from 'preact/hooks';
 import type { ListedStream } from '../../client/types.ts';
+import { place } from '../address.ts';
 import { call, listAt } from '../api.ts';
-import { Progress as Loading, StreamLink } from '../consumers/parts.tsx';
-import { format, words, wordsOf } from '../preferences.ts';
+import { listWorkers, OwnerLink, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
+import { itemsNamed, pageOf, streamsFor } from '../consumers/owners.ts';
+import { words as consumerWords, Progress as Loading, StreamLink } from '../consumers/parts.tsx';
+import { format, wordsOf } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
+import { soughtIn } from './address.ts';
 import { prefixSource } from './prefixSource.ts';
 import { Search } from './search.ts';
 import { Table as MessageTable } from './table.tsx';
@@ -15,23 +19,62 @@ import { messageWords } from './words.ts';
 const limit = 1000;
 const shownNames = 20;
 
+/** The streams with the text in their name. The streams of jobs and instances with this id are among them, however many there are. */
+async function streamsNamed(text: string, prefixes: readonly string[], signal: AbortSignal) {
+  const list = (query: Readonly<Record<string, string | number>>) =>
+    listAt<ListedStream>('/v1/streams', query, signal, 120_000);
+  const [workers, lists] = await Promise.all([
+    listWorkers(signal).catch(() => []), // An older log format has no groups.
+    Promise.all(prefixes.map((prefix) => list({ prefix, contains: text, limit }))),
+  ]);
+  const streams = lists.flat();
+  const isCut = streams.length >= limit;
+  for (const name of streamsFor(workers, text)) {
+    // The id of a job may be escaped in the name of its stream.
+    const mayBeMissed = (isCut || !name.includes(text)) && !streams.some(({ stream }) => stream === name);
+    if (!mayBeMissed || !prefixes.some((prefix) => name.startsWith(prefix))) continue;
+    const first = await list({ prefix: name, limit: 1 }).catch(() => []); // The text may be too long for a name.
+    streams.push(...first.filter(({ stream }) => stream === name));
+  }
+  return { workers, streams, isCut };
+}
+
 export function FoundNames({ text, prefixes }: { readonly text: string; readonly prefixes: readonly string[] }) {
-  const [w, f] = [{ ...words.value, ...wordsOf(messageWords) }, format.value];
-  const read = usePolled((signal) =>
-    Promise.all(
-      prefixes.map((prefix) => listAt<ListedStream>('/v1/streams', { prefix, contains: text, limit }, signal, 120_000)),
-    ),
+  const [w, f] = [{ ...consumerWords.value, ...wordsOf(messageWords) }, format.value];
+  const read = usePolled((signal) => streamsNamed(text, prefixes, signal));
+  const { workers = [], streams = [], isCut } = read.value ?? {};
+  const { items, only } = itemsNamed(
+    workers,
+    streams.map(({ stream }) => stream),
+    text,
   );
+  // Only the header's search goes straight to its one result. The page's own search always shows the list.
+  const target = only && soughtIn(place.value) === text ? pageOf(only) : undefined;
+  useEffect(() => {
+    if (target) location.replace(target);
+  }, [target]);
   // A search for 12 puts `orders/12` before `orders/120`.
   const rankOf = ({ stream }: ListedStream): number => stream.length - 1000 * Number(`/${stream}`.endsWith(`/${text}`));
-  const all = read.value?.flat().sort((a, b) => rankOf(a) - rankOf(b)) ?? [];
-  const shown = all.slice(0, shownNames);
+  const { rows: all, toggle } = withoutHelpers(streams, workers);
+  const shown = all.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, shownNames);
   return (
     <div class="panel consumers">
-      <h3>
-        {w.named(text)} {read.value && <Count shown={shown.length} of={all.length} />}{' '}
-        {all.length >= limit && <span class="faint">{w.orMore}</span>}
-      </h3>
+      {items.length > 0 && (
+        <ul class="banner owner" aria-label={w.items}>
+          {items.map((item) => (
+            <li key={pageOf(item)}>
+              <OwnerLink {...item} />
+            </li>
+          ))}
+        </ul>
+      )}
+      <div class="panel-head">
+        <h3>
+          {w.named(text)} {read.value && <Count shown={shown.length} of={all.length} />}{' '}
+          {isCut && <span class="faint">{w.orMore}</span>}
+        </h3>
+        {toggle}
+      </div>
       <Loading {...read} />
       {all.length > 0 && (
         <Table label={w.named(text)} texts={[w.stream, w.lastWrite]} numbers={[w.messages]}>
@@ -57,12 +100,14 @@ export function FoundInStreams({ text }: { readonly text: string }) {
     return () => search.stop();
   }, []);
   const found = search.found.value;
+  const { rows, toggle } = withoutHelpers(found?.rows ?? [], useWorkers());
   return (
     found && (
       <div class="panel">
         <h3>{wordsOf(messageWords).allStreams}</h3>
-        <Progress search={search} found={found} total={undefined} />
-        {found.rows.length > 0 && <MessageTable lines={found.rows} stream="*" />}
+        <Progress search={search} found={{ ...found, rows }} total={undefined} />
+        {toggle}
+        {rows.length > 0 && <MessageTable lines={rows} stream="*" />}
       </div>
     )
   );

@@ -6,6 +6,7 @@ import { grantFor } from '../../http/auth/covers.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { place } from '../address.ts';
 import { call, fetchInSession, nodeUrl } from '../api.ts';
+import { useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
 import { hasOnlyStreams, hasStreams, own, state } from '../live.ts';
 import { log } from '../log.ts';
 import { SendBox, type Target } from '../overview/sendBox.tsx';
@@ -134,6 +135,9 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   const isMissing = error?.code === 'STREAM_NOT_FOUND';
   const listed = useStream(isPrefix(stream) ? null : stream);
   const sought = found?.query.onlyViolations ? '' : found?.query.text.trim();
+  // A search within a prefix asks for the streams there, whether or not they are helpers.
+  const workers = useWorkers(stream === '*' && found !== null);
+  const { rows: matches, toggle } = withoutHelpers(found?.rows ?? [], workers);
   const close = (): void => {
     location.replace(linkTo(stream));
     if (id !== null) browser.jumpTo(id); // This returns the focus to the message's row.
@@ -162,8 +166,13 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
         {found === null ? (
           <Status browser={browser} stream={stream} />
         ) : (
-          <Progress search={browser.search} found={found} total={stream === null ? logLength() : listed?.messages} />
+          <Progress
+            search={browser.search}
+            found={{ ...found, rows: matches }}
+            total={stream === null ? logLength() : listed?.messages}
+          />
         )}
+        {toggle}
         {isMissing && <p class="empty">{w.noStream}</p>}
         {error && !isMissing && (
           <p class="warn" role="alert">
@@ -171,9 +180,7 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
           </p>
         )}
         {found === null && <List browser={browser} stream={stream} />}
-        {found !== null && found.rows.length > 0 && (
-          <Table lines={found.rows} stream={stream} target={browser.target.value} />
-        )}
+        {matches.length > 0 && <Table lines={matches} stream={stream} target={browser.target.value} />}
       </section>
       {sought && stream === null && hasStreams.value && <FoundInStreams key={sought} text={sought} />}
       {stream === null ? <SendBox /> : !isPrefix(stream) && <SendBox target={targetOf(stream, listed)} />}

@@ -2,25 +2,32 @@
 import { useMemo } from 'preact/hooks';
 import { call } from '../api.ts';
 import { GroupsPanel, useGroups } from '../consumers/groups.tsx';
+import { showsHelpers, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
 import { Progress, words } from '../consumers/parts.tsx';
-import { own } from '../live.ts';
+import { own, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
 import { prefixPage } from '../messages/prefixSource.ts';
 import { shortened } from '../messages/rowWindow.ts';
 import { Table } from '../messages/table.tsx';
 import { usePolled } from '../usePolled.ts';
 
+export { Troubles } from '../consumers/troubles.tsx';
 export const Groups = () => <GroupsPanel listed={useGroups()} />;
 
 export function StreamMessages() {
   const w = words.value;
   // Among many plain messages this is a long scan, so it is repeated often only while streams are being written to.
   const isBusy = !!own.value?.view?.metrics.streams?.perSecond;
-  const read = usePolled((signal) => prefixPage(call, '*', 'last=50', signal), {
+  const hasGroups = state.application.value.groups > 0;
+  const workers = useWorkers(hasGroups);
+  // Most messages of a workflow are in its helper streams, which are hidden.
+  const count = workers?.some(({ helper }) => helper) ? 150 : 50;
+  const read = usePolled((signal) => prefixPage(call, '*', `last=${count}`, signal), {
     pauseMs: () => (isBusy ? 1000 : 10_000),
-    inputs: [isBusy],
+    inputs: [isBusy, count],
   });
-  const { rows = [], previous } = read.value ?? {};
+  const previous = read.value?.previous;
+  const { rows, toggle } = withoutHelpers(read.value?.rows ?? [], workers);
   const isTrimmed = read.error?.code === 'OFFSET_GONE';
   const older = {
     id: 0,
@@ -30,15 +37,19 @@ export function StreamMessages() {
       </a>
     ),
   };
-  const lines = useMemo(() => [...(previous ? [older] : []), ...rows.map((row) => shortened(row))], [read.value, w]);
+  const lines = useMemo(
+    () => [...(previous ? [older] : []), ...rows.map((row) => shortened(row))],
+    [read.value, workers, showsHelpers.value, w],
+  );
   return (
     <section class="panel messages" aria-labelledby="stream-messages">
       <div class="panel-head">
         <h3 id="stream-messages">{w.newestInStreams}</h3>
+        {toggle}
         <a href={linkTo('*')}>{w.browse}</a>
       </div>
       {isTrimmed ? <p class="faint">{w.trimmed}</p> : <Progress {...read} />}
-      {read.value && !isTrimmed && <Table lines={lines} stream="*" />}
+      {read.value && (workers || !hasGroups) && !isTrimmed && <Table lines={lines} stream="*" />}
     </section>
   );
 }

@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals';
 import { hasOnlyStreams, hasStreams, state } from '../live.ts';
 import { styled } from '../pagesStyle.ts';
-import { usePolled } from '../usePolled.ts';
+import { useLoaded } from '../usePolled.ts';
 import { Cards } from './cards.tsx';
 import { Charts } from './charts.tsx';
 import { Messages } from './messages.tsx';
@@ -11,10 +11,6 @@ import { Nodes } from './nodes.tsx';
 /** The cluster's status comes with the first tick, by which time the newest messages have been requested. */
 const hasTicked = computed(() => state.cluster.value !== null);
 const hasGroups = computed(() => state.application.value.groups > 0);
-
-/** What the first view can do without loads after it. If that fails, their places stay empty. */
-const useLoaded = <T,>(isNeeded: boolean, load: () => Promise<T>): T | undefined =>
-  usePolled(async () => (isNeeded ? load() : undefined), { inputs: [isNeeded], retryMs: Infinity }).value;
 
 export function OverviewPage() {
   const incidents = useLoaded(hasTicked.value, () => import('../incidents/last.tsx'));

@@ -1,13 +1,16 @@
 /** A form that appends a message to the log or to a stream. Resending a failed text reuses its idempotency key. */
 
-import { signal, useSignal } from '@preact/signals';
+import { computed, signal, useSignal } from '@preact/signals';
 import type { Options, Position } from '../../client/index.ts';
 import { may, session, showSignIn } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
-import { format, words } from '../preferences.ts';
+import { format, words as sharedWords, wordsOf } from '../preferences.ts';
 import { append, curlOf, type Sent, sendOptions, typed, type Unsent, unsent } from './send.ts';
+import { sendWords } from './sendWords.ts';
+
+const words = computed(() => ({ ...sharedWords.value, ...wordsOf(sendWords) }));
 
 const historyMost = 10;
 

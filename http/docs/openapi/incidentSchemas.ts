@@ -87,12 +87,21 @@ export const incidentSchemas = {
       description: 'Major if a call failed or was held up for 1 s.',
     },
     cause: ref('Cause'),
-    harm: object('The effect on writes and linearizable reads. `waited` counts those that took more than 100 ms.', {
-      leaderless_ms: ms,
-      longest_wait_ms: ms,
-      waited: { ...count, type: ['integer', 'null'] },
-      failed: count,
-    }),
+    harm: object(
+      'The effect on writes and linearizable reads. `waited` counts those that took more than 100 ms.',
+      {
+        leaderless_ms: ms,
+        longest_wait_ms: ms,
+        waited: { ...count, type: ['integer', 'null'] },
+        failed: count,
+      },
+      {
+        overlapping_wait_ms: {
+          ...ms,
+          description: 'If it has no waits of its own, the longest wait of an outage that overlaps it.',
+        },
+      },
+    ),
     missing: { ...ids, description: 'The nodes whose history does not cover it.' },
     details: listOf(ref('Incident')),
   }),

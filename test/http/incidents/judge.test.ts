@@ -392,6 +392,19 @@ Judge('ranks a killed leader above brief stalls, however quick the failover was'
   ]);
 });
 
+Judge('does not call a failover harmless if clients waited in an outage that overlaps it', () => {
+  const failover = (id: NodeId) => [led(id, 500, 1, 3), lost(3001, 1, 3, 'closed', 1), led(id, 3020, 2, 2)];
+  const nodes = [
+    { ...past(1, failover(1), [{ from: 9000, to: 9714, kind: 'paused' }]), delays: [slowWrite(9000, 714)] },
+    past(2, failover(2)),
+    past(3, [led(3, 500, 1, 3)], [{ from: 3000, to: 18_000, kind: 'died' }]),
+  ];
+  assert.is(
+    summariesOf(nodes)[0],
+    '3 crashed or was killed: lasted 15 s, no leader for 20 ms, clients waited up to 714 ms in an overlapping outage',
+  );
+});
+
 Judge('does not measure a total outage by the one call that waited at its end', () => {
   const down = (id: NodeId, kind: Absence['kind'], from = 3000): NodePast => ({
     ...past(
