@@ -17,6 +17,9 @@ import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
 import { breakMs, LiveState } from './state.ts';
 // These imports keep the shell in one chunk, which compresses better.
+import './messages/address.ts';
+import './messages/rowWindow.ts';
+import './overview/sparkline.ts';
 import './pagesStyle.ts';
 import './standing.tsx';
 import './usePolled.ts';
