@@ -43,7 +43,8 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('PATCH', ['/cluster'], toChange),
   // The handlers of these routes check the rights to each stream that a call names.
   ...['GET', 'PUT', 'DELETE'].flatMap((method) => each(method, ['/v1/stream/*name', '/v1/groups/:name'], [])),
-  ...each('GET', ['/v1/streams', '/v1/timers/*name', '/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
+  ...each('GET', ['/v1/streams', '/v1/timers/*name', '/v1/schedules'], []),
+  ...each('GET', ['/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
   ...each('POST', ['/v1/stream/*name', '/v1/append', '/v1/truncate', '/v1/delete', '/v1/restore', ...groupCalls], []),
   ...each('PATCH', ['/v1/stream/*name'], []),
 ]);

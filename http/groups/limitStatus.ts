@@ -35,6 +35,15 @@ export function waitOf(
 }
 export const limitCauseOf = (group: Group, clock: number): LimitCause | undefined => waitOf(group, clock)?.cause;
 
+/** The limit that keeps a tenant's streams waiting, if there is one. The streams without a tenant have the name ''. */
+export function tenantWaitOf(group: Group, tenant: string, clock: number): ReturnType<typeof waitOf> {
+  const own = group.obstacleOf(null, clock);
+  if (own) return { cause: own.kind, until: own.until };
+  // A new group may not have found the tenant yet.
+  const allowance = group.limiter.allowanceOf(tenant, group.tenants.get(tenant) ?? { leased: 0, reserved: 0 }, clock);
+  return typeof allowance === 'number' ? undefined : { cause: `tenant_${allowance.kind}`, until: allowance.until };
+}
+
 /** The messages that count against a rate now, if there is one. */
 export const rateUseOf = (
   { limiter }: Group,

@@ -14,7 +14,7 @@ import { timeText } from '../request/times.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';
-import { limitCauseOf, limitJsonOf, rateUseOf } from './limitStatus.ts';
+import { limitCauseOf, limitJsonOf, rateUseOf, tenantWaitOf } from './limitStatus.ts';
 
 type Needs = Pick<Edge, 'node' | 'access' | 'groupMonitor'>;
 
@@ -76,10 +76,19 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
   };
 }
 
-const exactPositionOf = (table: StreamsView['table'], group: Group, position: Position): object => ({
-  ...positionOf(table, group, position),
-  acknowledged_to: position.count > 0 ? offsetText(position.offset) : undefined,
-});
+function exactPositionOf(view: StreamsView, group: Group, position: Position): object {
+  const shown = positionOf(view.table, group, position);
+  const clock = view.streamClock();
+  const isReady = shown.lag > 0 && !group.held.has(position.stream) && !group.row.isPaused;
+  const wait = isReady ? tenantWaitOf(group, shown.tenant ?? '', clock) : undefined;
+  const waitMs = (wait?.until ?? Infinity) - clock;
+  return {
+    ...shown,
+    acknowledged_to: position.count > 0 ? offsetText(position.offset) : undefined,
+    waits_for: wait?.cause,
+    waits_until: Number.isFinite(waitMs) ? timeText(Math.ceil(view.wallClock.now() + waitMs)) : undefined,
+  };
+}
 
 /** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
 export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
@@ -111,6 +120,12 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
     backoffs: firstOf(waiting, shownPositions, (a, b) => b.failures - a.failures || a.stream - b.stream).map(shown),
     pauses: firstOf(paused, shownPositions, (a, b) => a.stream - b.stream).map(shown),
   };
+}
+
+/** The oldest tracked streams that have lag, but no lease, back-off or pause. */
+function waitingOf({ table }: StreamsView, group: Group): object[] {
+  const ids = [...group.lags.keys()].filter((id) => !group.held.has(id));
+  return firstOf(ids, shownStreams, (a, b) => a - b).map((id) => positionOf(table, group, group.positionIn(id)));
 }
 
 /** The tenants with the most lag. The list is left out if no stream with lag has a tenant. */
@@ -148,14 +163,17 @@ export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
     .map((group) => ({
       ...summaryOf(edge, view, group),
       ...(withHistory && { history: edge.groupMonitor.historyOf(view, group) }),
-      ...(stream?.isDeleted === false && { position: exactPositionOf(view.table, group, group.positionIn(stream.id)) }),
+      ...(stream?.isDeleted === false && { position: exactPositionOf(view, group, group.positionIn(stream.id)) }),
     }));
   send(ctx, 200, 'application/x-ndjson', groups.map((group) => `${JSON.stringify(group)}\n`).join(''));
 }
 
 export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['consistency', 'timeout']);
-  const view = query instanceof HttpError ? query : await viewFor(edge.node, ctx, query);
+  const query = parametersOf(ctx.req.url ?? '', ['waiting', 'consistency', 'timeout']);
+  if (query instanceof HttpError) return refuse(ctx, query);
+  const withWaiting = booleanOf(query, 'waiting', false);
+  if (withWaiting instanceof HttpError) return refuse(ctx, withWaiting);
+  const view = await viewFor(edge.node, ctx, query);
   if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
@@ -165,6 +183,7 @@ export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promis
     ...summaryOf(edge, view, group),
     lagging_streams: group.laggingStreams,
     ...streamListsOf(view, group),
+    waiting: withWaiting ? waitingOf(view, group) : undefined,
     tenants: tenantsOf(view, group),
   });
 }

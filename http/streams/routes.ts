@@ -11,6 +11,7 @@ import { nameOf, streamsPath } from './headers.ts';
 import { patchStream, postDelete, postTruncate } from './lifetime.ts';
 import { listStreams } from './listing.ts';
 import { getStream } from './reads.ts';
+import { listSchedules } from './schedules.ts';
 import { listTimers } from './timers.ts';
 import { postAppend } from './transactions.ts';
 import { deleteStream, postStream, putStream } from './writes.ts';
@@ -60,6 +61,7 @@ function timersOf(edge: Edge, ctx: Context): Promise<void> | void {
 export function addStreamRoutes(add: AddRoute, edge: Edge): void {
   add('GET', '/v1/streams', (ctx) => listStreams(edge, ctx));
   add('GET', '/v1/timers/*name', (ctx) => timersOf(edge, ctx));
+  add('GET', '/v1/schedules', (ctx) => listSchedules(edge, ctx));
   add('POST', '/v1/append', (ctx) => postAppend(edge, ctx));
   add('GET', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, getStream));
   add('PUT', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));

@@ -61,11 +61,12 @@ const limits = {
   },
 };
 const obstacles = ['concurrency', 'rate', 'hold'];
+const limitCauses = [...obstacles, ...obstacles.map((obstacle) => `tenant_${obstacle}`)];
 const limitStatus: Properties = {
   ...limits,
   waits_for: {
     type: 'string',
-    enum: [...obstacles, ...obstacles.map((obstacle) => `tenant_${obstacle}`)],
+    enum: limitCauses,
     description: 'The limit or hold that keeps all ready streams waiting, if there is one.',
   },
   rate_used: whole('The number of messages that count against the rate of `limit` now.'),
@@ -185,6 +186,10 @@ export const groupSchemas = {
     {
       ...limitStatus,
       stalled,
+      waiting: positions(
+        shownStreams,
+        'With `waiting=true`, streams that have lag but no lease, back-off or pause. Older ones come first.',
+      ),
       tenants: {
         type: 'array',
         items: ref('GroupTenant'),
@@ -207,6 +212,15 @@ export const groupSchemas = {
       waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
       retry_at: time('When its back-off ends.'),
       paused: flag('The stream is paused.'),
+      waits_for: {
+        type: 'string',
+        enum: limitCauses,
+        description:
+          'With `GET /v1/groups?stream=`, the limit or hold that keeps this stream from getting a lease now.',
+      },
+      waits_until: time(
+        'The earliest time at which the rate or hold in `waits_for` allows another lease, if that is known.',
+      ),
       acknowledged_to: {
         ...ref('Offset'),
         description: 'With `GET /v1/groups?stream=`, the offset up to which the group has passed the messages, if any.',

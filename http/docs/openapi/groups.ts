@@ -191,7 +191,7 @@ const get: Operation = {
   path,
   summary: { en: 'Get a group and its lag', es: 'Obtener un grupo y su retraso' },
   description: "It needs the right to read the group's streams.",
-  parameters: [groupParameter, ...readParameters],
+  parameters: [groupParameter, query('waiting', { type: 'boolean' }, 'Add the list `waiting`.'), ...readParameters],
   answers: [answerOf(200, 'The group.', 'Group')],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND'],
   examples: [

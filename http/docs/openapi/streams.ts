@@ -329,6 +329,29 @@ const listTimers: Operation = {
   examples: [{ path: '/v1/timers/chat/tea', status: 200, type: ndjson, answer: '' }],
 };
 
+const listSchedules: Operation = {
+  ...reading,
+  id: 'listSchedules',
+  path: '/v1/schedules',
+  summary: { en: 'List schedules', es: 'Listar las programaciones' },
+  description:
+    'Returns the schedules of all streams that the caller may read, sorted by stream and then by name. A page with fewer lines than `limit` is the last.',
+  parameters: [
+    query('prefix', string, 'Return only the schedules of streams whose names begin with this.'),
+    query('after', string, 'Start after this stream. To get the next page, pass the `stream` of the last line.'),
+    query(
+      'after_timer',
+      string,
+      'Start within the stream `after`, after this name. Pass the `timer` of the last line.',
+    ),
+    lineLimit(maxListedTimers),
+    ...readParameters,
+  ],
+  answers: [linesAnswer('One line per schedule.', schema('Timer'))],
+  errors: [...readErrors, 'UNKNOWN_PARAMETER'],
+  examples: [{ path: '/v1/schedules?prefix=chat/', status: 200, type: ndjson, answer: '' }],
+};
+
 const remove: Operation = {
   ...writing,
   id: 'deleteStream',
@@ -403,6 +426,7 @@ export const streamOperations: readonly Operation[] = [
   read,
   list,
   listTimers,
+  listSchedules,
   change,
   truncate,
   removeMany,

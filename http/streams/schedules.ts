@@ -1,0 +1,100 @@
+/**
+ * `GET /v1/schedules`: the schedules of all streams that the caller may read, by stream and name, a page at a time.
+ *
+ * The table keeps schedules among all other timers, of which there may be millions. So the search pauses every few milliseconds, and its
+ * result is remembered. That is still complete if each of its timers is still a schedule, and the table counts no more than those.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { SortedMap } from '../../actors/protocol/packedMap.ts';
+import { type Timer, timerKeyOf } from '../../actors/protocol/streams/timers.ts';
+import { refuse, send } from '../answer/answer.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
+import type { LiveExchange } from '../answer/exchange.ts';
+import type { Edge } from '../edge.ts';
+import { integerOf, parametersOf } from '../request/query.ts';
+import { maxListedTimers, timerLineOf } from './timers.ts';
+import { viewFor } from './views.ts';
+
+const parameters = ['prefix', 'after', 'after_timer', 'limit', 'consistency', 'timeout'];
+const turnMs = 5;
+/** With more schedules than this, each call searches again. */
+const maxRememberedKeys = 100_000;
+
+/** The keys of all schedules, as the last complete search found them. */
+export interface ScheduleMemory {
+  keys: readonly string[];
+}
+const memories = new WeakMap<object, ScheduleMemory>();
+
+/** Yields each of the `count` schedules once. It yields null for any other work, to allow a pause. */
+export function* schedulesIn(
+  timers: Pick<SortedMap<string, Timer>, 'get' | 'from'>,
+  count: number,
+  memory: ScheduleMemory,
+): Iterable<Timer | null> {
+  const known = memory.keys;
+  let isComplete = known.length === count;
+  for (let i = 0; isComplete && i < count; i++) {
+    isComplete = timers.get(known[i] as string)?.repeats !== undefined;
+    yield null;
+  }
+  if (isComplete) {
+    for (const key of known) yield timers.get(key) as Timer;
+    return;
+  }
+  const keys: string[] = [];
+  let left = count;
+  for (const timer of timers.from('')) {
+    if (left === 0) break;
+    yield timer.repeats ? timer : null;
+    if (!timer.repeats) continue;
+    left--;
+    if (count <= maxRememberedKeys) keys.push(timerKeyOf(timer));
+  }
+  memory.keys = keys;
+}
+
+type Named = { readonly stream: string; readonly timer: Timer };
+const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
+const byName = (a: Named, b: Named): number => compare(a.stream, b.stream) || compare(a.timer.name, b.timer.name);
+
+export async function listSchedules({ node, access }: Pick<Edge, 'node' | 'access'>, ctx: LiveExchange): Promise<void> {
+  const query = parametersOf(ctx.req.url ?? '', parameters);
+  if (query instanceof HttpError) return refuse(ctx, query);
+  const limit = integerOf(query, 'limit', { min: 1, max: maxListedTimers, otherwise: maxListedTimers });
+  if (limit instanceof HttpError) return refuse(ctx, limit);
+  if (query.has('after_timer') && !query.has('after')) return refuse(ctx, invalid('after_timer needs after'));
+  const view = await viewFor(node, ctx, query);
+  if (view instanceof HttpError) return refuse(ctx, view);
+
+  const prefix = query.get('prefix') ?? '';
+  const after = query.get('after') ?? '';
+  const afterTimer = query.get('after_timer');
+  const isWanted = ({ stream, timer }: Named): boolean =>
+    stream.startsWith(prefix) &&
+    (stream > after || (stream === after && afterTimer !== undefined && timer.name > afterTimer)) &&
+    !access.refusalOf(ctx.req, [`read=${stream}`]);
+
+  const { table } = view;
+  const memory = memories.get(table) ?? { keys: [] };
+  memories.set(table, memory);
+  const snapshot = table.snapshot();
+  let page: Named[] = [];
+  try {
+    let turnEndsAt = performance.now() + turnMs;
+    for (const timer of schedulesIn(snapshot.timers, table.timers.schedules, memory)) {
+      // The stream is missing if it was deleted during a pause.
+      const stream = timer && table.get(timer.stream)?.name;
+      if (timer && stream && isWanted({ stream, timer })) page.push({ stream, timer });
+      if (page.length === 2 * limit) page = page.sort(byName).slice(0, limit);
+      if (performance.now() < turnEndsAt) continue;
+      await nextTurn();
+      if (ctx.res.closed) return;
+      turnEndsAt = performance.now() + turnMs;
+    }
+  } finally {
+    snapshot.release();
+  }
+  page = page.sort(byName).slice(0, limit);
+  send(ctx, 200, 'application/x-ndjson', page.map(({ stream, timer }) => timerLineOf(stream, timer)).join(''));
+}
