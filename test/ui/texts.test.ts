@@ -11,17 +11,24 @@ import { messageWords } from '../../ui/messages/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
 import { curlOf, typed, unsent } from '../../ui/overview/send.ts';
 import { sendWords } from '../../ui/overview/sendWords.ts';
+import { queueWords } from '../../ui/queues/words.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 
 const Words = suite('translations');
 
 Words('have the same keys in both languages, and none is empty', () => {
-  for (const { en, es } of [words, networkWords, messageWords, clusterWords, consumerWords, sendWords])
+  for (const { en, es } of [words, networkWords, messageWords, clusterWords, consumerWords, queueWords, sendWords])
     assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
-  for (const dictionary of [words, networkWords, messageWords, clusterWords, consumerWords, sendWords].flatMap(
-    ({ en, es }) => [en, es],
-  )) {
+  for (const dictionary of [
+    words,
+    networkWords,
+    messageWords,
+    clusterWords,
+    consumerWords,
+    queueWords,
+    sendWords,
+  ].flatMap(({ en, es }) => [en, es])) {
     for (const [key, text] of Object.entries(dictionary)) assert.ok(typeof text === 'function' || text !== '', key);
   }
 });

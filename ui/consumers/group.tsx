@@ -4,6 +4,7 @@ import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Chart, type Line } from '../overview/chart.tsx';
 import { format } from '../preferences.ts';
+import { Tenants } from '../queues/tenants.tsx';
 import { Count, Table } from '../table.tsx';
 import { Action, Outcome } from './actions.tsx';
 import { Stall, type WatchedGroup } from './groups.tsx';
@@ -86,6 +87,7 @@ function Streams({ summary, atMs }: Props) {
         say={format.value.count}
         note={w.aboutLag}
       />
+      {status && <Tenants status={status} />}
       {panel(w.pausedStreams, status?.pauses, status?.paused_streams)}
       {panel(w.backingOff, status?.backoffs, status?.backing_off)}
       {panel(w.leased, status?.leases, status?.leased)}

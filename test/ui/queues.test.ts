@@ -1,0 +1,85 @@
+/** The logic of the pages of queues and schedules. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { queueLink } from '../../ui/consumers/kinds.ts';
+import { cut, idOf, listingsFor, placeIn, reasonOf, type Standing } from '../../ui/queues/jobs.ts';
+import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
+
+const Jobs = suite('a job');
+
+const counts = { lease_ms: 30_000, backoff_ms: 1, tries: 3, lag: 1, leased: 0, backing_off: 0, dead: 0 };
+function kindOf(group: Partial<Standing>, position: Partial<Standing['position']> = {}, earlier?: string): string {
+  const own = { stream: 'jobs/q/1', lag: 1, worker: null, failures: 0, ...position };
+  const standing = { group: 'q', streams: 'jobs/q/*', ...counts, ...group, position: own };
+  return reasonOf({ group: standing, seesGroup: true, earlier }).kind;
+}
+const stalled = (cause: 'unclaimed' | 'leased') => ({ stalled: { seconds: 31, oldest_seconds: 31, cause } });
+const retry = { retry_at: '2030-01-31T00:00:00Z' };
+
+Jobs('is said to have no worker only on evidence', () => {
+  assert.equal([kindOf({}), kindOf(stalled('leased')), kindOf(stalled('unclaimed'))], ['turn', 'turn', 'noWorker']);
+  assert.is(reasonOf({ group: undefined, seesGroup: true }).kind, 'noGroup');
+  assert.is(reasonOf({ group: undefined, seesGroup: false }).kind, 'hidden');
+  assert.is(kindOf(stalled('unclaimed'), { waits_for: 'tenant_rate' }), 'limit');
+  assert.is(kindOf(stalled('unclaimed'), { lag: 0 }), 'passed');
+});
+
+Jobs('runs on during a pause, which otherwise comes before all other reasons', () => {
+  assert.is(kindOf({ paused: true }, { worker: '' }), 'running');
+  assert.is(kindOf({ paused: true }, retry, 'first'), 'queuePaused');
+  assert.is(kindOf({}, { ...retry, paused: true }), 'streamPaused');
+  assert.is(kindOf({}, retry), 'backingOff');
+});
+
+Jobs('does not take the lease or the back-off of an earlier job for its own', () => {
+  assert.equal([kindOf({}, { worker: 'w' }, 'first'), kindOf({}, retry, 'first')], ['sequence', 'sequence']);
+});
+
+Jobs('has an address for any id, and only a well-formed text is an id', () => {
+  for (const id of ['17', 'a/b', '100%', '#?', '🌳'])
+    assert.equal(placeIn(queueLink('a@b', id).slice('#queues/'.length)), { queue: 'a@b', id });
+  assert.equal(placeIn('q/100%'), { queue: 'q', id: '100%' });
+  assert.equal([null, { id: 5 }, { id: '\ud800' }].map(idOf), [undefined, undefined, undefined]);
+  assert.equal([cut('a🌳', 2), cut('a🌳', 3)], ['a…', 'a🌳']);
+});
+
+Jobs('is looked for only where the token may read', () => {
+  assert.equal(listingsFor(['orders/', 'jo']), [{ prefix: 'jobs/', limit: 1_000 }]);
+  assert.equal(listingsFor(['orders/', 'jobs/mail/', 'jobs/team-']), [
+    { prefix: 'jobs/mail/', limit: 1 },
+    { prefix: 'jobs/team-', limit: 1_000 },
+  ]);
+});
+
+const Runs = suite('a schedule');
+
+const run = { value: 1 };
+const done = { state: 'done' };
+function summaryOf(values: readonly unknown[], isWhole = true) {
+  const messages = values.map((value, i) => ({ stream: 's', offset: `${i}`, time: new Date(i), value }));
+  const last = lastRunOf(messages, isWhole);
+  return last && [last.outcome?.state, last.dueAt?.getTime(), last.skipped];
+}
+
+Runs('has as its last run the first one after the previous outcome', () => {
+  assert.is(summaryOf([]), undefined);
+  assert.equal(summaryOf([run, done]), ['done', 0, 0]);
+  assert.equal(summaryOf([run, done, run, run, done]), ['done', 2, 1]);
+  assert.equal(summaryOf([run, done, run, run]), [undefined, 2, 1]);
+  assert.equal(summaryOf([run, run], false), [undefined, undefined, 1]);
+  assert.equal(summaryOf([run, { state: 'dead' }, done]), ['done', undefined, 0]);
+});
+
+Runs('is run by hand with exactly its value', () => {
+  const line =
+    '{"stream":"jobs/q/schedules/a%2Fb","timer":"run","at":"","value":{"a":1,"value":12345678901234567890}}\n';
+  const schedule = schedulesIn(line)[0] as Schedule;
+  assert.equal(ownerOf(schedule), { queue: 'q', name: 'a/b' });
+  assert.is(ownerOf({ ...schedule, timer: 'other' }), undefined);
+  assert.is(
+    runBodyOf(schedule, '-1'),
+    '{"appends":[{"stream":"jobs/q/schedules/a%2Fb","expected":"-1","values":[{"a":1,"value":12345678901234567890}]}]}',
+  );
+});
+
+for (const each of [Jobs, Runs]) each.run();

@@ -1,0 +1,190 @@
+/** One job: why it has not run, its progress, or how it has ended. */
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { may } from '../access.ts';
+import { Confirm } from '../confirm.tsx';
+import { Action, actionCount, Outcome } from '../consumers/actions.tsx';
+import { queueLink } from '../consumers/kinds.ts';
+import { Progress } from '../consumers/parts.tsx';
+import { log } from '../log.ts';
+import { linkTo } from '../messages/address.ts';
+import { bytesIn, oneLine } from '../messages/rowWindow.ts';
+import { format } from '../preferences.ts';
+import { usePolled } from '../usePolled.ts';
+import { cut, layoutOf } from './jobs.ts';
+import { Block, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
+import { type JobView, timeoutMs, viewOf } from './reads.ts';
+
+const maxStreamBytes = 255;
+const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waiting: '', delayed: '', cancelled: '' };
+
+type Props = { readonly queue: string; readonly id: string };
+type ViewProps = Props & { readonly view: JobView };
+
+const isFinished = ({ status }: JobView): boolean => ['done', 'dead', 'cancelled'].includes(status.state);
+
+export function Job({ queue, id }: Props) {
+  const w = words.value;
+  const record = layoutOf(queue).streamOf(id);
+  return (
+    <>
+      <h3>
+        <a href="#queues">{w.queues}</a> / <a href={queueLink(queue)}>{queue}</a> / <Text of={id} />
+      </h3>
+      {bytesIn(record) > maxStreamBytes ? (
+        <p class="banner warn">{w.noSuchJob}</p>
+      ) : may(`read=${record}`) ? (
+        <LiveJob queue={queue} id={id} />
+      ) : (
+        <p class="banner warn">{w.needsRight(`read:jobs/${queue}/`)}</p>
+      )}
+    </>
+  );
+}
+
+function LiveJob(props: Props) {
+  const w = words.value;
+  const read = usePolled<JobView>((signal, before) => viewOf(props.queue, props.id, signal, before), {
+    pauseMs: (view) => (isFinished(view) ? 3_000 : 1_000),
+    inputs: [actionCount.value],
+  });
+  const view = read.value;
+  return (
+    <>
+      <Progress {...read} />
+      <Outcome />
+      {view?.status.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
+      {view && view.status.state !== 'unknown' && (
+        <>
+          <State {...props} view={view} />
+          <Facts {...props} view={view} />
+        </>
+      )}
+    </>
+  );
+}
+
+/** The reason was read after the status, so it decides. */
+function stateOf({ status, reason }: JobView): keyof typeof tones {
+  if (!reason) return status.state as keyof typeof tones;
+  if (reason.kind === 'running') return 'running';
+  return reason.kind === 'backingOff' ? 'retrying' : 'waiting';
+}
+
+function State({ queue, id, view }: ViewProps) {
+  const [w, f] = [words.value, format.value];
+  const { status, reason, group, letter, stream = '', progress } = view;
+  const state = stateOf(view);
+  const failed = status.state === 'dead' ? status : view.isNext ? group?.position : undefined;
+  const ofStream = { group: queue, targets: [{ stream }] };
+  const ofLetter = letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter: letter.letter }] };
+  return (
+    <section class="panel job-state" aria-label={w.state}>
+      <div class="panel-head">
+        <h3 class={tones[state]}>{w[`is_${state}`]}</h3>
+        {reason?.kind === 'backingOff' && <Action action="retry" {...ofStream} />}
+        {reason?.kind === 'streamPaused' && <Action action="resume" {...ofStream} />}
+        {ofLetter && <Action action="replay" {...ofLetter} />}
+        {ofLetter && <Action action="discard" {...ofLetter} />}
+        <Cancel queue={queue} id={id} view={view} />
+      </div>
+      {status.state === 'delayed' && <p>{w.delayedUntil(f.moment(+status.until))}</p>}
+      {status.state === 'cancelled' && <p>{w.wasCancelled}</p>}
+      {reason && (
+        <p>
+          <ReasonText queue={queue} group={group} reason={reason} />
+        </p>
+      )}
+      {reason?.kind === 'running' && <p class="note">{w.aboutLease(spanOf(reason.leaseMs))}</p>}
+      {reason?.kind === 'turn' && group?.stalled && (
+        <p class="bad">{w.noProgress(f.span(group.stalled.seconds * 1000))}</p>
+      )}
+      {state === 'running' && progress !== undefined && (
+        <>
+          <h4>{w.progress}</h4>
+          <Value of={progress} />
+        </>
+      )}
+      {failed && (failed.failures > 0 || failed.error) && (
+        <>
+          <h4>
+            {failed.failures > 0 && `${w.failedTimes(failed.failures)}. `}
+            {w.lastError}
+          </h4>
+          <Block of={String(failed.error ?? '')} />
+        </>
+      )}
+      {status.state === 'done' && <h4>{status.result === undefined ? w.noResult : w.result}</h4>}
+      {status.state === 'done' && status.result !== undefined && <Value of={status.result} />}
+    </section>
+  );
+}
+
+function Cancel({ queue, id, view }: ViewProps) {
+  const w = words.value;
+  const [isAsking, setAsking] = useState(false);
+  const [problem, setProblem] = useState('');
+  const isAllowed = may(`write=${layoutOf(queue).streamOf(id)}`);
+  const cancel = async (): Promise<void> => {
+    setProblem('');
+    try {
+      if (!(await log.queue(queue).job(id).cancel({ timeoutMs }))) setProblem(w.tooLate);
+    } catch (error) {
+      setProblem(`${w.notConfirmed} (${(error as Error).message})`);
+    }
+    actionCount.value++;
+  };
+  return (
+    <>
+      {!isFinished(view) && (
+        <button
+          type="button"
+          class="small danger"
+          disabled={!isAllowed}
+          title={isAllowed ? undefined : w.needsRight(`write:jobs/${queue}/`)}
+          onClick={() => setAsking(true)}
+        >
+          {w.cancelJob}
+        </button>
+      )}
+      <span role="status" class={problem ? 'bad' : 'unseen'}>
+        {problem}
+      </span>
+      {isAsking && (
+        <Confirm
+          ask={`${w.cancelJob}: ${oneLine(cut(id, 255))}`}
+          will={[w.cancelWill]}
+          onConfirm={cancel}
+          onClose={() => setAsking(false)}
+        />
+      )}
+    </>
+  );
+}
+
+function Facts({ queue, id, view: { added, group } }: ViewProps) {
+  const [w, f] = [words.value, format.value];
+  const { value, headers, sequence } = added?.value ?? {};
+  const { tenant, priority } = group?.position ?? {};
+  const record = layoutOf(queue).streamOf(id);
+  const fact = (label: string, content: ComponentChildren) =>
+    content && (
+      <div>
+        <dt>{label}</dt>
+        <dd>{content}</dd>
+      </div>
+    );
+  return (
+    <section class="panel" aria-label={w.details}>
+      <dl class="job-facts">
+        {fact(w.added, added?.time && f.moment(+added.time))}
+        {fact(w.tenant, tenant && <Text of={tenant} />)}
+        {fact(w.priority, priority)}
+        {fact(w.sequence, typeof sequence === 'string' && <Text of={sequence} />)}
+        {fact(w.value, added && <Value of={value} />)}
+        {fact(w.headers, headers && <Value of={headers} />)}
+      </dl>
+      <a href={linkTo(record)}>{w.openRecord}</a>
+    </section>
+  );
+}

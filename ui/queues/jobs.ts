@@ -1,0 +1,99 @@
+/** Names the jobs of a queue, and works out why one has not run. client/queues/layout.ts describes the streams. Pure. */
+import { Layout } from '../../client/queues/layout.ts';
+import type { GroupPosition, GroupSummary } from '../../client/types.ts';
+
+export type LimitCause = NonNullable<GroupSummary['waits_for']>;
+/** A line of `GET /v1/groups?stream=`. */
+export type Standing = GroupSummary & {
+  readonly position?: GroupPosition & {
+    readonly acknowledged_to?: string;
+    readonly waits_for?: LimitCause;
+    readonly waits_until?: string;
+  };
+};
+
+export const isQueueName = (name: string): boolean => /^[a-z\d][\w.@-]{0,58}$/i.test(name);
+/** The dashboard finishes no job through this, so the limits for the cleanup do not matter. */
+export const layoutOf = (queue: string): Layout => new Layout(queue, 0, 0);
+/** Whether this group runs a queue. Unlike `workersOf`, it does not need the group NAME.dead, which a token may not see. */
+export const runsQueue = ({ group, streams }: Pick<GroupSummary, 'group' | 'streams'>): boolean =>
+  streams === `jobs/${group}/*`;
+
+export function queueIn(stream: string): string | undefined {
+  const name = /^jobs\/([^/]+)\//.exec(stream)?.[1];
+  return name !== undefined && isQueueName(name) ? name : undefined;
+}
+
+/** The listings that find all queues under the prefixes that a token may read. */
+export function listingsFor(readable: readonly string[]): { readonly prefix: string; readonly limit: number }[] {
+  if (readable.some((prefix) => 'jobs/'.startsWith(prefix))) return [{ prefix: 'jobs/', limit: 1_000 }];
+  return readable
+    .filter((prefix) => prefix.startsWith('jobs/'))
+    .map((prefix) => ({ prefix, limit: queueIn(prefix) ? 1 : 1_000 }));
+}
+
+/** The id in a sequence's copy of a job. Anyone who may write to the stream can put anything there. */
+export function idOf(message: unknown): string | undefined {
+  const { id } = Object(message);
+  return typeof id === 'string' && /^\P{Cs}{1,255}$/u.test(id) ? id : undefined;
+}
+
+/** Parses the part of the address after `#queues/`. */
+export function placeIn(place: string): { readonly queue: string; readonly id: string } {
+  const [queue = '', ...rest] = place.split('/');
+  return { queue: decoded(queue), id: decoded(rest.join('/')) };
+}
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text; // It was typed by hand, with a bare percent sign.
+  }
+}
+
+/** The jobs that are due, and are neither running nor backing off. */
+export const waitingCountOf = ({ lag, leased, backing_off }: GroupSummary): number =>
+  Math.max(0, lag - leased - backing_off);
+
+export type Reason =
+  | { readonly kind: 'hidden' | 'noGroup' | 'passed' | 'queuePaused' | 'streamPaused' | 'archive' }
+  | { readonly kind: 'running'; readonly worker: string; readonly leaseMs: number }
+  | { readonly kind: 'sequence'; readonly earlier: string }
+  | { readonly kind: 'backingOff'; readonly untilMs: number }
+  | { readonly kind: 'limit'; readonly cause: LimitCause; readonly untilMs: number | undefined }
+  | { readonly kind: 'noWorker'; readonly seconds: number }
+  | { readonly kind: 'turn'; readonly running: number };
+
+export interface Evidence {
+  /** The queue's group, with its position in the stream from which the job is delivered. */
+  readonly group: Standing | undefined;
+  /** Whether the user may see that group. Only then does its absence mean anything. */
+  readonly seesGroup: boolean;
+  /** The job that is next in the same sequence, unless that is this one. */
+  readonly earlier?: string | undefined;
+}
+
+/** What an unfinished job that is due is doing, or waiting for. */
+export function reasonOf({ group, seesGroup, earlier }: Evidence): Reason {
+  if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
+  const { position, stalled } = group;
+  if (!position || position.lag === 0) return { kind: 'passed' };
+  if (position.worker !== null && earlier === undefined)
+    return { kind: 'running', worker: position.worker, leaseMs: group.lease_ms };
+  if (group.paused) return { kind: 'queuePaused' };
+  if (position.paused) return { kind: 'streamPaused' };
+  if (earlier !== undefined) return { kind: 'sequence', earlier };
+  if (position.waits_for_archive) return { kind: 'archive' };
+  if (position.retry_at) return { kind: 'backingOff', untilMs: Date.parse(position.retry_at) };
+  if (position.waits_for) {
+    const untilMs = position.waits_until ? Date.parse(position.waits_until) : undefined;
+    return { kind: 'limit', cause: position.waits_for, untilMs };
+  }
+  // An idle worker leaves no trace, so only a stall shows that there is none.
+  if (stalled?.cause === 'unclaimed') return { kind: 'noWorker', seconds: stalled.seconds };
+  return { kind: 'turn', running: group.leased };
+}
+
+/** The start of a text that may be long. It does not split a surrogate pair. */
+export const cut = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length).replace(/\p{Cs}$/u, '')}…` : text;

@@ -1,0 +1,96 @@
+/** What the pages of queues and schedules share. It does not import the client library. */
+import { computed } from '@preact/signals';
+import type { GroupSummary } from '../../client/types.ts';
+import { queueLink } from '../consumers/kinds.ts';
+import { manyLines, oneLine } from '../messages/rowWindow.ts';
+import { format, wordsOf } from '../preferences.ts';
+import { cut, type LimitCause, type Reason, type Standing } from './jobs.ts';
+import { queueWords } from './words.ts';
+
+export const words = computed(() => wordsOf(queueWords));
+
+const maxLineLength = 255;
+const maxBlockLength = 4_000;
+
+/** A user's text, on one line. */
+export const Text = ({ of }: { readonly of: string }) => <bdi>{oneLine(cut(of, maxLineLength))}</bdi>;
+/** A user's JSON value, on one line. */
+export const ShortValue = ({ of }: { readonly of: unknown }) => (
+  <code>
+    <Text of={cut(JSON.stringify(of) ?? '', 80)} />
+  </code>
+);
+/** A user's text of several lines. */
+export const Block = ({ of }: { readonly of: string }) => <pre>{manyLines(cut(of, maxBlockLength))}</pre>;
+export const Value = ({ of }: { readonly of: unknown }) => <Block of={JSON.stringify(of, null, 2) ?? ''} />;
+
+export const JobLink = ({ queue, id }: { readonly queue: string; readonly id: string }) => (
+  <a href={queueLink(queue, id)}>
+    <Text of={id} />
+  </a>
+);
+
+export const spanOf = (ms: number): string => (ms < 1000 ? format.value.duration : format.value.span)(ms);
+
+/** Names a limit with its size. */
+function limitText(group: GroupSummary, cause: LimitCause): string {
+  const [w, f] = [words.value, format.value];
+  const isTenants = cause.startsWith('tenant_');
+  const { concurrency = 0, rate } = (isTenants ? group.tenant_limit : group.limit) ?? {};
+  if (cause.endsWith('hold')) return w.waitsForHold(isTenants);
+  const size = cause.endsWith('rate')
+    ? w.startsPer(f.count(rate?.max ?? 0), spanOf(rate?.per_ms ?? 0))
+    : w.atOnce(f.count(concurrency));
+  return w.waitsForLimit(isTenants, size);
+}
+
+interface ReasonProps {
+  readonly queue: string;
+  readonly group: Standing | undefined;
+  readonly reason: Reason;
+}
+
+/** Says what a job, or a run of a schedule, is doing or waiting for. */
+export function ReasonText({ queue, group, reason }: ReasonProps) {
+  const [w, f] = [words.value, format.value];
+  switch (reason.kind) {
+    case 'running':
+      return (
+        <>
+          {w.claimedBy} {reason.worker ? <Text of={reason.worker} /> : w.unnamed}.
+        </>
+      );
+    case 'sequence':
+      return (
+        <>
+          {w.waitsForEarlier} <JobLink queue={queue} id={reason.earlier} />
+        </>
+      );
+    case 'backingOff':
+      return <>{w.nextTry(f.moment(reason.untilMs))}</>;
+    case 'limit':
+      return (
+        <>
+          {group && limitText(group, reason.cause)} {reason.untilMs && w.notBefore(f.moment(reason.untilMs))}
+        </>
+      );
+    case 'noWorker':
+      return <>{w.noWorker(f.span(reason.seconds * 1000))}</>;
+    case 'turn':
+      return <>{reason.running > 0 ? w.turn(f.count(reason.running)) : w.ready}</>;
+    case 'hidden':
+      return <>{w.hidden(queue)}</>;
+    default:
+      return <>{w[reason.kind]}</>;
+  }
+}
+
+/** Says why a whole queue makes no progress, if that is so. */
+export function QueueState({ group }: { readonly group: GroupSummary }) {
+  const w = words.value;
+  const { paused, stalled, waits_for } = group;
+  if (paused) return <small class="warn">{w.queuePaused}</small>;
+  if (!stalled) return waits_for ? <small class="warn">{w[`all_${waits_for}`]}</small> : null;
+  const span = format.value.span(stalled.seconds * 1000);
+  return <small class="bad">⚠ {stalled.cause === 'unclaimed' ? w.noWorker(span) : w.noProgress(span)}</small>;
+}

@@ -1,0 +1,154 @@
+/** The calls that the pages of queues and schedules make. */
+import { isJob, type JobMessage } from '../../client/queues/layout.ts';
+import type { Envelope, GroupPosition, GroupStatus, JobStatus, StreamReadOptions } from '../../client/types.ts';
+import { may, readablePrefixes } from '../access.ts';
+import { listAt } from '../api.ts';
+import { log } from '../log.ts';
+import { idOf, layoutOf, listingsFor, queueIn, type Reason, reasonOf, runsQueue, type Standing } from './jobs.ts';
+
+export const timeoutMs = 5_000;
+/** A filter makes the node read all dead letters. */
+const lettersTimeoutMs = 60_000;
+/** Each queue without a group costs a call. */
+const maxQueuesWithoutGroup = 50;
+
+export interface Listed {
+  readonly stream?: string;
+  readonly folder?: string;
+  readonly keep?: boolean;
+}
+export const listStreams = (query: Record<string, string | number>, signal: AbortSignal): Promise<Listed[]> =>
+  listAt('/v1/streams', query, signal, timeoutMs);
+
+export const seesGroupOf = (queue: string): boolean => may(`read:jobs/${queue}/`);
+
+/** The queues that have streams, except the `known` ones. Jobs are kept streams, which tells them from other uses of `jobs/`. */
+export async function otherQueues(known: readonly string[], signal: AbortSignal): Promise<string[]> {
+  const listings = listingsFor(readablePrefixes.value);
+  const lines = await Promise.all(listings.map((query) => listStreams({ ...query, delimiter: '/' }, signal)));
+  const names = new Set(lines.flat().flatMap(({ folder, stream }) => queueIn(folder ?? stream ?? '') ?? []));
+  const others = [...names].filter((name) => !known.includes(name)).slice(0, maxQueuesWithoutGroup);
+  const found = others.map(async (name) => {
+    if (!seesGroupOf(name)) return [name];
+    const [first] = await listStreams({ prefix: layoutOf(name).prefix, limit: 1 }, signal);
+    return first?.keep ? [name] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+export type QueueStatus = GroupStatus & { readonly waiting?: readonly GroupPosition[] };
+
+export async function statusOf(queue: string, signal: AbortSignal): Promise<QueueStatus | undefined> {
+  const ask = (query = {}) => listAt<QueueStatus>(`/v1/groups/${queue}`, query, signal, timeoutMs);
+  // An older node cannot list the waiting streams.
+  const [status] = await ask({ waiting: true }).catch((error) =>
+    error.code === 'UNKNOWN_PARAMETER' ? ask() : Promise.reject(error),
+  );
+  return status;
+}
+
+/** Reads at most `count` messages. A stream that is missing has none. */
+export async function messagesOf(stream: string, count: number, options: StreamReadOptions) {
+  const messages: Envelope<unknown>[] = [];
+  try {
+    for await (const message of log.stream<unknown>(stream).read({ ...options, timeoutMs }))
+      if (messages.push(message) === count) break;
+  } catch (error) {
+    if (!/^(STREAM_NOT_FOUND|STREAM_GONE|STREAM_REPLACED|OFFSET_GONE)$/.test(Object(error).code)) throw error;
+  }
+  return messages;
+}
+
+export async function standingIn(queue: string, stream: string, signal: AbortSignal): Promise<Standing | undefined> {
+  const groups = await listAt<Standing>('/v1/groups', { stream }, signal, timeoutMs);
+  return groups.find((each) => each.group === queue && runsQueue(each));
+}
+
+/** Whoever may write to `dead/QUEUE` can put anything there, so only `letter` is trusted. */
+export type Letter = Readonly<Record<string, unknown> & { letter: string }>;
+
+/** The dead letters of one stream. They are read again only when the group's numbers of letters change. */
+interface Letters {
+  readonly version: string;
+  readonly open: readonly Letter[];
+  readonly replaying: readonly Letter[];
+}
+
+async function lettersIn(group: Standing, stream: string, signal: AbortSignal, before?: Letters): Promise<Letters> {
+  const version = `${stream} ${group.dead} ${group.replaying}`;
+  if (before?.version === version) return before;
+  const list = async (count: number | undefined, replaying: boolean): Promise<Letter[]> =>
+    count && may(`read=dead/${group.group}`)
+      ? listAt(`/v1/groups/${group.group}/dead`, { stream, replaying }, signal, lettersTimeoutMs)
+      : [];
+  const [open, all] = await Promise.all([list(group.dead, false), list(group.replaying, true)]);
+  const isOpen = new Set(open.map(({ letter }) => letter));
+  return { version, open, replaying: all.filter(({ letter }) => !isOpen.has(letter)) };
+}
+
+/** The id of the job that a sequence runs now or next. A replayed job goes first. */
+async function headOf({ position }: Standing, { replaying }: Letters, signal: AbortSignal) {
+  if (replaying[0]) return idOf(replaying[0].value);
+  if (!position?.lag) return undefined;
+  const [next] = await messagesOf(position.stream, 1, { after: position.acknowledged_to ?? 'first', signal });
+  return idOf(next?.value);
+}
+
+export async function nextJobIn(queue: string, stream: string, signal: AbortSignal): Promise<string | undefined> {
+  const group = await standingIn(queue, stream, signal);
+  return (
+    group &&
+    headOf(group, await lettersIn({ ...group, dead: group.replaying ? group.dead : 0 }, stream, signal), signal)
+  );
+}
+
+export interface JobView {
+  readonly status: JobStatus;
+  readonly added?: Envelope<JobMessage> | undefined;
+  /** The stream from which the job is delivered. */
+  readonly stream?: string;
+  readonly group?: Standing | undefined;
+  readonly letters?: Letters | undefined;
+  /** The job's dead letter, if that is open. */
+  readonly letter?: Letter | undefined;
+  /** Only an unfinished job that is due has one. */
+  readonly reason?: Reason;
+  /** Whether the failures in the group's position are this job's. */
+  readonly isNext?: boolean;
+  readonly progress?: unknown;
+}
+
+export async function viewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
+  const layout = layoutOf(queue);
+  const job = log.queue(queue).job(id);
+  // A token for this job alone may not read its sequence or its progress, which `status` needs.
+  const status = await job.status({ signal, timeoutMs }).catch((error): JobStatus => {
+    if (error.code !== 'RIGHT_MISSING' || seesGroupOf(queue)) throw error;
+    return { state: 'waiting', waitsFor: 'worker' };
+  });
+  if (status.state === 'unknown') return { status };
+  const [first] = await messagesOf(layout.streamOf(id), 1, { after: 'first', signal });
+  const added = isJob(first?.value) ? (first as Envelope<JobMessage>) : undefined;
+  const sequence = idOf({ id: added?.value.sequence });
+  const stream = sequence ? layout.streamOf(sequence, 'sequences') : layout.streamOf(id);
+  const group = await standingIn(queue, stream, signal);
+  const view = { status, added, stream, group };
+  if (status.state === 'done' || status.state === 'cancelled' || status.state === 'delayed') return view;
+
+  const letters = group && (await lettersIn(group, stream, signal, before?.letters));
+  // An earlier job may have had the same id.
+  const letter = letters?.open.findLast(
+    (each) => each.letter > (first?.offset ?? '') && (!sequence || idOf(each.value) === id),
+  );
+  if (status.state === 'dead') return { ...view, letters, letter };
+  // The nodes write the letter, but only a worker writes the outcome.
+  if (letter) {
+    const error = typeof letter.error === 'string' ? letter.error : '';
+    return { ...view, letters, letter, status: { state: 'dead', error, failures: Number(letter.failures) || 0 } };
+  }
+  const head = sequence && group && letters ? await headOf(group, letters, signal) : undefined;
+  const earlier = head === id ? undefined : head;
+  const reason = reasonOf({ group, seesGroup: seesGroupOf(queue), earlier });
+  const progress = status.state === 'running' ? status.progress : undefined;
+  return { ...view, letters, reason, isNext: earlier === undefined, progress };
+}

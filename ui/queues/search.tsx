@@ -1,0 +1,72 @@
+/** Finds jobs by the start of their ids, in any state. */
+import { useState } from 'preact/hooks';
+import { queueLink } from '../consumers/kinds.ts';
+import { Progress } from '../consumers/parts.tsx';
+import { usePolled } from '../usePolled.ts';
+import { idOf, layoutOf } from './jobs.ts';
+import { JobLink, words } from './parts.tsx';
+import { listStreams, seesGroupOf } from './reads.ts';
+
+const shownJobs = 20;
+/** A search makes a call for each queue, so it waits until the user has stopped typing. */
+const typingMs = 200;
+
+type Found = { readonly queue: string; readonly id: string };
+
+async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
+  const layout = layoutOf(queue);
+  // Three of the lines may be the folders of the helper streams.
+  const lines = await listStreams({ prefix: layout.streamOf(text), delimiter: '/', limit: shownJobs + 4 }, signal);
+  return lines.flatMap(({ stream }) => (stream ? { queue, id: layout.placeOf(stream).key } : []));
+}
+
+/** With `listsAll`, an empty search shows the first jobs. */
+export function JobSearch({ queues, listsAll }: { readonly queues: readonly string[]; readonly listsAll?: boolean }) {
+  const w = words.value;
+  const [text, setText] = useState('');
+  const isActive = text !== '' || !!listsAll;
+  const searched = queues.filter(seesGroupOf);
+  const read = usePolled(
+    async (signal) => {
+      if (!isActive) return { text, jobs: [] };
+      await new Promise((resolve) => setTimeout(resolve, typingMs));
+      const jobs = (await Promise.all(searched.map((queue) => find(queue, text, signal)))).flat();
+      return { text, jobs: jobs.sort((a, b) => Number(b.id === text) - Number(a.id === text)) };
+    },
+    { pauseMs: () => (isActive ? 5_000 : Infinity), inputs: [text, isActive, searched.join()] },
+  );
+  const jobs = isActive && read.value?.text === text ? read.value.jobs : undefined;
+  const open = (event: Event): void => {
+    event.preventDefault();
+    const exact = jobs?.filter(({ id }) => id === text) ?? [];
+    const [queue, another] = queues.length === 1 ? queues : exact.map((job) => job.queue);
+    if (text && queue && !another) location.hash = queueLink(queue, text);
+  };
+  return (
+    <section class="panel job-search" aria-label={w.findJob}>
+      <form class="panel-head" onSubmit={open}>
+        <h3>{w.findJob}</h3>
+        <input
+          type="search"
+          aria-label={w.jobId}
+          placeholder={w.jobId}
+          maxLength={255}
+          onInput={({ currentTarget }) => setText(idOf({ id: currentTarget.value }) ?? '')}
+        />
+      </form>
+      {read.error && <Progress {...read} />}
+      {jobs?.length === 0 && searched.length > 0 && <p class="faint">{text ? w.noMatch : w.noJobs}</p>}
+      {!!jobs?.length && (
+        <ul>
+          {jobs.slice(0, shownJobs).map(({ queue, id }) => (
+            <li key={`${queue}/${id}`}>
+              {queues.length > 1 && <span class="faint">{queue} / </span>}
+              <JobLink queue={queue} id={id} />
+            </li>
+          ))}
+          {jobs.length > shownJobs && <li class="faint">{w.moreMatch}</li>}
+        </ul>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,230 @@
+/** A table of schedules, with their last and next runs, and a button to run each now. */
+import { useState } from 'preact/hooks';
+import { may } from '../access.ts';
+import { call } from '../api.ts';
+import { Confirm } from '../confirm.tsx';
+import { queueLink } from '../consumers/kinds.ts';
+import { Progress } from '../consumers/parts.tsx';
+import { linkTo } from '../messages/address.ts';
+import { oneLine } from '../messages/rowWindow.ts';
+import { format } from '../preferences.ts';
+import { reasonOf } from '../queues/jobs.ts';
+import { ReasonText, ShortValue, spanOf, Text, words } from '../queues/parts.tsx';
+import { messagesOf, seesGroupOf, standingIn, timeoutMs } from '../queues/reads.ts';
+import { Table } from '../table.tsx';
+import { usePolled } from '../usePolled.ts';
+import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from './runs.ts';
+
+const pageRows = 25;
+const pollMs = 2_000;
+/** A node with millions of timers may have to search them all. */
+const listTimeoutMs = 30_000;
+/** How many of a schedule's newest messages are read to find its last run. */
+const readMessages = 10;
+
+/** Resolves with null if the node is too old to list schedules. It asks for one more than a page, to know whether more follow. */
+async function pageOf(prefix: string, last: Schedule | undefined, signal: AbortSignal): Promise<Schedule[] | null> {
+  const after = last && { after: last.stream, after_timer: last.timer };
+  const query = new URLSearchParams({ timeout: '4000', prefix, limit: `${pageRows + 1}`, ...after });
+  try {
+    const bounded = AbortSignal.any([signal, AbortSignal.timeout(listTimeoutMs)]);
+    return schedulesIn(await (await call(`/v1/schedules?${query}`, { signal: bounded })).text());
+  } catch (error) {
+    if (Object(error).code === 'NOT_FOUND') return null;
+    throw error;
+  }
+}
+
+/** With a `prefix`, this is a part of another page, and shows nothing if there is no schedule. */
+export function Schedules({ prefix = '' }: { readonly prefix?: string }) {
+  const w = words.value;
+  /** The last schedule of each earlier page. */
+  const [ends, setEnds] = useState<readonly Schedule[]>([]);
+  const read = usePolled((signal) => pageOf(prefix, ends.at(-1), signal), { pauseMs: () => pollMs, inputs: [ends] });
+  if (read.value === null) return <p class="banner warn">{w.nodeTooOld}</p>;
+  if (!read.value) return prefix && !read.error ? null : <Progress {...read} />;
+  const schedules = read.value.slice(0, pageRows);
+  if (schedules.length === 0 && ends.length === 0 && !read.error) return prefix ? null : <HowToStart />;
+  const last = read.value.length > pageRows && schedules.at(-1);
+  const turn = (label: string, to: readonly Schedule[] | false | undefined) => (
+    <button type="button" class="small" disabled={!to} onClick={() => to && setEnds(to)}>
+      {label}
+    </button>
+  );
+  return (
+    <section class="panel schedules" aria-label={w.schedules}>
+      <h3>{w.schedules}</h3>
+      <Progress {...read} />
+      <Table label={w.tableOf(w.schedules)} texts={[w.schedule, w.lastRun, w.nextRun]} numbers={[w.actions]}>
+        {schedules.map((schedule) => (
+          <Row key={`${schedule.stream}\n${schedule.timer}`} schedule={schedule} namesQueue={!prefix} />
+        ))}
+      </Table>
+      <p class="note">{w.localTimes(Intl.DateTimeFormat().resolvedOptions().timeZone)}</p>
+      {(last || ends.length > 0) && (
+        <div class="panel-head paging">
+          {turn(w.previous, ends.length > 0 && ends.slice(0, -1))}
+          {turn(w.next, last && last !== ends.at(-1) && [...ends, last])}
+        </div>
+      )}
+    </section>
+  );
+}
+
+const HowToStart = () => (
+  <div class="panel">
+    <p>{words.value.noSchedules(may('read'))}</p>
+    <pre>{`await log.queue('reports').schedule('nightly', { kind: 'sales' }, { cron: '30 2 * * *' });`}</pre>
+  </div>
+);
+
+async function runsOf(queue: string, stream: string, signal: AbortSignal) {
+  const messages = await messagesOf(stream, readMessages, { last: readMessages, signal });
+  const run = lastRunOf(messages, messages.length < readMessages);
+  const group = run && !run.outcome ? await standingIn(queue, stream, signal) : undefined;
+  return { run, group, tail: messages.at(-1)?.offset ?? '-1' };
+}
+type Runs = Awaited<ReturnType<typeof runsOf>>;
+
+function Row({ schedule, namesQueue }: { readonly schedule: Schedule; readonly namesQueue: boolean }) {
+  const [w, f] = [words.value, format.value];
+  const { stream, timer, at, last_at, cron, time_zone, every_ms = 0 } = schedule;
+  const owner = ownerOf(schedule);
+  const name = owner?.name ?? timer;
+  const [asked, setAsked] = useState<{ readonly tail: string | undefined } | null>(null);
+  const [outcome, setOutcome] = useState<{ readonly tone: string; readonly text: string } | null>(null);
+  const runs = usePolled(async (signal) => owner && runsOf(owner.queue, stream, signal), {
+    pauseMs: () => (owner ? pollMs : Infinity),
+    inputs: [last_at, outcome, !owner],
+  });
+
+  const run = async (): Promise<void> => {
+    setOutcome({ tone: 'faint', text: w.sending });
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' } };
+    try {
+      await call('/v1/append', {
+        ...request,
+        body: runBodyOf(schedule, asked?.tail),
+        signal: AbortSignal.timeout(timeoutMs),
+      });
+      setOutcome({ tone: 'good', text: `✓ ${(owner ? w.runAdded : w.valueAppended)(f.clock(Date.now()))}` });
+    } catch (error) {
+      const isOvertaken = Object(error).code === 'OFFSET_CONFLICT';
+      setOutcome({
+        tone: 'bad',
+        text: isOvertaken ? w.runOvertaken : `${w.notConfirmed} (${(error as Error).message})`,
+      });
+    }
+  };
+  const isUnfinished = !!runs.value?.run && !runs.value.run.outcome;
+  const isAllowed = may(`write=${stream}`);
+  const refusal = isAllowed ? (isUnfinished ? w.wouldBeSkipped : undefined) : w.needsRight(`write=${oneLine(stream)}`);
+  return (
+    <tr>
+      <th scope="row">
+        <strong>
+          <Text of={name} />
+        </strong>
+        {!owner && (
+          <small>
+            {w.stream}{' '}
+            <a href={linkTo(stream)}>
+              <Text of={stream} />
+            </a>
+          </small>
+        )}
+        {owner && namesQueue && (
+          <small>
+            {w.queue} <a href={queueLink(owner.queue)}>{owner.queue}</a>
+          </small>
+        )}
+        <small class="faint">
+          {cron ? <code>{oneLine(cron)}</code> : w.every(spanOf(every_ms))} {time_zone}
+        </small>
+      </th>
+      <td data-label={w.lastRun}>
+        {!owner && (last_at ? w.fired(f.moment(Date.parse(last_at))) : w.notFiredYet)}
+        {owner && runs.value && <LastRun queue={owner.queue} runs={runs.value} lastAt={last_at} />}
+        {owner && runs.error && <small class="warn">{w.cannotReadRuns}</small>}
+      </td>
+      <td data-label={w.nextRun}>{f.moment(Date.parse(at))}</td>
+      <td class="number">
+        <button
+          type="button"
+          class="small"
+          disabled={!!refusal || (!!owner && !runs.value) || outcome?.tone === 'faint'}
+          title={refusal}
+          onClick={() => setAsked({ tail: runs.value?.tail })}
+        >
+          {w.runNow}
+        </button>
+        <small role="status" class={outcome?.tone}>
+          {outcome?.text}
+        </small>
+        {asked && (
+          <Confirm
+            ask={`${w.runNow}: ${oneLine(name)}`}
+            will={[owner ? w.runWill : w.appendWill]}
+            onConfirm={run}
+            onClose={() => setAsked(null)}
+          />
+        )}
+      </td>
+    </tr>
+  );
+}
+
+interface LastRunProps {
+  readonly queue: string;
+  readonly runs: Runs;
+  readonly lastAt: string | undefined;
+}
+
+function LastRun({ queue, runs: { run, group }, lastAt }: LastRunProps) {
+  const [w, f] = [words.value, format.value];
+  if (!run) return <>{lastAt ? w.fired(f.moment(Date.parse(lastAt))) : w.notFiredYet}</>;
+  const { outcome, endedAt, dueAt, skipped } = run;
+  const { failures = 0, error = '' } = group?.position ?? {};
+  const ended = endedAt && f.moment(+endedAt);
+  return (
+    <>
+      {!outcome && (
+        <>
+          <span class="warn">{w.stillUnfinished}</span>{' '}
+          <ReasonText queue={queue} group={group} reason={reasonOf({ group, seesGroup: seesGroupOf(queue) })} />
+          {failures > 0 && (
+            <small class="bad">
+              {w.failedTimes(failures)}: <Text of={error} />
+            </small>
+          )}
+        </>
+      )}
+      {outcome?.state === 'done' && (
+        <>
+          <span class="good">✓ {w.is_done}</span> {ended}
+          {outcome.result !== undefined && (
+            <small>
+              {w.result}: <ShortValue of={outcome.result} />
+            </small>
+          )}
+        </>
+      )}
+      {outcome?.state === 'dead' && (
+        <>
+          <span class="bad">✕ {w.is_dead}</span> {ended}
+          <small class="bad">{typeof outcome.error === 'string' && <Text of={outcome.error} />}</small>
+        </>
+      )}
+      {outcome?.state === 'skipped' && (
+        <>
+          <span class="warn">{w.wasSkipped}</span> {ended}
+        </>
+      )}
+      {outcome?.state === 'cancelled' && `${w.is_cancelled} ${ended ?? ''}`}
+      <small class="faint">
+        {dueAt && outcome?.state !== 'skipped' && w.wasDue(f.moment(+dueAt))} {!outcome && w.wouldBeSkipped}
+        {outcome && outcome.state !== 'skipped' && skipped > 0 && w.laterSkipped}
+      </small>
+    </>
+  );
+}
