@@ -29,14 +29,14 @@ async function addQueues(log: Log<string>, ended: Promise<void>): Promise<void> 
     },
     {
       worker: 'worker-7',
-      backoffMs: hourMs,
-      maxBackoffMs: hourMs,
+      backoffMs: 600_000,
+      maxBackoffMs: 600_000,
       limit: { concurrency: 5, rate: { max: 100, perMs: hourMs } },
       tenantLimit: { concurrency: 1, rate: { max: 50, perMs: hourMs } },
     },
   );
-  await (await mail.add('ok', { id: 'done' })).result();
-  await (await mail.add('die', { id: 'dead/1' })).result().catch(() => {});
+  await (await mail.add('ok', { id: 'done' })).result({ timeoutMs: 30_000 });
+  await (await mail.add('die', { id: 'dead/1' })).result({ timeoutMs: 30_000 }).catch(() => {});
   await mail.add('hang', { id: 'running', tenant: 'acme', headers: { trace: 'ab12' } });
   await mail.addAll(['ok', 'ok', 'ok'], (_, i) => ({ id: `${17 + i}`, tenant: 'acme' }));
   await mail.addAll(['hold', 'ok'], (value) => ({ id: `globex-${value}`, tenant: 'globex' }));
