@@ -30,7 +30,16 @@ export const JobLink = ({ queue, id }: { readonly queue: string; readonly id: st
   </a>
 );
 
-export const spanOf = (ms: number): string => (ms < 1000 ? format.value.duration : format.value.span)(ms);
+const units = [
+  [3_600_000, 'h'],
+  [60_000, 'min'],
+  [1_000, 's'],
+] as const;
+/** Formats a setting in the largest unit that needs no rounding. */
+export function spanOf(ms: number): string {
+  const [size, unit] = units.find(([each]) => ms % each === 0) ?? [1, 'ms'];
+  return `${format.value.count(ms / size)} ${unit}`;
+}
 
 /** Names a limit with its size. */
 function limitText(group: GroupSummary, cause: LimitCause): string {

@@ -39,7 +39,7 @@ export function Queue({ name }: { readonly name: string }) {
           </h3>
           {group && <Action group={name} action={group.paused ? 'resume' : 'pause'} />}
         </div>
-        {group && <QueueState group={group} />}
+        {(group?.paused || group?.stalled) && <QueueState group={group} />}
       </div>
       <Progress {...listed} />
       {!isReadable && <p class="banner warn">{w.hidden(name)}</p>}

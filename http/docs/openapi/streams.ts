@@ -333,7 +333,7 @@ const listSchedules: Operation = {
   ...reading,
   id: 'listSchedules',
   path: '/v1/schedules',
-  summary: { en: 'List schedules', es: 'Listar las programaciones' },
+  summary: { en: 'List schedules', es: 'Listar los horarios' },
   description:
     'Returns the schedules of all streams that the caller may read, sorted by stream and then by name. A page with fewer lines than `limit` is the last.',
   parameters: [
