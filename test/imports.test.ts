@@ -84,6 +84,9 @@ const rules: readonly Rule[] = [
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
   { of: 'ui/layout.mjs', may: ['ui/', ...building] },
+  // The layout engine is large, so only these two may name it. The first imports its types, and the second the URL of its worker.
+  { of: 'ui/actors/arranging.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/elk-api.js'] },
+  { of: 'ui/workflows/elk.ts', may: ['ui/', 'actors/observation.ts', 'elkjs/lib/'] },
   { of: 'ui/', may: ['ui/', 'client/', ...shown, ...atBothEnds, ...drawing] },
   // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },

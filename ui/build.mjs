@@ -20,6 +20,19 @@ const unusedStyles = /\.u-(?:title|legend|inline|series)[^{}]*\{[^}]*\}|font-fam
 const load = ({ path }) => ({ contents: readFileSync(path, 'utf8').replace(unusedStyles, ''), loader: 'css' });
 const leanCharts = { name: 'lean charts', setup: ({ onLoad }) => onLoad({ filter: /uPlot\.min\.css$/ }, load) };
 
+/** ELK lays out the charts of workflows in a Web Worker. Its file is copied unchanged, after the notice that its licence requires. */
+function withElkLicence({ path }) {
+  const folder = join(dirname(path), '..');
+  const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const licence = readFileSync(join(folder, 'LICENSE.md'), 'utf8').replaceAll('*/', '* /');
+  const notice = `elkjs ${version}, unmodified, under the EPL-2.0. Source: https://github.com/kieler/elkjs and https://github.com/eclipse/elk`;
+  return { contents: `/*! ${notice}\n\n${licence}*/\n${readFileSync(path, 'utf8')}`, loader: 'file' };
+}
+const elkWorker = {
+  name: 'ELK worker',
+  setup: ({ onLoad }) => onLoad({ filter: /elk-worker\.min\.js$/ }, withElkLicence),
+};
+
 export async function buildPage(out) {
   rmSync(join(out, 'assets'), { recursive: true, force: true });
   mkdirSync(join(out, 'assets'), { recursive: true });
@@ -35,7 +48,7 @@ export async function buildPage(out) {
     jsx: 'automatic',
     jsxImportSource: 'preact',
     minify: true,
-    plugins: [leanCharts],
+    plugins: [leanCharts, elkWorker],
     legalComments: 'none',
     metafile: true,
     absWorkingDir: here,

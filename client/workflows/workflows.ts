@@ -13,11 +13,13 @@ import { Instances } from './instances.ts';
 import { messageOf, startType } from './messages.ts';
 import { mismatch } from './mismatch.ts';
 import { Operator } from './operator.ts';
+import { publishStructures } from './publishing.ts';
 import { InstanceReplica } from './replica.ts';
 import { resultOf } from './result.ts';
 import { runningTasks } from './runner.ts';
 import { send } from './sending.ts';
 import { checkContinues } from './snapshots.ts';
+import { structurePrefix } from './structure.ts';
 import type { Task, WorkflowOptions, Workflows } from './types.ts';
 import { work } from './worker.ts';
 
@@ -47,7 +49,7 @@ export function workflows(
   machine: AnyStateMachine,
   { version, older = {}, finishedTtlSeconds }: WorkflowOptions,
 ): Workflows<AnyStateMachine> {
-  const machines = new Map<unknown, AnyStateMachine>([...Object.entries(older), [version, machine]]);
+  const machines = new Map<string, AnyStateMachine>([...Object.entries(older), [version, machine]]);
   function machineOf(wanted: string): AnyStateMachine {
     const found = machines.get(wanted);
     if (found) return found;
@@ -70,6 +72,8 @@ export function workflows(
 
   async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
     const stream = instances.streamOf(id);
+    if (id.startsWith(structurePrefix))
+      throw new TypeError(`the id of an instance cannot begin with "${structurePrefix}", which the library uses`);
     const run = `${randomName(instances.source.runtime, 3)}${runMark}`;
     const message = messageOf({ type: startType, version, run, input });
     const started = await instances.update(stream, new History(fold), instances.boundsOf(options), (history) => {
@@ -104,7 +108,14 @@ export function workflows(
     describe: (id, options) => operator.describe(id, options),
     retry: (id, options) => operator.retry(id, options),
     cancel: (id, options) => operator.cancel(id, options),
-    work: (options = {}) => work({ log, instances, machineOf, finishedTtlSeconds }, options),
+    work(options = {}) {
+      const consumer = work({ log, instances, machineOf, finishedTtlSeconds }, options);
+      const ended = new AbortController();
+      const end = (): void => ended.abort();
+      consumer.done.then(end, end);
+      void publishStructures(instances, machines, ended.signal);
+      return consumer;
+    },
   };
   return flow;
 }

@@ -13,12 +13,22 @@ import { curlOf, typed, unsent } from '../../ui/overview/send.ts';
 import { sendWords } from '../../ui/overview/sendWords.ts';
 import { queueWords } from '../../ui/queues/words.ts';
 import { languageFrom, words } from '../../ui/words.ts';
+import { workflowWords } from '../../ui/workflows/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 
 const Words = suite('translations');
 
 Words('have the same keys in both languages, and none is empty', () => {
-  for (const { en, es } of [words, networkWords, messageWords, clusterWords, consumerWords, queueWords, sendWords])
+  for (const { en, es } of [
+    words,
+    networkWords,
+    messageWords,
+    clusterWords,
+    consumerWords,
+    workflowWords,
+    queueWords,
+    sendWords,
+  ])
     assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
   for (const dictionary of [
     words,
@@ -26,6 +36,7 @@ Words('have the same keys in both languages, and none is empty', () => {
     messageWords,
     clusterWords,
     consumerWords,
+    workflowWords,
     queueWords,
     sendWords,
   ].flatMap(({ en, es }) => [en, es])) {

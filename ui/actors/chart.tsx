@@ -34,7 +34,12 @@ function Label({ arrow: { label, lines } }: { readonly arrow: DrawnArrow }) {
   );
 }
 
-function State({ drawn, isCurrent }: { readonly drawn: DrawnState; readonly isCurrent: boolean }) {
+interface StateProps {
+  readonly drawn: DrawnState;
+  readonly isCurrent: boolean;
+  readonly mark: string | undefined;
+}
+function State({ drawn, isCurrent, mark }: StateProps) {
   const { state, box, isOuter } = drawn;
   const [x, y, width, height] = box;
   const isRoot = state.parent === null;
@@ -45,7 +50,7 @@ function State({ drawn, isCurrent }: { readonly drawn: DrawnState; readonly isCu
   const lines = [...(isRoot ? [] : [state.label]), ...state.invokes.map((name) => `▷ ${name}`)];
   return (
     <g
-      class={`state${isOuter ? ' outer' : ''}${isRoot ? ' root' : ''}${isActive ? ' active' : ''}`}
+      class={`state${isOuter ? ' outer' : ''}${isRoot ? ' root' : ''}${isActive ? ' active' : ''}${mark ? ` ${mark}` : ''}`}
       data-state={state.id}
     >
       <rect x={x} y={y} width={width} height={height} rx={7} />
@@ -63,7 +68,7 @@ function State({ drawn, isCurrent }: { readonly drawn: DrawnState; readonly isCu
 }
 
 /** The ids of the nodes that are in a state, shown at its lower edge. */
-function Chips({ box, nodes }: { readonly box: DrawnState['box']; readonly nodes: readonly NodeId[] }) {
+function Chips({ box, nodes }: { readonly box: DrawnState['box']; readonly nodes: readonly (NodeId | string)[] }) {
   const [x, y, width, height] = box;
   const text = nodes.join(' ');
   const half = text.length * 3.6 + 6;
@@ -80,15 +85,17 @@ function Chips({ box, nodes }: { readonly box: DrawnState['box']; readonly nodes
 export interface ChartProps {
   readonly drawing: Drawing;
   readonly name: string;
-  /** Maps each state to the nodes that are in it. */
-  readonly active: ReadonlyMap<string, readonly NodeId[]>;
+  /** Maps each state to the nodes that are in it, or to a short note. */
+  readonly active: ReadonlyMap<string, readonly (NodeId | string)[]>;
+  /** Maps states to a further CSS class. */
+  readonly marks?: ReadonlyMap<string, string>;
   /** The states to highlight, if not all the active ones. */
   readonly current?: readonly string[];
   /** The keys of the arrows that led to the current state. */
   readonly taken?: ReadonlySet<string>;
 }
 
-export function Chart({ drawing, name, active, current = [...active.keys()], taken }: ChartProps) {
+export function Chart({ drawing, name, active, current = [...active.keys()], taken, marks }: ChartProps) {
   const { width, height } = drawing;
   const root = drawing.states.find(({ state }) => state.parent === null)?.state.id;
   const inner = drawing.states.filter(({ isOuter }) => !isOuter);
@@ -103,7 +110,12 @@ export function Chart({ drawing, name, active, current = [...active.keys()], tak
       {drawing.states
         .filter(({ isOuter }) => isOuter)
         .map((drawn) => (
-          <State key={drawn.state.id} drawn={drawn} isCurrent={current.includes(drawn.state.id)} />
+          <State
+            key={drawn.state.id}
+            drawn={drawn}
+            isCurrent={current.includes(drawn.state.id)}
+            mark={marks?.get(drawn.state.id)}
+          />
         ))}
       {drawing.arrows.map((arrow) => (
         <Arrow
@@ -114,7 +126,12 @@ export function Chart({ drawing, name, active, current = [...active.keys()], tak
         />
       ))}
       {inner.map((drawn) => (
-        <State key={drawn.state.id} drawn={drawn} isCurrent={current.includes(drawn.state.id)} />
+        <State
+          key={drawn.state.id}
+          drawn={drawn}
+          isCurrent={current.includes(drawn.state.id)}
+          mark={marks?.get(drawn.state.id)}
+        />
       ))}
       {drawing.arrows.map((arrow) => (
         <Label key={arrow.key} arrow={arrow} />

@@ -57,7 +57,10 @@ export interface Drawing {
 export function drawingOf(chart: ChartView, layouts: Layouts, kind: Kind): Drawing | null {
   const layout = Object.hasOwn(layouts, chart.id) ? layouts[chart.id] : undefined;
   if (layout === undefined || layout.hash !== chart.hash) return null;
-  const { width, height, states, arrows } = layout[kind];
+  return drawn(chart, layout[kind]);
+}
+
+export function drawn(chart: ChartView, { width, height, states, arrows }: LaidOut): Drawing {
   const parents = new Set(chart.states.map(({ parent }) => parent));
   return {
     width,

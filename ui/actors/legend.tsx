@@ -2,7 +2,7 @@
 import { wordsOf } from '../preferences.ts';
 import { actorWords } from './words.ts';
 
-const Arrow = ({ kind }: { readonly kind: string }) => (
+export const Arrow = ({ kind }: { readonly kind: string }) => (
   <svg class="chart" width="30" height="12" aria-hidden="true">
     <g class={`arrow ${kind}`}>
       <path d="M1 6L24 6" />

@@ -29,7 +29,7 @@ export function placeIn(place: string): { readonly stream: string | null; readon
 /** The text of `#messages/find/TEXT`. */
 export const soughtIn = (place: string): string => decoded(/^find\/([^?]*)/.exec(place)?.[1] ?? '');
 
-function decoded(text: string): string {
+export function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -1,1 +1,24 @@
-export const WorkflowsPage = () => <div class="consumers" />;
+/** The Workflows page: all workflows (`#workflows`), one of them (`/NAME`), or one instance (`/NAME/ID`). It does not need the feed. */
+import { workflowNameError } from '../../client/workflows/instances.ts';
+import { place } from '../address.ts';
+import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
+import { decoded } from '../messages/address.ts';
+import { InstancePage } from './instance.tsx';
+import { AllWorkflows, OneWorkflow } from './lists.tsx';
+import { Outcome, words } from './parts.tsx';
+import { textOf } from './steps.ts';
+
+function Content() {
+  const [name = '', ...rest] = place.value.split('/').map(decoded);
+  const id = rest.join('/');
+  if (name === '') return <AllWorkflows />;
+  if (workflowNameError(name)) return <p class="banner warn">{words.value.noSuchWorkflow(textOf(name))}</p>;
+  return id === '' ? <OneWorkflow name={name} /> : <InstancePage name={name} id={id} />;
+}
+
+export const WorkflowsPage = () => (
+  <div class="consumers workflows" key={place.value}>
+    <Outcome />
+    <Content />
+  </div>
+);

@@ -47,6 +47,9 @@ const withTask = (run: (task: Task, input: number) => Promise<unknown>) =>
     output: ({ context }) => context.value,
   });
 
+const namesBelow = async (log: Log<string>, prefix: string): Promise<string[]> =>
+  (await log.listStreams({ prefix })).map(({ stream }) => stream);
+
 test('starts an instance once, and takes only the events that the machine can', async ({ log, values }) => {
   const flow = workflows(
     log,
@@ -164,8 +167,8 @@ test('leaves no stream behind if finished instances have a time to live', async 
   await until('the last event', async () => (await log.describeGroup('brief')).lag === 0 || undefined);
   await pool.stop();
   await cluster.advance(80_000);
-  for (const prefix of ['brief/', 'tasks/brief/', 'snapshots/brief/'])
-    assert.equal(await log.listStreams({ prefix }), []);
+  for (const prefix of ['brief/', 'tasks/brief/']) assert.equal(await log.listStreams({ prefix }), []);
+  assert.equal(await namesBelow(log, 'snapshots/brief/'), ['snapshots/brief/$machine/v1']);
 });
 
 test('records each state, and lets the records expire even if all events came in one lease', async ({
@@ -180,12 +183,13 @@ test('records each state, and lets the records expire even if all events came in
   await flow.start('a', undefined);
   await flow.send('a', { type: 'end' });
   const pool = flow.work();
-  await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/' }))[0]);
+  await until('the records', async () => (await log.listStreams({ prefix: 'snapshots/quick/a' }))[0]);
+  await until('the machine', async () => (await namesBelow(log, 'snapshots/quick/$'))[0]);
   await pool.stop();
   for await (const { value } of log.stream('snapshots/quick/a').read({ last: 1 }))
     assert.equal({ ...Object(value), offset: '' }, { offset: '', state: 'over', status: 'done', tasks: [] });
   await cluster.advance(80_000);
-  assert.equal(await log.listStreams({ prefix: 'snapshots/quick/' }), []);
+  assert.equal(await namesBelow(log, 'snapshots/quick/'), ['snapshots/quick/$machine/v1']);
 });
 
 test('gives a new instance nothing from the task of a deleted one that had its id', async ({ log }) => {
@@ -416,6 +420,39 @@ test(
     assert.is(await page.result('a'), 2);
   },
   guarded,
+);
+
+test('publishes the structure of each version once, and again when it has changed', async ({ log }) => {
+  const machine = withTask(async () => {});
+  const changed = createMachine({ initial: 'only', states: { only: {} } });
+  const counts = async (): Promise<string> =>
+    `${(await log.listStreams({ prefix: 'snapshots/drawn/$' })).map(({ messages, keep }) => keep && messages)}`;
+  for (const [current, expected] of [[machine, '1,1'], [changed, '1,2']] as const) {
+    const flow = workflows(log, 'drawn', current, { version: 'a b/..', older: { v1: machine } });
+    const pools = [flow.work(), flow.work()];
+    await untilTrue('the structures', async () => (await counts()) === expected);
+    await Promise.all(pools.map((pool) => pool.stop()));
+  }
+  const refusal = await workflows(log, 'drawn', machine, v1).start('$machine/v1', 1).catch((error) => error);
+  assert.instance(refusal, TypeError);
+});
+
+const [withoutStructure, limited = ''] = tokensFor([
+  ...['plain/', 'tasks/plain/', 'snapshots/plain/a'].flatMap((prefix) => [`read:${prefix}`, `write:${prefix}`] as const),
+  'write:dead/plain',
+]);
+
+test(
+  'goes on working, with a notice, if it may not publish its machine',
+  async ({ client }) => {
+    const { log, notices } = client({ auth: limited });
+    const flow = workflows(log, 'plain', withTask(async (_, input) => input + 1), v1);
+    flow.work();
+    await until('the notice', () => notices.find((text) => text.includes('the dashboard cannot draw this machine')));
+    await flow.start('a', 1);
+    assert.is(await flow.result('a'), 2);
+  },
+  withoutStructure,
 );
 
 Workflows.run();

@@ -1,0 +1,52 @@
+/** The Workflows pages in a browser. workflowsLooks.soak.test.ts has the other widths and languages. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect } from '../../client/node.ts';
+import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { see } from '../support/dashboardPage.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { openShop } from './workflowsWorld.ts';
+
+const Workflows = suite('the Workflows pages');
+const test = hasBrowser() ? Workflows : Workflows.skip;
+
+test('repair failed orders, and show where an order is and why it waits', () =>
+  withTestCluster({ nodes: 1 }, async (cluster) => {
+    const log = connect(cluster.urls, { notice: () => {} });
+    const { bank, orders } = await openShop(log);
+    await inBrowser(async (browser) => {
+      const { page, faults } = await visitOf(browser, `${cluster.node(1).url}/dashboard?lang=en#workflows`);
+      const press = (id: string, name: string) =>
+        page.locator('tr', { hasText: id }).getByRole('button', { name }).click();
+      await see(page, 'no <b>address</b>');
+      bank.isFixed = true;
+      await press('orders/1235', 'Retry');
+      await see(page, 'The request for orders/1235 is stored.');
+      await press('orders/1236', 'Cancel');
+      await page.getByRole('button', { name: 'Confirm' }).click();
+      await see(page, 'No instance has an open failure.');
+      await orders.result('1235');
+      assert.is((await orders.describe('1236')).status, 'cancelled');
+
+      await page.getByRole('link', { name: 'orders', exact: true }).click();
+      await see(page, 'charge: the bank answered 503');
+      await page.getByLabel('Search by id').fill('34');
+      await page.getByRole('link', { name: '1238' }).waitFor({ state: 'detached' });
+      await page.getByRole('link', { name: '1234' }).click();
+      await page.locator('.state.active.troubled', { hasText: 'charging' }).waitFor();
+      assert.match(
+        await page.locator('.pending').innerText(),
+        /charge ⚠ 3 failed tries\s+Last error: the bank answered 503\s+Next run: .+after 30 min.+fraudCheck: watching/s,
+      );
+      assert.is(await page.locator('.drawing .arrow.taken').count(), 3);
+      await page.getByRole('button', { name: 'card declined' }).click();
+      await page.locator('.state.active', { hasText: 'unpaid' }).waitFor();
+      await see(page, '"card": "visa-0002"');
+      assert.equal(
+        faults.filter((fault) => !fault.includes('ERR_ABORTED')),
+        [],
+      );
+    }).finally(() => log.close());
+  }));
+
+Workflows.run();

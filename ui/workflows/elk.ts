@@ -1,0 +1,35 @@
+/** Lays out a workflow's chart in a Web Worker, so that a difficult one cannot freeze the page. Only that worker loads ELK itself. */
+import Elk from 'elkjs/lib/elk-api.js';
+import workerUrl from 'elkjs/lib/elk-worker.min.js';
+import type { ChartView } from '../../actors/observation.ts';
+import { arranged } from '../actors/arranging.ts';
+import { type Drawing, drawn } from '../actors/drawing.ts';
+
+/** The room for a chart beside its tasks, in a window that is 1280 pixels wide. */
+const room = { width: 780, height: 900 };
+const timeoutMs = 60_000;
+
+/** The last drawing. The next instance that is opened probably has the same machine. */
+let last: { readonly text: string; readonly drawing: Drawing } | undefined;
+
+export async function draw(chart: ChartView, leaving: AbortSignal): Promise<Drawing> {
+  const text = JSON.stringify(chart);
+  if (last?.text === text) return last.drawing;
+  const worker = new Worker(new URL(workerUrl, import.meta.url));
+  const signal = AbortSignal.any([leaving, AbortSignal.timeout(timeoutMs)]);
+  const failure = new Promise<never>((_, reject) => {
+    worker.addEventListener('error', () => reject(new Error('the layout engine could not be loaded')));
+    signal.addEventListener('abort', () => reject(signal.reason));
+  });
+  try {
+    const elk = new Elk({ workerFactory: () => worker, algorithms: ['layered'] });
+    const laid = await Promise.race([
+      arranged(elk, chart, { kind: 'whole', room, placements: ['NETWORK_SIMPLEX'] }),
+      failure,
+    ]);
+    last = { text, drawing: drawn(chart, laid) };
+    return last.drawing;
+  } finally {
+    worker.terminate();
+  }
+}
