@@ -13,8 +13,19 @@ const order = structureOf(anOrderMachine(), 'v1');
 Structures('is labelled with the names of tasks, and not with generated ids', () => {
   assert.equal(structureIn(JSON.parse(JSON.stringify(order))), order);
   const { states, edges } = chartOf(order);
-  assert.equal(states.flatMap(({ invokes }) => invokes), ['reserve', 'fraudCheck', 'charge', 'ship']);
-  assert.equal(edges.map(({ event }) => event).sort(), ['after 30 min', 'charge: done', 'charge: error', 'pay', 'payment: done', 'reserve: done', 'ship: done']);
+  assert.equal(
+    states.flatMap(({ invokes }) => invokes),
+    ['reserve', 'fraudCheck', 'charge', 'ship'],
+  );
+  assert.equal(edges.map(({ event }) => event).sort(), [
+    'after 30 min',
+    'charge: done',
+    'charge: error',
+    'pay',
+    'payment: done',
+    'reserve: done',
+    'ship: done',
+  ]);
   assert.is(eventLabel('xstate.done.actor.0.(machine).charging'), 'charging: done');
 });
 
@@ -46,11 +57,20 @@ function pathAfter(machine: AnyStateMachine, ...events: string[]): string[] {
     steps.push({ state: actor.getSnapshot().value, triggers: [type], isStart: false });
   }
   actor.stop();
-  return [...trailOf(structure, steps).taken].map((key) => key.replace(/\d+/g, (i) => `${structure.states[Number(i)]?.key}`));
+  return [...trailOf(structure, steps).taken].map((key) =>
+    key.replace(/\d+/g, (i) => `${structure.states[Number(i)]?.key}`),
+  );
 }
 
 Path('follows each parallel region, and the transitions of finished states', () => {
-  assert.equal(pathAfter(aLargeMachine(), 'submit', 'audio.start', 'next', 'next', 'next'), ['draft>processing', 'idle>working', 'fetching>checking', 'checking>storing', 'storing>stored', 'working>finished']);
+  assert.equal(pathAfter(aLargeMachine(), 'submit', 'audio.start', 'next', 'next', 'next'), [
+    'draft>processing',
+    'idle>working',
+    'fetching>checking',
+    'checking>storing',
+    'storing>stored',
+    'working>finished',
+  ]);
 });
 
 Path('follows guards, `always` and raised events, and leaves out the ways that were not taken', () => {
@@ -71,14 +91,33 @@ const Steps = suite('the steps of an instance');
 
 Steps('count equal tries as one, and never call a retrying instance done', () => {
   const after = (retries: number) => {
-    const task = { id: '0.000', kind: 'action', name: 'mail', src: 'mail', since: 0, setbacks: { retries, error: 'busy' } };
+    const task = {
+      id: '0.000',
+      kind: 'action',
+      name: 'mail',
+      src: 'mail',
+      since: 0,
+      setbacks: { retries, error: 'busy' },
+    };
     const actors = [{ id: '', state: 'sent', status: 'done', context: {}, effects: [task] }];
     return { instance: { run: 'r*', version: 'v1', count: 0, actors } };
   };
   const $setback = { cause: 'r*.0.000', kind: 'retry', error: 'busy' };
-  const values = [{ type: 'xstate.init', $step: after(0) }, null, { $step: { instance: 7 } }, { $setback, $step: after(1) }, { $setback, $step: after(2) }];
+  const values = [
+    { type: 'xstate.init', $step: after(0) },
+    null,
+    { $step: { instance: 7 } },
+    { $setback, $step: after(1) },
+    { $setback, $step: after(2) },
+  ];
   const steps = stepsOf(values.map((value, i) => ({ stream: 's', offset: `1${i}`, value })));
-  assert.equal(steps.map(({ label, error, times }) => [label, error, times]), [['xstate.init', undefined, 1], ['mail', 'busy', 2]]);
+  assert.equal(
+    steps.map(({ label, error, times }) => [label, error, times]),
+    [
+      ['xstate.init', undefined, 1],
+      ['mail', 'busy', 2],
+    ],
+  );
   const { instance } = steps[1]!;
   assert.equal([standingOf(instance), tasksOf(instance)[0]?.tries], ['retrying', 2]);
 });

@@ -13,17 +13,17 @@ const test = hasBrowser() ? Looks : Looks.skip;
 
 const places = [
   ['/orders/1234', '.state.troubled'],
-  ['/media/7', '.drawing .state.active'],
+  ['/media/7', '.chart-frame .state.active'],
   ['', 'tbody button'],
   ['/orders', '.instances .status'],
-  ['/orders/1235', '.drawing .state.failed'],
+  ['/orders/1235', '.chart-frame .state.failed'],
 ] as const;
 
 test('are accessible and fit the window, and say what is missing', () =>
   withTestCluster({ nodes: 1 }, async (cluster) => {
     const log = connect(cluster.urls, { notice: () => {} });
     const url = `${cluster.node(1).url}/dashboard`;
-    const { worker } = await openShop(log);
+    const { stop } = await openShop(log);
     const media = workflows(log, 'media', aLargeMachine(), { version: 'v1' });
     media.work();
     await media.start('7', undefined);
@@ -45,7 +45,7 @@ test('are accessible and fit the window, and say what is missing', () =>
         await page.getByText(text).waitFor({ timeout: 40_000 });
       await page.locator('.state.troubled').waitFor();
       await judge(page, 'workflows hung');
-      await worker.stop();
+      await stop();
       await log.stream('orders/1237').append([{ type: 'cancel' }]);
       for (const text of ['no worker has recorded yet', 'Waiting for a worker']) await see(page, text);
 
@@ -61,7 +61,7 @@ test('are accessible and fit the window, and say what is missing', () =>
       await page.reload();
       await see(page, 'No worker has published');
       await judge(page, 'workflows without a chart');
-    }).finally(() => log.close());
+    }).finally(() => stop().then(() => log.close()));
   }));
 
 Looks.run();

@@ -13,7 +13,7 @@ const test = hasBrowser() ? Workflows : Workflows.skip;
 test('repair failed orders, and show where an order is and why it waits', () =>
   withTestCluster({ nodes: 1 }, async (cluster) => {
     const log = connect(cluster.urls, { notice: () => {} });
-    const { bank, orders } = await openShop(log);
+    const { bank, orders, stop } = await openShop(log);
     await inBrowser(async (browser) => {
       const { page, faults } = await visitOf(browser, `${cluster.node(1).url}/dashboard?lang=en#workflows`);
       const press = (id: string, name: string) =>
@@ -38,7 +38,7 @@ test('repair failed orders, and show where an order is and why it waits', () =>
         await page.locator('.pending').innerText(),
         /charge ⚠ 3 failed tries\s+Last error: the bank answered 503\s+Next run: .+after 30 min.+fraudCheck: watching/s,
       );
-      assert.is(await page.locator('.drawing .arrow.taken').count(), 3);
+      assert.is(await page.locator('.chart-frame .arrow.taken').count(), 3);
       await page.getByRole('button', { name: 'card declined' }).click();
       await page.locator('.state.active', { hasText: 'unpaid' }).waitFor();
       await see(page, '"card": "visa-0002"');
@@ -46,7 +46,7 @@ test('repair failed orders, and show where an order is and why it waits', () =>
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],
       );
-    }).finally(() => log.close());
+    }).finally(() => stop().then(() => log.close()));
   }));
 
 Workflows.run();

@@ -6,10 +6,13 @@ import { until } from '../support/waiting.ts';
 
 type Order = { readonly card: string; readonly total: number };
 
-export function anOrderMachine(bank = { isFixed: false }) {
+export function anOrderMachine(bank = { isFixed: false, hangUp: () => {} }) {
   const charge = fromPromise<void, Order>(async (args) => {
     const { card } = args.input;
-    if (card === 'hangs') await new Promise((resolve) => args.signal.addEventListener('abort', resolve));
+    if (card === 'hangs')
+      await new Promise((_, reject) => {
+        bank.hangUp = () => reject(new RetryLater({ afterMs: 1, reason: 'no answer' }));
+      });
     if (card === 'visa-0002') throw new Error('card declined');
     if (card === 'visa-4242')
       throw new RetryLater({ afterMs: taskOf(args).retries < 2 ? 1 : 300_000, reason: 'the bank answered 503' });
@@ -80,7 +83,7 @@ export function aLargeMachine() {
 
 /** 1234 retries its second card, 1235 and 1236 have failed, 1237 hangs, and 1238 is done. */
 export async function openShop(log: Log<string>) {
-  const bank = { isFixed: false };
+  const bank = { isFixed: false, hangUp: () => {} };
   const orders = workflows(log, 'orders', anOrderMachine(bank), { version: 'v1' });
   const worker = orders.work({ worker: 'worker-1' });
   const cards = { 1234: ['visa-0002', 'visa-4242'], 1235: ['lost'], 1236: ['lost'], 1237: ['hangs'], 1238: ['good'] };
@@ -97,5 +100,11 @@ export async function openShop(log: Log<string>) {
     }),
   );
   await until('three tries', async () => (await orders.describe('1234')).tasks[0]?.tries === 3 || undefined);
-  return { bank, orders, worker };
+  // A worker that stops waits for its tasks.
+  const stop = (): Promise<void> => {
+    const stopped = worker.stop();
+    bank.hangUp();
+    return stopped;
+  };
+  return { bank, orders, stop };
 }

@@ -159,7 +159,7 @@ function Steps({ stream, steps, chosen, choose }: StepsProps) {
     [cancelType, w.wasCancelled],
   ]);
   return (
-    <section class="panel history" aria-label={w.history}>
+    <section class="panel step-list" aria-label={w.history}>
       <h3>{w.history}</h3>
       <ol>
         {steps.toReversed().map((step) => (

@@ -73,7 +73,7 @@ function Drawn({ structure, instance, steps, isPast, slowTasks }: Shown & { read
     <>
       {!active && <p class="banner warn">{w.notInChart}</p>}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard. */}
-      <section class="drawing" ref={frame} tabIndex={0} aria-label={w.statechart}>
+      <section class="chart-frame" ref={frame} tabIndex={0} aria-label={w.statechart}>
         <Chart
           drawing={drawing}
           name={w.chartOf(stateText(state))}

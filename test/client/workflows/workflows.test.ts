@@ -427,18 +427,25 @@ test('publishes the structure of each version once, and again when it has change
   const changed = createMachine({ initial: 'only', states: { only: {} } });
   const counts = async (): Promise<string> =>
     `${(await log.listStreams({ prefix: 'snapshots/drawn/$' })).map(({ messages, keep }) => keep && messages)}`;
-  for (const [current, expected] of [[machine, '1,1'], [changed, '1,2']] as const) {
+  for (const [current, expected] of [
+    [machine, '1,1'],
+    [changed, '1,2'],
+  ] as const) {
     const flow = workflows(log, 'drawn', current, { version: 'a b/..', older: { v1: machine } });
     const pools = [flow.work(), flow.work()];
     await untilTrue('the structures', async () => (await counts()) === expected);
     await Promise.all(pools.map((pool) => pool.stop()));
   }
-  const refusal = await workflows(log, 'drawn', machine, v1).start('$machine/v1', 1).catch((error) => error);
+  const refusal = await workflows(log, 'drawn', machine, v1)
+    .start('$machine/v1', 1)
+    .catch((error) => error);
   assert.instance(refusal, TypeError);
 });
 
 const [withoutStructure, limited = ''] = tokensFor([
-  ...['plain/', 'tasks/plain/', 'snapshots/plain/a'].flatMap((prefix) => [`read:${prefix}`, `write:${prefix}`] as const),
+  ...['plain/', 'tasks/plain/', 'snapshots/plain/a'].flatMap(
+    (prefix) => [`read:${prefix}`, `write:${prefix}`] as const,
+  ),
   'write:dead/plain',
 ]);
 
@@ -446,7 +453,12 @@ test(
   'goes on working, with a notice, if it may not publish its machine',
   async ({ client }) => {
     const { log, notices } = client({ auth: limited });
-    const flow = workflows(log, 'plain', withTask(async (_, input) => input + 1), v1);
+    const flow = workflows(
+      log,
+      'plain',
+      withTask(async (_, input) => input + 1),
+      v1,
+    );
     flow.work();
     await until('the notice', () => notices.find((text) => text.includes('the dashboard cannot draw this machine')));
     await flow.start('a', 1);
