@@ -1,5 +1,5 @@
 /** Lays out a workflow's chart in a Web Worker, so that a difficult one cannot freeze the page. Only that worker loads ELK itself. */
-import Elk from 'elkjs/lib/elk-api.js';
+import type { ELK } from 'elkjs/lib/elk-api.js';
 import workerUrl from 'elkjs/lib/elk-worker.min.js';
 import type { ChartView } from '../../actors/observation.ts';
 import { arranged } from '../actors/arranging.ts';
@@ -12,6 +12,21 @@ const timeoutMs = 60_000;
 /** The last drawing. The next instance that is opened probably has the same machine. */
 let last: { readonly text: string; readonly drawing: Drawing } | undefined;
 
+/** ELK's own wrapper is CommonJS, and the bundler would put the helpers for that into the first page. It lays out one graph at a time. */
+function engineIn(worker: Worker): Pick<ELK, 'layout'> {
+  worker.postMessage({ id: 0, cmd: 'register', algorithms: ['layered'] });
+  return {
+    layout: (graph) =>
+      new Promise((resolve, reject) => {
+        worker.onmessage = ({ data: { id, data, error } }) => {
+          if (error) reject(new Error(Object(error).message ?? 'ELK has failed'));
+          else if (id === 1) resolve(data);
+        };
+        worker.postMessage({ id: 1, cmd: 'layout', graph, layoutOptions: {}, options: {} });
+      }),
+  };
+}
+
 export async function draw(chart: ChartView, leaving: AbortSignal): Promise<Drawing> {
   const text = JSON.stringify(chart);
   if (last?.text === text) return last.drawing;
@@ -22,7 +37,7 @@ export async function draw(chart: ChartView, leaving: AbortSignal): Promise<Draw
     signal.addEventListener('abort', () => reject(signal.reason));
   });
   try {
-    const elk = new Elk({ workerFactory: () => worker, algorithms: ['layered'] });
+    const elk = engineIn(worker);
     const laid = await Promise.race([
       arranged(elk, chart, { kind: 'whole', room, placements: ['NETWORK_SIMPLEX'] }),
       failure,

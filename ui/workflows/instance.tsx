@@ -104,7 +104,7 @@ function Stage({
   return (
     <>
       <div class="stage">
-        <div class="panel picture">
+        <div class="panel statechart">
           <div class="panel-head">
             <h3>
               {w.state}: <code>{stateText(chosen ? chosen.state : detail.state) || '–'}</code>
