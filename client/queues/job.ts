@@ -82,7 +82,7 @@ export class JobHandle<Result> implements Job<Result> {
     if (paused || group?.paused) return { state: 'waiting', waitsFor: 'pause' };
     if (!isNext) return { state: 'waiting', waitsFor: 'sequence' };
     if (retryAt) return { state: 'retrying', until: new Date(retryAt), failures, error };
-    return { state: 'waiting', waitsFor: group?.waits_for ? 'limit' : 'worker' };
+    return { state: 'waiting', waitsFor: group?.position?.waits_for ? 'limit' : 'worker' };
   }
 
   async progress(callOptions: CallOptions = {}): Promise<unknown> {

@@ -7,7 +7,9 @@ import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../ty
 import type { QueueContext } from './job.ts';
 import { isRecordOf, type JobRecord, readRecord } from './records.ts';
 
-type Reader = GroupSummary & { readonly position?: GroupPosition & { readonly acknowledged_to?: string } };
+type Reader = GroupSummary & {
+  readonly position?: GroupPosition & Pick<GroupSummary, 'waits_for'> & { readonly acknowledged_to?: string };
+};
 
 /** The queue's group with its position in the stream from which the job is delivered, and whether no other job is before it there. */
 export interface Standing {

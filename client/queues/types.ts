@@ -105,7 +105,7 @@ export interface AddedJob<Result> extends Job<Result> {
 export type JobStatus<Result = unknown> =
   | { readonly state: 'unknown' | 'cancelled' }
   | { readonly state: 'delayed'; readonly until: Date }
-  /** It waits for an earlier job of its sequence, for the end of a pause, for a limit of the queue, or for a free worker. */
+  /** It waits for an earlier job of its sequence, for the end of a pause, for a limit of the queue or its tenant, or for a free worker. */
   | { readonly state: 'waiting'; readonly waitsFor: 'sequence' | 'pause' | 'limit' | 'worker' }
   | { readonly state: 'running'; readonly worker: string; readonly failures: number; readonly progress?: unknown }
   /** A try has failed, and the next is not before `until`. */

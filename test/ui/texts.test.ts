@@ -19,27 +19,9 @@ import { aMessage } from '../support/fakeFeed.ts';
 const Words = suite('translations');
 
 Words('have the same keys in both languages, and none is empty', () => {
-  for (const { en, es } of [
-    words,
-    networkWords,
-    messageWords,
-    clusterWords,
-    consumerWords,
-    workflowWords,
-    queueWords,
-    sendWords,
-  ])
-    assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
-  for (const dictionary of [
-    words,
-    networkWords,
-    messageWords,
-    clusterWords,
-    consumerWords,
-    workflowWords,
-    queueWords,
-    sendWords,
-  ].flatMap(({ en, es }) => [en, es])) {
+  const all = [words, networkWords, messageWords, clusterWords, consumerWords, workflowWords, queueWords, sendWords];
+  for (const { en, es } of all) assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
+  for (const dictionary of all.flatMap(({ en, es }) => [en, es])) {
     for (const [key, text] of Object.entries(dictionary)) assert.ok(typeof text === 'function' || text !== '', key);
   }
 });
