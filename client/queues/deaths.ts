@@ -5,7 +5,7 @@
 import { isMissing, lacksRight } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
-import type { QueueContext } from './job.ts';
+import type { QueueContext } from './context.ts';
 import { isOutcome, isWake, type Outcome } from './layout.ts';
 import { isRecordOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';

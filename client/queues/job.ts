@@ -1,22 +1,18 @@
 /** Implements a job's handle: `result`, `status`, `progress` and `cancel`. */
 
 import { LogError } from '../errors.ts';
-import { isMissing, type StreamSource, withOneDeadline } from '../streams/calls.ts';
+import { isMissing, withOneDeadline } from '../streams/calls.ts';
 import { readPages } from '../streams/reader.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
 import { cancel } from './cancelling.ts';
-import { isOutcome, type Layout, type Outcome } from './layout.ts';
+import type { QueueContext } from './context.ts';
+import { isOutcome, type Outcome } from './layout.ts';
 import { JobLookup } from './lookup.ts';
 import { type JobRecord, messagesOf, readRecord } from './records.ts';
 import type { Job, JobStatus, Stored } from './types.ts';
 
 /** What the parts of a queue share. `source` throws once the client is closed. */
-export interface QueueContext {
-  readonly layout: Layout;
-  source(): StreamSource;
-}
-
 export class JobHandle<Result> implements Job<Result> {
   readonly id: string;
   readonly #context: QueueContext;

@@ -4,7 +4,7 @@ import { isMissing, lacksRight } from '../streams/calls.ts';
 import { askLines } from '../streams/lines.ts';
 import { readPages } from '../streams/reader.ts';
 import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../types.ts';
-import type { QueueContext } from './job.ts';
+import type { QueueContext } from './context.ts';
 import { isRecordOf, type JobRecord, readRecord } from './records.ts';
 
 type Reader = GroupSummary & {

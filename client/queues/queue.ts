@@ -5,7 +5,8 @@ import type { Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { checkKey, checkOptions, checkValue, type Schema } from './checks.ts';
-import { JobHandle, type QueueContext } from './job.ts';
+import type { QueueContext } from './context.ts';
+import { JobHandle } from './job.ts';
 import { Layout, ownTimer } from './layout.ts';
 import type {
   AddedJob,

@@ -5,7 +5,7 @@ import { appendAll } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, Delivery } from '../types.ts';
 import { checkJson } from './checks.ts';
-import type { QueueContext } from './job.ts';
+import type { QueueContext } from './context.ts';
 import { isOutcome, type JobMessage } from './layout.ts';
 import type { RunningJob } from './types.ts';
 

@@ -1,0 +1,8 @@
+import type { StreamSource } from '../streams/calls.ts';
+import type { Layout } from './layout.ts';
+
+/** What every part of a queue needs: the names of its streams, and the client that reaches them. */
+export interface QueueContext {
+  readonly layout: Layout;
+  source(): StreamSource;
+}
