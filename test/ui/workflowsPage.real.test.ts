@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { see } from '../support/dashboardPage.ts';
 import { withTestCluster } from '../support/testCluster.ts';
@@ -46,6 +47,26 @@ test('repair failed orders, and show where an order is and why it waits', () =>
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],
       );
+    }).finally(() => stop().then(() => log.close()));
+  }));
+
+const owner = 'the-token-of-the-owner-of-this-log';
+const { token, line } = makeToken('support', ['read:orders/1234']);
+
+test('show a token only the instance that it may read, and let it change nothing', () =>
+  withTestCluster({ nodes: 1, http: { apiToken: owner, tokenFor: 'all', tokens: tokensIn(line) } }, async (cluster) => {
+    const log = connect(cluster.urls, { auth: owner, notice: () => {} });
+    const { stop } = await openShop(log);
+    await inBrowser(async (browser) => {
+      const { page } = await visitOf(browser, `${cluster.node(1).url}/dashboard?lang=en#workflows/orders/1234`);
+      await page.getByLabel('Token').fill(token);
+      await page.keyboard.press('Enter');
+      await see(page, 'There is no chart, because your token may not read the machine.');
+      await see(page, 'Last error: the bank answered 503');
+      assert.ok(await page.getByRole('button', { name: 'Cancel' }).isDisabled());
+      await page.evaluate("location.hash = '#workflows/orders/1235'");
+      await see(page, 'Reading this needs a token with the right read:orders/1235.');
+      assert.not.match(await page.locator('main').innerText(), 'address');
     }).finally(() => stop().then(() => log.close()));
   }));
 

@@ -4,7 +4,8 @@ import { dictionary } from '../words.ts';
 export const workflowWords = dictionary(
   {
     workflow: 'Workflow',
-    noWorkflows: 'There are no workflows that you may read. A workflow appears here once a worker has run it:',
+    noWorkflows:
+      'There are no workflows to list. One appears here if you may read its instances, tasks and dead letters, and a worker has run it:',
     noSuchWorkflow: (name: string) => `“${name}” cannot be the name of a workflow.`,
     noSuchInstance: 'This instance has not been started, or has been deleted.',
     needsRead: (grant: string) => `Reading this needs a token with the right ${grant}.`,
@@ -89,7 +90,7 @@ export const workflowWords = dictionary(
   {
     workflow: 'Flujo de trabajo',
     noWorkflows:
-      'No hay flujos de trabajo que puedas leer. Cada uno aparece aquí cuando un trabajador lo ha ejecutado:',
+      'No hay flujos de trabajo que mostrar. Cada uno aparece aquí si puedes leer sus instancias, tareas y mensajes fallidos, y un trabajador lo ha ejecutado:',
     noSuchWorkflow: (name) => `«${name}» no puede ser el nombre de un flujo de trabajo.`,
     noSuchInstance: 'Esta instancia no se ha iniciado o se ha eliminado.',
     needsRead: (grant) => `Para leer esto se necesita un token con el permiso ${grant}.`,
