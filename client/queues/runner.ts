@@ -13,6 +13,7 @@ import { confirmLease, delayStart, giveBack } from '../workers/internals.ts';
 import { copyOf } from './appends.ts';
 import { checkJson, validated } from './checks.ts';
 import { isJob, isOutcome, isWake, type Outcome, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
+import { yieldToOrphans } from './orphans.ts';
 import type { WorkerContext } from './queue.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
@@ -79,7 +80,10 @@ export class Runner {
   /** Runs a job unless its record says that it is over. */
   async #runIfOpen(message: Message, id: string, stream: string, noteStart: () => void): Promise<Results> {
     const { layout, source } = this.#context;
-    const record = await readRecord(source(), stream, boundsOf(message));
+    const [record] = await Promise.all([
+      readRecord(source(), stream, boundsOf(message)),
+      stream !== message.stream && yieldToOrphans(this.#context, message, boundsOf(message)),
+    ]);
     const isOwn = record !== undefined && isRecordOf(record, message.value);
     const state = isOwn ? record.outcome?.state : 'forgotten';
     // Only a finished job is cleaned up. An operator can still replay its dead letter.
@@ -95,6 +99,7 @@ export class Runner {
   async #runOfSchedule(message: Message, name: string, noteStart: () => void): Promise<Results> {
     const { source } = this.#context;
     const { stream, offset, time, replayed } = message;
+    await yieldToOrphans(this.#context, message, boundsOf(message));
     if (!replayed) {
       const [previous] = await messagesOf(source(), stream, { ...boundsOf(message), last: 1, before: offset });
       if (previous && !isOutcome(previous.value)) return [endOfRun(stream, { state: 'skipped' })];

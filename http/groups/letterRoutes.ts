@@ -15,10 +15,10 @@ import { pieceBytes, readWith } from '../streams/reader.ts';
 import { viewFor } from '../streams/views.ts';
 import { choiceIn } from './bodies.ts';
 import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
-import { type Letter, OpenLetters, requestsFor } from './letters.ts';
+import { type Letter, OpenLetters, orphansOf, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
-const listParameters = ['stream', 'contains', 'replaying', 'after', 'limit', 'consistency', 'timeout'];
+const listParameters = ['stream', 'contains', 'replaying', 'orphaned', 'after', 'limit', 'consistency', 'timeout'];
 
 const streamsWithArchiveWait = ({ node }: WriteNeeds): StreamsFacade =>
   withArchiveWait(node.streams, archiveWaitFor(defaultTimeoutMs));
@@ -38,6 +38,8 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const withReplaying = booleanOf(query, 'replaying', false);
   if (withReplaying instanceof HttpError) return refuse(ctx, withReplaying);
+  const onlyOrphans = booleanOf(query, 'orphaned', false);
+  if (onlyOrphans instanceof HttpError) return refuse(ctx, onlyOrphans);
   const after = query.has('after') ? parseOffset(query.get('after') ?? '') : 0;
   if (after === undefined) return refuse(ctx, invalid('after must be the "letter" of an earlier line'));
   const view = await viewFor(edge.node, ctx, query);
@@ -46,8 +48,10 @@ export async function listLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
   const denial = denialToLook(edge, ctx, group.row) ?? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]);
   if (denial) return refuse(ctx, denial);
+  const orphans = onlyOrphans ? orphansOf(group) : null;
+  if (orphans?.length === 0) return send(ctx, 200, 'application/x-ndjson', '');
   const streams = streamsWithArchiveWait(edge);
-  const choice = { stream: query.get('stream') ?? null, letters: null, withReplaying };
+  const choice = { stream: query.get('stream') ?? null, letters: orphans, withReplaying: withReplaying || onlyOrphans };
   const open = new OpenLetters(streams, view, group, choice, after);
   const text = query.get('contains')?.toLowerCase() ?? '';
   // Inside a JSON string, quotes and backslashes are escaped.

@@ -56,6 +56,10 @@ export function openCountOf(view: Pick<StreamsView, 'table'>, group: Group): num
   return dead.count - dead.cut.count - [...taken.keys()].filter((count) => count > dead.cut.count).length;
 }
 
+/** The offsets of the letters that are replayed under the leases of `dead/GROUP`, because their own stream was gone. */
+export const orphansOf = ({ letters }: Group): Lamport[] =>
+  [...(letters.waiting.get(letters.stream) ?? [])].map(({ offset }) => offset);
+
 /** Reads the letters that exist now. Later ones are left out, so that a replay does not chase the letters that die again. */
 export class OpenLetters {
   readonly #group: Group;
@@ -67,8 +71,8 @@ export class OpenLetters {
     this.#choice = choice;
     const dead = deadRowOf(view, group);
     if (!dead) return;
-    const first = choice.letters ? Math.min(...choice.letters) : 1;
-    const last = choice.letters ? Math.max(...choice.letters) : dead.tail;
+    const first = choice.letters?.reduce((a, b) => Math.min(a, b)) ?? 1;
+    const last = choice.letters?.reduce((a, b) => Math.max(a, b)) ?? dead.tail;
     const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset, first - 1);
     this.#reader = new StreamReader(streams, view, { ...dead, tail: Math.min(dead.tail, last) }, from);
   }

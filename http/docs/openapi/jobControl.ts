@@ -45,6 +45,11 @@ const listLetters: Operation = {
     query('stream', streamName, 'Return only the letters from this stream.'),
     query('contains', { type: 'string' }, 'Return only the letters whose stream, error or value contains this text.'),
     query('replaying', { type: 'boolean' }, 'With `true`, also return the letters that wait for their replay.'),
+    query(
+      'orphaned',
+      { type: 'boolean' },
+      'With `true`, return only the letters that wait for their replay and whose stream was gone when it was requested.',
+    ),
     query('after', offsetOr(), 'Return only the letters after this one.'),
     lineLimit(maxListedLetters),
     ...readParameters,

@@ -75,6 +75,32 @@ test('a delayed job of any size starts when it is due', async (log) => {
   assert.equal(await Promise.all(jobs.map((job) => job.result())), [...sizes, ...sizes]);
 });
 
+test('a new job of a sequence waits for the replay of a job whose sequence had been cleaned up', async (log) => {
+  const queue = log.queue<string>('q');
+  const replay = aGate();
+  const steps: string[] = [];
+  let isFixed = false;
+  queue.work(async ({ value }) => {
+    if (!isFixed) throw new PermanentFailure('not yet');
+    steps.push(`${value} begins`);
+    if (value === 'dead') await replay.opened;
+    steps.push(`${value} ends`);
+  });
+  await queue.add('dead', { sequence: 's' });
+  await log.advance(60_000);
+  await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
+
+  isFixed = true;
+  await log.group('q').replay();
+  await untilTrue('the replay', () => steps.length > 0);
+  const job = await queue.add('new', { sequence: 's' });
+  await untilTrue('its delivery', async () => !/^(waiting|running)$/.test((await job.status()).state));
+  replay.open();
+  await log.advance(1_000);
+  await job.result();
+  assert.equal(steps, ['dead begins', 'dead ends', 'new begins', 'new ends']);
+});
+
 for (const sequence of [undefined, 's']) {
   const kind = sequence ? 'in a sequence' : 'by itself';
 

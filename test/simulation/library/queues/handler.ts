@@ -12,6 +12,7 @@ export interface Run extends Start {
   /** The runs of a schedule have none. */
   readonly entry: Entry | undefined;
   readonly id: string;
+  readonly isReplay: boolean;
   /** The job that it has attached. */
   child?: { readonly draft: Draft; readonly id: string };
 }
@@ -43,6 +44,7 @@ export class Handler {
       at: journal.now,
       process,
       entry,
+      isReplay: (entry?.letters ?? 0) > 0,
       id: job.id,
     };
     if (!process.isAlive) return new Promise(() => {});

@@ -4,6 +4,7 @@ import type { SeededRandom } from '../../../support/seededRandom.ts';
 
 export const queueName = 'q';
 export const prefix = `jobs/${queueName}/`;
+export const deadStream = `dead/${queueName}`;
 /** Each run attaches a `RunId` to this stream. */
 export const effectsStream = 'effects';
 /** A write with prepared jobs also appends their numbers to this stream. */

@@ -11,7 +11,16 @@ import type { Journal, PromiseId } from '../promises.ts';
 import { Callers } from './callers.ts';
 import { Handler } from './handler.ts';
 import { isOver, Ledger } from './ledger.ts';
-import { Drafts, drawQueuePlan, prefix, type QueuePlan, queueName, type RunId, type Value } from './model.ts';
+import {
+  Drafts,
+  deadStream,
+  drawQueuePlan,
+  prefix,
+  type QueuePlan,
+  queueName,
+  type RunId,
+  type Value,
+} from './model.ts';
 import { Producer } from './producer.ts';
 import { checkRuns } from './runChecks.ts';
 import type { QueueWorld } from './world.ts';
@@ -109,7 +118,7 @@ export class Queues implements QueueWorld {
   }
 
   lost(lease: LostLease): void {
-    if (lease.stream.startsWith(prefix)) this.#lost.push(lease);
+    if (lease.stream.startsWith(prefix) || lease.stream === deadStream) this.#lost.push(lease);
   }
 
   async check(process: AppProcess): Promise<void> {

@@ -2,7 +2,7 @@
 import { passedLimit } from '../limits.ts';
 import type { LostLease } from '../nodes.ts';
 import type { Run } from './handler.ts';
-import { prefix } from './model.ts';
+import { deadStream, prefix } from './model.ts';
 import type { QueueWorld } from './world.ts';
 
 /** `lost` has the leases that ran out, or that a finish of their stream has ended. */
@@ -35,11 +35,12 @@ function checkChildren({ ledger, journal }: QueueWorld, runs: readonly Run[]): v
 
 /** A handler may go on after its lease has run out, or after `close()` has timed out and left it behind, and nothing can prevent that. */
 function checkOverlaps({ journal }: QueueWorld, runs: readonly Run[], lost: readonly LostLease[]): void {
-  const hasLostLease = ({ stream, worker, at, endedAt = Infinity }: Run): boolean =>
+  const hasLostLease = ({ stream, worker, at, isReplay, endedAt = Infinity }: Run): boolean =>
     lost.some(
       (lease) =>
         !lease.isWithdrawn &&
-        lease.stream === stream &&
+        // A replay whose stream is gone runs under a lease on the dead letters.
+        (lease.stream === stream || (isReplay && lease.stream === deadStream)) &&
         lease.worker === worker &&
         lease.grantedAt <= at &&
         lease.endedAt <= endedAt,
