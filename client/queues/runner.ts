@@ -13,7 +13,7 @@ import { confirmLease, delayStart, giveBack } from '../workers/internals.ts';
 import { copyOf } from './appends.ts';
 import { checkJson, validated } from './checks.ts';
 import { isJob, isOutcome, isWake, type Outcome, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
-import { yieldToOrphans } from './orphans.ts';
+import { isBehindOrphans } from './orphans.ts';
 import type { WorkerContext } from './queue.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
@@ -24,7 +24,7 @@ import type { JobHandler } from './types.ts';
 type Message = Delivery<unknown>;
 type Results = readonly Append[];
 
-const replayPauseMs = 100;
+const pauseMs = 100;
 
 /** A read waits through an outage, so that this costs the job no try. */
 export const boundsOf = ({ signal }: Message): CallOptions => ({ signal, timeoutMs: Infinity });
@@ -80,10 +80,11 @@ export class Runner {
   /** Runs a job unless its record says that it is over. */
   async #runIfOpen(message: Message, id: string, stream: string, noteStart: () => void): Promise<Results> {
     const { layout, source } = this.#context;
-    const [record] = await Promise.all([
+    const [record, mustWait] = await Promise.all([
       readRecord(source(), stream, boundsOf(message)),
-      stream !== message.stream && yieldToOrphans(this.#context, message, boundsOf(message)),
+      stream !== message.stream && isBehindOrphans(this.#context, message, boundsOf(message)),
     ]);
+    if (mustWait) return this.#postpone(message);
     const isOwn = record !== undefined && isRecordOf(record, message.value);
     const state = isOwn ? record.outcome?.state : 'forgotten';
     // Only a finished job is cleaned up. An operator can still replay its dead letter.
@@ -99,7 +100,7 @@ export class Runner {
   async #runOfSchedule(message: Message, name: string, noteStart: () => void): Promise<Results> {
     const { source } = this.#context;
     const { stream, offset, time, replayed } = message;
-    await yieldToOrphans(this.#context, message, boundsOf(message));
+    if (await isBehindOrphans(this.#context, message, boundsOf(message))) return this.#postpone(message);
     if (!replayed) {
       const [previous] = await messagesOf(source(), stream, { ...boundsOf(message), last: 1, before: offset });
       if (previous && !isOutcome(previous.value)) return [endOfRun(stream, { state: 'skipped' })];
@@ -127,9 +128,15 @@ export class Runner {
     const { layout, source } = this.#context;
     const { lag } = await listings.describeGroup(source(), `${layout.name}.dead`, boundsOf(message));
     if (lag === 0) return confirmLease(message);
-    await sleep(source().runtime, replayPauseMs);
-    giveBack(message);
+    await this.#postpone(message);
     return false;
+  }
+
+  /** Gives the message back after a short pause, which uses no try. */
+  async #postpone(message: Message): Promise<Results> {
+    await sleep(this.#context.source().runtime, pauseMs);
+    giveBack(message);
+    return [];
   }
 
   /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile, or has been given back. */

@@ -1,4 +1,5 @@
 /** Running jobs: their order, their outcomes, and their cleanup. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PermanentFailure, RetryLater } from '../../../client/node.ts';
@@ -80,12 +81,15 @@ test('a new job of a sequence waits for the replay of a job whose sequence had b
   const replay = aGate();
   const steps: string[] = [];
   let isFixed = false;
-  queue.work(async ({ value }) => {
-    if (!isFixed) throw new PermanentFailure('not yet');
-    steps.push(`${value} begins`);
-    if (value === 'dead') await replay.opened;
-    steps.push(`${value} ends`);
-  });
+  queue.work(
+    async ({ value }) => {
+      if (!isFixed) throw new PermanentFailure('not yet');
+      steps.push(`${value} begins`);
+      if (value === 'dead') await replay.opened;
+      steps.push(`${value} ends`);
+    },
+    { tries: 1 },
+  );
   await queue.add('dead', { sequence: 's' });
   await log.advance(60_000);
   await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
@@ -94,9 +98,8 @@ test('a new job of a sequence waits for the replay of a job whose sequence had b
   await log.group('q').replay();
   await untilTrue('the replay', () => steps.length > 0);
   const job = await queue.add('new', { sequence: 's' });
-  await untilTrue('its delivery', async () => !/^(waiting|running)$/.test((await job.status()).state));
+  await pause(500); // The job is delivered several times meanwhile, and that must use no try.
   replay.open();
-  await log.advance(1_000);
   await job.result();
   assert.equal(steps, ['dead begins', 'dead ends', 'new begins', 'new ends']);
 });
