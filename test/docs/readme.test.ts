@@ -20,9 +20,11 @@ const protocolPages = [
   'docs/how-groups-work.md',
   'docs/how-the-archive-works.md',
 ];
+const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides/${file}`);
 const pages = [
   'README.md',
   'README.es.md',
+  ...guides,
   'docs/algorithms.md',
   'docs/api.md',
   'docs/archive.md',
@@ -171,6 +173,32 @@ Pages('refer to nothing outside the repository', () => {
   }
 });
 
+// ---------------------------------------------------------------------------------------------------------- guides
+
+const Guides = suite('guides');
+
+Guides('are marked as guides, and have an example', () => {
+  assert.ok(guides.length >= 9, `${guides.length} guides`);
+  for (const page of guides) {
+    assert.match(textOf(page), /^# .+\n\n\*Guide\* · \[Manual\]\(\.\.\/README\.md\)\n\n/, page);
+    assert.ok(blocks(textOf(page), 'ts').length > 0, `${page} has no example`);
+  }
+});
+
+Guides('mention no log format, rule number or older release', () => {
+  const { version } = JSON.parse(textOf('package.json')) as { version: string };
+  const forbidden = [
+    /\blog[\s-]+formats?\b|\bformats?\s+\d/i,
+    /\bR(?:-D)?\d+[a-z]?\b|§/,
+    /(?<![\d.])0\.\d+\.[\dx]+|\b(?:release|version)\s+0\.\d/i, // The lookbehind spares 127.0.0.1.
+    /\b(?:older|earlier|previous)\s+(?:releases?|nodes?)\b/i,
+  ];
+  for (const page of guides) {
+    const text = textOf(page).replaceAll(version, '');
+    for (const pattern of forbidden) assert.is(pattern.exec(text)?.[0], undefined, page);
+  }
+});
+
 // ----------------------------------------------------------------------------------------------------------- rules
 
 function sources(folder: string): string[] {
@@ -309,4 +337,5 @@ Answers('show what npm start prints', () => {
 
 Tables.run();
 Pages.run();
+Guides.run();
 Answers.run();

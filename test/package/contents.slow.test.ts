@@ -1,6 +1,6 @@
 /** The package's contents and exports. installed.real.test.ts installs it. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,10 +12,17 @@ import * as assert from 'uvu/assert';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-function packed(): ReadonlySet<string> {
+function listPackage(): ReadonlySet<string> {
   const told = execFileSync('npm', ['pack', '--dry-run', '--json', '--silent'], { cwd: root, encoding: 'utf8' });
   const [{ files }] = JSON.parse(told) as [{ readonly files: readonly { readonly path: string }[] }];
   return new Set(files.map(({ path }) => path));
+}
+
+let listed: ReadonlySet<string> | undefined;
+/** Asks npm only once, because that takes seconds. */
+function packed(): ReadonlySet<string> {
+  listed ??= listPackage();
+  return listed;
 }
 
 /** Files that are started by path: the entry points, the cluster's child processes, and those used by units and images. */
@@ -86,6 +93,20 @@ Package('contains all code that its entry points reach, and no other', async () 
   assert.equal([...packages].sort(), Object.keys({ ...dependencies, ...peerDependencies }).sort());
   for (const path of ['dist/ui/index.html', 'dist/ui/icon.svg', 'README.md', 'LICENSE'])
     assert.ok(files.has(path), path);
+});
+
+Package('contains the guides, and everything that they link to', () => {
+  const files = packed();
+  const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides/${file}`);
+  const linked = guides.flatMap((guide) =>
+    [...textOf(guide).matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, path = '']) => join(dirname(guide), path)),
+  );
+  assert.ok(linked.length > guides.length, `${linked.length} links`);
+  assert.equal(
+    [...new Set([...guides, ...linked])].filter((path) => !files.has(path)),
+    [],
+    'package.json does not name them in `files`',
+  );
 });
 
 Package('exports the same through import and require', async () => {

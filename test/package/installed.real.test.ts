@@ -220,8 +220,8 @@ await kit.close();`;
 }
 
 for (const [page, output] of [
-  ['workflows.md', 'charging 30\n{ paid: true }\n'],
-  ['state.md', 'shipped\nEVENT_REFUSED\n'],
+  ['guides/workflows.md', 'charging 30\n{ paid: true }\n'],
+  ['guides/state.md', 'shipped\nEVENT_REFUSED\n'],
 ] as const) {
   Installed(`compiles and runs the example in ${page} with the project's XState`, () => {
     assert.is(faultsIn(exampleIn(page), [], ['node']), '');
