@@ -120,6 +120,11 @@ export class GroupLedger {
     this.#restored.add(keyOf(place));
   }
 
+  /** The log does not show what the operator has asked for, so a ledger that replays it must take that over. */
+  expectRestoredAs(earlier: GroupLedger): void {
+    for (const key of earlier.#restored) this.#restored.add(key);
+  }
+
   /** I28. A worker was told that its claim, or its call with a receipt of this lease, was done at the time `at`. */
   checkAnswer(lease: Lamport, at: Lamport): void {
     if (this.#leases.get(at) === lease) return;

@@ -113,7 +113,9 @@ export class StreamLedger {
     const { committedLog, gaps } = this.#invariants;
     if (gaps.length > this.#rescues) {
       this.#rescues = gaps.length;
+      const { groups } = this.#replayed;
       this.#replayed = new Replayed(this.#invariants);
+      this.#replayed.groups.expectRestoredAs(groups);
     }
     const replayed = this.#replayed;
     for (let batch = committedLog[replayed.batches]; batch; batch = committedLog[++replayed.batches]) {
