@@ -1,6 +1,6 @@
 /** Reads a job's record. */
 import { isMissing, type StreamSource } from '../streams/calls.ts';
-import { readStream } from '../streams/reader.ts';
+import { readAll } from '../streams/reader.ts';
 import type { CallOptions, Envelope, StreamReadOptions } from '../types.ts';
 import { isJob, isOutcome, type JobMessage, type Outcome } from './layout.ts';
 
@@ -14,16 +14,11 @@ export interface JobRecord {
 }
 
 /** Resolves with no messages if the stream is missing, or if retention has removed them. */
-export async function messagesOf(source: StreamSource, stream: string, options: StreamReadOptions) {
-  const messages: Envelope<unknown>[] = [];
-  try {
-    for await (const message of readStream(source, stream, options, false)) messages.push(message);
-    return messages;
-  } catch (error) {
+export const messagesOf = (source: StreamSource, stream: string, options: StreamReadOptions) =>
+  readAll<unknown>(source, stream, options).catch((error): Envelope<unknown>[] => {
     if (isMissing(error) || /^(OFFSET_GONE|STREAM_REPLACED)$/.test(Object(error).code)) return [];
     throw error;
-  }
-}
+  });
 
 export async function readRecord(
   source: StreamSource,

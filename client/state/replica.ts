@@ -21,7 +21,7 @@ import {
 } from '../limits.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
-import { type Page, readPages } from '../streams/reader.ts';
+import { forAllPages, type Page, readPages } from '../streams/reader.ts';
 import type { Append, AppendOptions, CallOptions, Command, Logic, Replica, StreamReadOptions } from '../types.ts';
 import { Snapshots } from './snapshots.ts';
 import { differenceOf, frozen, modifies } from './states.ts';
@@ -263,7 +263,9 @@ export class StreamReplica<S, E> implements Replica<S, E> {
   }
 
   #pages(options: StreamReadOptions, follows = false): AsyncIterable<Page<E>> {
-    return readPages({ ...this.#source, closing: this.#ended.signal }, this.#stream, options, follows);
+    const source = { ...this.#source, closing: this.#ended.signal };
+    // Only a send has a timeout of its own.
+    return readPages(source, this.#stream, options.timeoutMs ? forAllPages(source, options) : options, follows);
   }
 
   #fold({ messages, next, headers }: Page<E>): void {

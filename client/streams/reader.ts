@@ -14,7 +14,7 @@ import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
-import { ask, isOffset, pathOf, type StreamSource, tooOld } from './calls.ts';
+import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
 
 export interface Page<V> {
   readonly messages: Envelope<V>[];
@@ -31,12 +31,29 @@ export const readStream = <V>(...reading: Reading): AsyncIterable<Envelope<V>> =
 export const readPages = <V>(...reading: Reading): AsyncIterable<Page<V>> =>
   read((page: Page<V>) => [page], ...reading);
 
+/** The timeout of a read applies to each of its pages. With these options, it applies to all of them together. */
+export function forAllPages(source: StreamSource, options: StreamReadOptions): StreamReadOptions {
+  const { timeoutMs: _, ...others } = options;
+  return Object.assign(withOneDeadline(source, options), others);
+}
+
+/** Resolves with all messages of a read, within one timeout. */
+export async function readAll<V>(
+  source: StreamSource,
+  name: string,
+  options: StreamReadOptions,
+): Promise<Envelope<V>[]> {
+  const messages: Envelope<V>[] = [];
+  for await (const message of readStream<V>(source, name, forAllPages(source, options), false)) messages.push(message);
+  return messages;
+}
+
 function read<V, Item>(
   itemsOf: (page: Page<V>) => Item[],
   ...[source, name, options, follows]: Reading
 ): AsyncIterable<Item> {
   const { nodes, closing } = source;
-  const { signal, last, timeoutMs = follows ? Infinity : source.timeoutMs } = options;
+  const { signal, last } = options;
   const path = pathOf(name);
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
@@ -54,6 +71,7 @@ function read<V, Item>(
     const times = timeParameter('since', since) + timeParameter('until', options.until);
     query += times;
     const waitMs = isLive ? longPollMs : 0;
+    const { timeoutMs = follows ? Infinity : source.timeoutMs } = options;
     const page = await ask(source, {
       until: source.runtime.now() + timeoutMs + waitMs,
       signal: ended.signal,

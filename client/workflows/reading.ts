@@ -2,7 +2,7 @@
 import { maxLast } from '../limits.ts';
 import { isMissing, lacksRight, noOffset, type StreamSource } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
-import { readStream } from '../streams/reader.ts';
+import { readAll } from '../streams/reader.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { adopting } from './adoption.ts';
 import type { Bounds } from './calls.ts';
@@ -33,15 +33,11 @@ export async function readHistory(
   }
 }
 
-export async function messagesOf<V = Message>(
+export const messagesOf = <V = Message>(
   source: StreamSource,
   stream: string,
   options: StreamReadOptions,
-): Promise<Envelope<V>[]> {
-  const messages: Envelope<V>[] = [];
-  for await (const message of readStream<V>(source, stream, options, false)) messages.push(message);
-  return messages;
-}
+): Promise<Envelope<V>[]> => readAll(source, stream, options);
 
 /** Resolves with false if the stream has been deleted since, and a late outcome or another program has created it again. */
 async function catchUp(source: StreamSource, stream: string, bounds: Bounds, history: History): Promise<boolean> {

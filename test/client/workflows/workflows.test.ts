@@ -1,4 +1,5 @@
 /** What workflows promise beyond XState's own behaviour, which the property test compares. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -262,6 +263,21 @@ test('sends nothing after the deadline or the abort of a call', async ({ log, cl
   for (const options of [{ timeoutMs: 30 }, { signal: AbortSignal.timeout(30) }])
     assert.is((await failureOf(flow.send('a', { type: 'stop' }, options))).outcome, 'not_done');
   assert.is((await values('silent/a')).length, 1);
+});
+
+test('gives a later page of a history only the time that the call has left', async ({ log, client }) => {
+  const machine = createMachine({ on: { stop: {} } });
+  await log.stream('paged/a').append([{ type: 'stop' }]); // One message is less than a first page asks for.
+  const timeouts: number[] = [];
+  const slow = client({
+    fetch: async (url, init) => {
+      const query = new URL(`${url}`).searchParams;
+      if (query.has('last') && timeouts.push(Number(query.get('timeout'))) === 1) await pause(200);
+      return fetch(url, init);
+    },
+  });
+  await failureOf(workflows(slow.log, 'paged', machine, v1).send('a', { type: 'other' }, { timeoutMs: 2_000 }));
+  assert.ok((timeouts[1] ?? Infinity) <= 0.9 * 1_810, `${timeouts}`);
 });
 
 test('delivers what an action sends to its machine, even after the action has ended', async ({ log }) => {
