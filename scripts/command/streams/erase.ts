@@ -22,8 +22,8 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   if (view.format.agreed < formatOfTimers) return withUpgradeHint(Promise.reject(tooOld()), 'erasure');
   const again = `${called} streams --erase ${quoted(stream)}`;
   // A stream with a very long name cannot have a snapshot.
-  const progress = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, '$1progress/');
-  const names = [...new Set([stream, `snapshots/${stream}`, progress])].filter((name) => nameError(name) === null);
+  const own = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);
+  const names = [...own, ...(await progressOf(stream, context))];
   const { deleted, letters, obstacles } = await orUnsure(removeAll(names, context), again, context);
   const words = [
     deleted.length > 0 ? `Deleted ${deleted.join(' and ')}.` : `There is no stream ${stream}.`,
@@ -34,6 +34,15 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   const json = { stream, deleted, letters, disks_seconds: deadline.disks, archive_seconds: deadline.archive };
   await context.report(json, words.join('\n'));
   if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
+}
+
+/** The stream with a job's progress, if there is one. A queue always finishes it, which tells it from another stream of that name. */
+async function progressOf(stream: string, context: CommandContext): Promise<string[]> {
+  const name = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, '$1progress/');
+  if (name === stream || nameError(name) !== null) return [];
+  for await (const [first] of new StreamCalls(context, { touches: false }).list({ prefix: name }))
+    return first?.stream === name && first.finish ? [name] : [];
+  return [];
 }
 
 async function removeAll(names: readonly string[], context: CommandContext) {

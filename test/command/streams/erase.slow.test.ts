@@ -185,4 +185,14 @@ Erase('only discards, and fails, if the node cannot list the letters that wait f
   assert.match(err, 'Restart all nodes with the new release.');
 });
 
+Erase("removes a job's progress too, but not another stream that only has such a name", async (user) => {
+  const appends = [
+    ...['jobs/q/1', 'jobs/q/2', 'jobs/q/progress/2'].map((stream) => ({ stream, values: [secret] })),
+    { stream: 'jobs/q/progress/1', values: [secret], finish: { keep_seconds: 3_600 } },
+  ];
+  await user.node.call('POST', '/v1/append', { appends });
+  assert.match((await user.succeeds('streams --erase jobs/q/1')).out, 'Deleted jobs/q/1 and jobs/q/progress/1.');
+  assert.match((await user.succeeds('streams --erase jobs/q/2')).out, 'Deleted jobs/q/2.');
+});
+
 Erase.run();
