@@ -1,4 +1,4 @@
-/** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/client.md. */
+/** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/guides/testing.md. */
 import { hostname } from 'node:os';
 import { connectIn } from '../client/full.ts';
 import type { Runtime } from '../client/runtime/runtime.ts';

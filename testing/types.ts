@@ -1,4 +1,4 @@
-/** The public types of the test kit. See docs/client.md. */
+/** The public types of the test kit. See docs/guides/testing.md. */
 import type { Log, Options } from '../client/types.ts';
 
 /** Options for `testLog()`. They include those of `connect()`. */

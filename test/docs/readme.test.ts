@@ -24,6 +24,7 @@ const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides
 const pages = [
   'README.md',
   'README.es.md',
+  'docs/README.md',
   ...guides,
   'docs/algorithms.md',
   'docs/api.md',
