@@ -36,7 +36,7 @@ export interface Codec<T> {
 }
 
 /** One user's view of the log. At any node, a session sees its own writes and everything that it has read before. */
-export interface Session<T> {
+export interface Session<T = string> {
   /**
    * Appends one message, and resolves once a majority of the nodes has it on disk. Automatic retries never create a duplicate.
    * If the call fails, the `outcome` of the `LogError` says whether the message may be in the log.
@@ -108,7 +108,7 @@ export interface Session<T> {
 }
 
 /** A client for one cluster, as returned by `connect()`. It is also a session itself. */
-export interface Log<T> extends Session<T> {
+export interface Log<T = string> extends Session<T> {
   /** Creates a session that shares this client's connections but has its own bookmark. In a server, use one per user. */
   session(bookmark?: string): Session<T>;
   /**

@@ -196,7 +196,7 @@ async function install() {
   const yarnFiles = [join(root, 'node_modules', '.yarn-state.yml'), join(root, 'yarn.lock')].filter(existsSync);
   const saved = yarnFiles.map((path) => [path, text(path)]);
   await step(
-    'installing packages (npm ci, once, about 10 s)',
+    'installing packages (npm ci, once)',
     [[[...(ownNpm ? [process.execPath, npm] : found), ...args]]],
     'Check your network connection, then run the same command again.',
   );

@@ -286,7 +286,11 @@ export const errors = {
     error: 'Producer fenced',
     hint: 'Another instance of this producer has taken over. Stop, or start a higher epoch.',
   },
-  GROUP_NOT_FOUND: { status: 404, error: 'Group not found', hint: 'Create the consumer group with PUT first.' },
+  GROUP_NOT_FOUND: {
+    status: 404,
+    error: 'Group not found',
+    hint: 'The first worker of a group, a queue or a workflow creates its group. Start one, or create the group with PUT.',
+  },
   GROUP_DIFFERS: {
     status: 409,
     error: 'Group differs',

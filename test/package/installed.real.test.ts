@@ -30,9 +30,9 @@ function said(cwd: string, command: string, ...args: readonly string[]): string 
 }
 
 const emptyFolder = (): string => mkdtempSync(join(tmpdir(), 'package-'));
-/** Omits the logger's optional dependencies. None is needed, and one would have to be compiled. */
+/** The only install script would compile an optional part of the logger, which is not needed. */
 const install = (folder: string, ...packages: readonly string[]): string =>
-  said(folder, 'npm', 'install', '--omit=optional', ...packages);
+  said(folder, 'npm', 'install', '--ignore-scripts', ...packages);
 
 const Installed = suite('installed package');
 
@@ -40,7 +40,7 @@ const folder = emptyFolder();
 
 Installed('installs from the tarball that npm run package builds, as instructed', () => {
   const told = said(root, 'npm', 'run', 'package', '--', folder);
-  const [, file = ''] = /^ {2}npm install --omit=optional (\S+\.tgz)$/m.exec(told) ?? [];
+  const [, file = ''] = /^ {2}npm install (\S+\.tgz)$/m.exec(told) ?? [];
   assert.ok(existsSync(file), told);
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     readonly devDependencies: Readonly<Record<string, string>>;
