@@ -13,21 +13,25 @@
  * `5` and `6` were written by versions 0.8.0 and 0.9.0, with `test/formats/save.ts`, which says what they hold. Each has an archive
  * of version 1, and a backup by that version's command. `5` has no timers, changed streams or job control.
  * `6/workflows` is for workflows.slow.test.ts.
+ *
+ * `7` was written by version 0.10.0 in the same way. It adds limits, tenants, priorities, finished streams, shared leases, schedules, a
+ * job queue, a workflow with recorded steps, and an image of the stream table. Its backup has the consumer groups.
  */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { connect } from '../../client/node.ts';
-import { all } from '../client/outcomes.ts';
 import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
+import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 
@@ -123,14 +127,18 @@ async function continuesRecording(node: RealNode, recording: Recording): Promise
   }
 }
 
-/** Asserts that reads by time work, and that pauses, replays, timers and back-offs end as they should. */
+async function readsByTime(node: RealNode): Promise<void> {
+  for (const name of parts) {
+    const { time } = (await forwards(node, `${name}/json`)).at(-1) ?? {};
+    assert.equal((await ok(node.call(`/v1/stream/${name}/json?since=${time}`))).json, ['atomic']);
+  }
+}
+
+/** Asserts that pauses, replays, timers and back-offs end as they should. */
 async function continuesFormat6(node: RealNode, recording: Recording): Promise<void> {
   const log = connect(urlsOf([node]));
   try {
     for (const name of parts) {
-      const { time } = (await all(log.stream(`${name}/json`).read())).at(-1) ?? {};
-      assert.equal((await ok(node.call(`/v1/stream/${name}/json?since=${time?.toISOString()}`))).json, ['atomic']);
-
       await log.group(`${name}-paused`).resume();
       await log.group(`${name}-held`).resume({ stream: `${name}/jobs` });
       for (const group of ['paused', 'held'])
@@ -157,17 +165,115 @@ async function continuesFormat6(node: RealNode, recording: Recording): Promise<v
   }
 }
 
+const claimAt = async (node: RealNode, group: string): Promise<unknown> =>
+  (await ok(postJson(node, `/v1/groups/${group}/claim?shared=true`))).json;
+
+async function changeGroup(node: RealNode, group: string, settings: object): Promise<void> {
+  const { streams } = (await ok(node.call(`/v1/groups/${group}`))).json;
+  await ok(node.call(`/v1/groups/${group}`, { method: 'PUT', body: JSON.stringify({ streams, ...settings }) }));
+}
+
+/** Asserts that only a lease that was confirmed as alone costs tries when it runs out, and that earlier crashes are remembered. */
+async function remembersCrashes(node: RealNode): Promise<void> {
+  for (const name of parts) {
+    mustMatch(await claimAt(node, `${name}-crashed`), { alone: true, failures: 0 }, `${name}-crashed`);
+    for (const group of ['shared', 'alone']) await changeGroup(node, `${name}-${group}`, { lease_ms: 1000 });
+  }
+  // The open leases start again, with the new length.
+  await node.kill();
+  node.start();
+  await untilTrue('the node to start', async () => (await node.health())?.status === 200);
+  for (const name of parts)
+    for (const [group, failures] of Object.entries({ shared: 0, alone: 3 }))
+      mustMatch(await claimAt(node, `${name}-${group}`), { failures }, `${name}-${group}`);
+}
+
+/** Asserts that the jobs and instances are as they were left, and that each finishes once its time has come. */
+async function continuesFormat7(node: RealNode, recording: Recording): Promise<void> {
+  const log = connect(urlsOf([node]));
+  const finishedIn = async (name: string): Promise<string> =>
+    (await log.listStreams({ prefix: `${name}/finished/` })).map(({ stream }) => stream.split('/').at(-1)).join();
+  try {
+    for (const name of parts) {
+      await hasQueue(log, name);
+      await hasWorkflow(log, name);
+      assert.equal(await restOf(node, `${name}-finishing`), ['again']);
+      assert.is(await finishedIn(name), 'brief,counted-1,counted-2,lasting,reopened');
+      await log.appendAll([{ stream: `${name}/finished/counted-3`, values: [3], finish: { keepStreams: 2 } }]);
+      for (const value of ['urgent', 'acme-1', 'acme-2', 'bolt', 'late'])
+        mustMatch(await claimAt(node, `${name}-turns`), { messages: [{ value }] }, `the turn of ${value} in ${name}`);
+    }
+    await continuesFormat6(node, recording);
+
+    // A restore from the backup starts `keep_seconds` again. No schedule is due for a second time yet.
+    await node.kill();
+    setClockAfter(recording, 1.75 * dueAfterMs);
+    node.start();
+    for (const name of parts) {
+      await finishesQueue(log, name);
+      await finishesWorkflow(log, name, recording.taskKeys?.[name] ?? {});
+      assert.equal(await valuesOf(node, `${name}/scheduled`), ['often', 'often']);
+      // Rates and holds are on the stream clock, which has stood still meanwhile (R84).
+      await changeGroup(node, `${name}-rated`, { limit: {}, tenant_limit: {} });
+      assert.equal(await restOf(node, `${name}-rated`), [2]);
+      for (const group of ['holding', 'holdingTenant']) await log.group(`${name}-${group}`).resume();
+      for (const group of ['holding', 'holdingTenant', 'released'])
+        assert.equal(await restOf(node, `${name}-${group}`), [1, 2]);
+      await untilTrue('the cleanup', async () => (await finishedIn(name)) === 'counted-2,counted-3,lasting,reopened');
+    }
+  } finally {
+    await log.close({ timeoutMs: 0 });
+  }
+}
+
+/** Asserts all that a data folder and an archive keep. */
+async function continuesAll(node: RealNode, recording: Recording, version: number): Promise<void> {
+  await continuesRecording(node, recording);
+  if (version < 6) return;
+  await readsByTime(node);
+  if (version < 7) return continuesFormat6(node, recording);
+  await remembersCrashes(node);
+  await continuesFormat7(node, recording);
+}
+
 /** The fields of a backup that a restore does not preserve (docs/backup.md). */
 const lostFields = /^(?:log_id|up_to|groups|offset|time|lamport_timestamp|node_id|physical_timestamp|seen)$/;
 
-function preservedIn(path: string): unknown[] {
-  const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
-  return lines.map((line) =>
-    Object.fromEntries(Object.entries(JSON.parse(line)).filter(([name]) => !lostFields.test(name))),
-  );
+interface BackupLine {
+  readonly stream?: string;
+  readonly offset?: string;
+  readonly finished_to?: string;
+  readonly saved_groups?: readonly { readonly group: string; readonly letters: Record<string, string | string[]> }[];
 }
 
-for (const version of [5, 6]) {
+/** Messages get new offsets. So an offset that names a place in a stream is replaced by the number of messages up to there. */
+function preservedIn(path: string): unknown[] {
+  const texts = readFileSync(path, 'utf8').trimEnd().split('\n');
+  const lines: BackupLine[] = texts.map((text) => JSON.parse(text));
+  const offsetsByStream = new Map<string, string[]>();
+  let offsets: string[] = [];
+  for (const { stream, offset } of lines) {
+    if (stream) {
+      offsets = [];
+      offsetsByStream.set(stream, offsets);
+    } else if (offset) offsets.push(offset);
+  }
+  const countTo = (stream: string, to: string): number =>
+    offsetsByStream.get(stream)?.filter((offset) => offset <= to).length ?? 0;
+
+  return lines.map((line) => {
+    const fields = Object.fromEntries(Object.entries(line).filter(([name]) => !lostFields.test(name)));
+    if (line.stream && line.finished_to) fields.finished_to = countTo(line.stream, line.finished_to);
+    if (line.saved_groups)
+      fields.saved_groups = line.saved_groups.map(({ letters, ...settings }) => {
+        const counts = (to: string | string[]) => [to].flat().map((each) => countTo(`dead/${settings.group}`, each));
+        return { ...settings, letters: Object.entries(letters).map(([state, to]) => [state, counts(to)]) };
+      });
+    return fields;
+  });
+}
+
+for (const version of [5, 6, 7]) {
   const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
 
   Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
@@ -179,8 +285,8 @@ for (const version of [5, 6]) {
       await cluster.ready();
       mustMatch(await settingsOf(node), recording.settings, 'the settings');
       mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-      await continuesRecording(node, recording);
-      if (version >= 6) await continuesFormat6(node, recording);
+      if (version >= 7) await node.logged('image_loaded');
+      await continuesAll(node, recording, version);
 
       // Without the archive, only its copy in the log can supply the kept stream.
       await node.kill('SIGTERM');
@@ -198,6 +304,20 @@ for (const version of [5, 6]) {
     });
   });
 
+  // An image is only a cache. A release that changes its layout reads the log instead.
+  if (version >= 7)
+    Formats(`version ${version} has the same streams and groups without its image`, async () => {
+      setClockAfter(recording);
+      await withInProcessCluster({ nodes: 1 }, async (cluster) => {
+        const node = withSavedArchive(cluster, version);
+        unpackFolder(join(folderOf(version), '1'), node.dataDir);
+        for (const name of readdirSync(node.dataDir).filter(isImageName)) rmSync(join(node.dataDir, name));
+        cluster.start();
+        await cluster.ready();
+        await continuesRecording(node, recording);
+      });
+    });
+
   Formats(
     `the archive of version ${version} passes verification, and restores all of that but the history`,
     async () => {
@@ -214,8 +334,7 @@ for (const version of [5, 6]) {
         }
         cluster.start();
         await cluster.ready();
-        await continuesRecording(node, recording);
-        if (version >= 6) await continuesFormat6(node, recording);
+        await continuesAll(node, recording, version);
       });
     },
   );
@@ -229,6 +348,18 @@ for (const version of [5, 6]) {
       await succeeds(nodes, ['backup', again]);
       for (const suffix of ['', '.streams'])
         mustMatch(preservedIn(again + suffix), preservedIn(saved + suffix), `messages.ndjson${suffix}`);
+      if (version < 7) return;
+
+      // The messages that were leased are delivered again.
+      const [node] = nodes as [RealNode];
+      for (const name of parts) {
+        assert.equal(await restOf(node, `${name}-acked`), ['three', [4], 'atomic']);
+        assert.equal(await restOf(node, `${name}-leased`), await valuesOf(node, `${name}/json`));
+        assert.equal(await restOf(node, `${name}-now`), []);
+        for (const group of ['shared', 'crashed', 'alone'])
+          assert.equal(await restOf(node, `${name}-${group}`), ['risky']);
+      }
+      await continuesFormat7(node, recording);
     });
   });
 }

@@ -7,7 +7,7 @@ import { ok } from '../support/wholeReads.ts';
 /** Each part of the log has the same streams and groups, whose names begin with one of these words. */
 export const parts = ['trimmed', 'indexed', 'open'];
 
-/** From format 6 on, the pending timers and back-offs are due this long after they were set. */
+/** From format 6 on, the pending timers and back-offs are due this long after they were set. Schedules, rates and holds use it too. */
 export const dueAfterMs = 2 * 3_600_000;
 
 export interface Exchange {
@@ -27,6 +27,8 @@ export interface Recording {
   readonly history: unknown;
   /** The receipt of the last message in the lease that was still open. */
   readonly receipt: string;
+  /** From format 7 on, the keys of the workflow's tasks that had begun, by part and instance. */
+  readonly taskKeys?: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
 const isRecorded = (header: string): boolean => /^(?:stream-(?!cursor)|producer-|content-type$|log-id$)/.test(header);

@@ -5,7 +5,8 @@
  *   the first segment: trimmed and deleted, so only the archive has it
  *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
  *                  kept streams. Some are shortened, because they hold an erasure
- *   the last one: open when the node is killed with -9; the archive has its newest writes in deltas
+ *   the image of the stream table: it ends where the writes of the last part begin
+ *   the last segment: open when the node is killed with -9; the archive has its newest writes in deltas
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,8 +14,10 @@ import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { isImageName } from '../../actors/store/image/imageFile.ts';
+import { connect } from '../../client/node.ts';
 import { entriesIn } from '../../http/incidents/historyFormat.ts';
-import { succeeds } from '../support/operator.ts';
+import { succeeds, urlsOf } from '../support/operator.ts';
 import {
   longTimeouts,
   pause,
@@ -25,6 +28,7 @@ import {
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
 import { forwards } from '../support/wholeReads.ts';
+import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
 import { dueAfterMs, type Exchange, exchange, historyOf, parts, type Recording, settingsOf } from './recording.ts';
 
@@ -34,6 +38,7 @@ class Writer {
   readonly #node: RealNode;
   /** The writes that are safe to repeat. */
   readonly repeatable: Exchange[] = [];
+  readonly taskKeys: Record<string, Record<string, string>> = {};
 
   constructor(node: RealNode) {
     this.#node = node;
@@ -49,8 +54,11 @@ class Writer {
   stream(method: string, name: string, body?: unknown, headers?: Headers): Promise<Exchange> {
     return this.send(method, `/v1/stream/${name}`, body, headers);
   }
-  async claim(group: string, max = 1): Promise<Lease> {
-    return (await this.send('POST', `/v1/groups/${group}/claim`, { worker: 'w1', max })).answer.body as Lease;
+  append(stream: string, fields: object): Promise<Exchange> {
+    return this.send('POST', '/v1/append', { appends: [{ stream, ...fields }] });
+  }
+  async claim(group: string, max = 1, query = ''): Promise<Lease> {
+    return (await this.send('POST', `/v1/groups/${group}/claim${query}`, { worker: 'w1', max })).answer.body as Lease;
   }
   async fail(group: string, fields: object = {}): Promise<void> {
     const { messages } = await this.claim(group);
@@ -111,6 +119,87 @@ class Writer {
     await call('letters/replay', letterOf('replaying'));
   }
 
+  /** Leaves a schedule that has run once, and one that waits for a leap day. */
+  async writeSchedules(name: string): Promise<void> {
+    const stream = `${name}/scheduled`;
+    const often = { every_ms: dueAfterMs, at: new Date().toISOString(), value: 'often' };
+    const seldom = { cron: '30 2 29 2 *', time_zone: 'Europe/Berlin', value: 'seldom' };
+    await this.append(stream, { timers: { often, seldom, cancelled: seldom } });
+    await this.append(stream, { timers: { cancelled: null }, expected_timers: ['cancelled', 'seldom'] });
+    await untilTrue('a schedule to run', async () => (await forwards(this.#node, stream)).length === 1);
+  }
+
+  /** Finishes streams with each kind of limit, and appends to one of them again. */
+  async finishStreams(name: string): Promise<void> {
+    const finish = (stream: string, limits: object) =>
+      this.append(`${name}/finished/${stream}`, { values: [stream], finish: limits });
+    await this.send('PUT', `/v1/groups/${name}-finishing`, { streams: `${name}/finished/*` });
+    await this.append(`${name}/finished/lasting`, { values: ['lasting'] });
+    await this.claim(`${name}-finishing`); // The finish ends this lease.
+    await this.append(`${name}/finished/lasting`, { finish: {} });
+    await finish('brief', { keep_seconds: dueAfterMs / 1000 });
+    for (const stream of ['counted-1', 'counted-2']) await finish(stream, { keep_streams: 2 });
+    await finish('reopened', { keep_seconds: dueAfterMs / 1000 });
+    await this.append(`${name}/finished/reopened`, { values: ['again'] });
+  }
+
+  /** Leaves a group with tenants and priorities, one whose rates are used up, and one for each kind of hold. */
+  async limitGroups(name: string): Promise<void> {
+    const put = (group: string, settings: object) => this.send('PUT', `/v1/groups/${name}-${group}`, settings);
+    const call = (path: string, body: object) => this.send('POST', `/v1/groups/${name}-${path}`, body);
+    const job = (id: string, routing: object) => this.append(`${name}/tenants/${id}`, { values: [id], ...routing });
+
+    const limits = { limit: { concurrency: 5 }, tenant_limit: { concurrency: 3 } };
+    await put('turns', { streams: `${name}/tenants/*`, tries: 1, ...limits });
+    await job('late', { priority: 5 });
+    for (const id of ['acme-1', 'acme-2']) await job(id, { tenant: 'acme' });
+    await call('turns/ack', { receipt: (await this.claim(`${name}-turns`)).receipt, keep_place: true });
+    await job('bolt', { tenant: 'bolt', priority: 4 });
+    await job('urgent', { tenant: 'bolt', priority: 1 });
+
+    const streams = `${name}/limited`;
+    await this.append(streams, { values: [1, 2], tenant: 'acme' });
+    const limit = { rate: { max: 1, per_ms: dueAfterMs } };
+    await put('rated', { streams, limit, tenant_limit: limit });
+    await call('rated/ack', { receipt: (await this.claim(`${name}-rated`)).messages[0]?.receipt, started_ms_ago: 0 });
+    for (const [group, hold] of Object.entries({ holding: 'group', holdingTenant: 'tenant', released: 'group' })) {
+      await put(group, { streams });
+      await this.fail(`${name}-${group}`, { hold, retry_after_ms: dueAfterMs });
+    }
+    await call('released/resume', {});
+  }
+
+  /** Leaves a shared lease whose message has begun, a message whose shared leases have run out twice, and one that then runs alone. */
+  async shareLeases(name: string): Promise<void> {
+    const streams = `${name}/risky`;
+    const put = (group: string, settings: object) =>
+      this.send('PUT', `/v1/groups/${name}-${group}`, { streams, backoff_ms: 0, ...settings });
+    const claim = (group: string) => this.claim(`${name}-${group}`, 1, '?shared=true');
+    const renew = async (group: string, fields: object) =>
+      this.send('POST', `/v1/groups/${name}-${group}/renew`, { receipt: (await claim(group)).receipt, ...fields });
+    const crashTwice = async (group: string): Promise<void> => {
+      await put(group, { lease_ms: 1000 });
+      const isFree = async () => (await this.#node.call(`/v1/groups/${name}-${group}`)).json.leased === 0;
+      for (let i = 0; i < 2; i++) {
+        await claim(group);
+        await untilTrue('a lease to run out', isFree);
+      }
+      await put(group, { lease_ms: 600_000 });
+    };
+    await this.append(streams, { values: ['risky'] });
+    await put('shared', { lease_ms: 600_000, limit: { rate: { max: 5, per_ms: dueAfterMs } } });
+    await renew('shared', { started_ms_ago: 0 });
+    await Promise.all(['crashed', 'alone'].map(crashTwice));
+    await renew('alone', { alone: true });
+  }
+
+  async runApplication(name: string): Promise<void> {
+    const log = connect(urlsOf([this.#node]));
+    await saveQueue(log, name);
+    this.taskKeys[name] = await saveWorkflow(log, name);
+    await log.close();
+  }
+
   /** Writes streams of every kind below `name/`, a group of every kind on them, and some messages. Returns an open receipt. */
   async writeEverything(name: string): Promise<string> {
     const key = (what: string): Headers => ({ 'Idempotency-Key': `${name}-${what}` });
@@ -141,6 +230,11 @@ class Writer {
     await this.writeTimers(name);
     await this.changeStreams(name);
     await this.controlGroups(name);
+    await this.writeSchedules(name);
+    await this.finishStreams(name);
+    await this.limitGroups(name);
+    await this.shareLeases(name);
+    await this.runApplication(name);
 
     // Leases start again at full length under a new leader, so a test has ten minutes to see them.
     const settings = { streams: `${name}/json`, lease_ms: 600_000, backoff_ms: 600_000 };
@@ -163,20 +257,40 @@ class Writer {
 const streams = [
   ...['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'],
   ...['timed', 'changed', 'cleared', 'promoted', 'jobs'],
+  ...['scheduled', 'limited', 'risky'],
 ];
-const idleGroups = ['leased', 'waiting', 'now', 'paused', 'held'];
+const idleGroups = [
+  'leased',
+  'waiting',
+  'now',
+  'paused',
+  'held',
+  'rated',
+  'holding',
+  'holdingTenant',
+  'shared',
+  'alone',
+];
+const otherGroups = [
+  ...['acked', 'failed', 'deleted', 'letters', 'finishing', 'turns', 'released', 'crashed'],
+  ...['mails', 'mails.dead', 'deliveries', 'deliveries.tasks'],
+];
+const prefixes = ['dead/*', 'jobs/*', 'sent/*', 'tasks/*', 'snapshots/*'];
+const prefixesOf = (name: string): string[] => [`${name}/finished/*`, `${name}/tenants/*`, `${name}-deliveries/*`];
 
 /** Asks for the state of the streams below `name/` and of their groups, and tries writes that this state must refuse. */
 function questionsAbout(name: string): (readonly [string, Exchange['request']?])[] {
   const post = (headers: Headers) => ({ body: '["refused"]', headers });
   return [
     ...streams.map((stream) => [`/v1/stream/${name}/${stream}`, { method: 'HEAD' }] as const),
-    ...[...idleGroups, 'acked', 'failed', 'deleted', 'letters'].map(
-      (group) => [`/v1/groups/${name}-${group}`] as const,
-    ),
+    ...[...idleGroups, ...otherGroups].map((group) => [`/v1/groups/${name}-${group}`] as const),
     ...idleGroups.map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
     [`/v1/groups/${name}-letters/dead`],
     [`/v1/timers/${name}/timed`],
+    [`/v1/timers/${name}/scheduled`],
+    [`/v1/timers/${name}-deliveries/waiting`],
+    ...['delayed', 'large'].map((job) => [`/v1/timers/jobs/${name}-mails/${job}`] as const),
+    ['/v1/append', { body: JSON.stringify({ appends: [{ stream: `${name}/limited`, values: [3], tenant: 'bolt' }] }) }],
     [`/v1/stream/${name}/truncated`],
     [`/v1/stream/${name}/truncated?envelope=true&offset=first`],
     [`/v1/stream/${name}/source`],
@@ -204,6 +318,7 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   await writer.endSegment();
   const hasFile = (name: string): boolean => existsSync(join(node.dataDir, name));
   await untilTrue('the files to settle', () => hasFile('index-0000000002') && !hasFile('segment-0000000001'), 120_000);
+  await untilTrue('an image', () => filesIn(node.dataDir).some(isImageName), 120_000);
 
   // The incident history gets an absence from the restart, and a delay from the pause.
   await node.kill('SIGTERM');
@@ -215,21 +330,25 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   const receipt = await writer.writeEverything('open');
 
   const questions = [
-    ...['/messages', '/v1/streams', '/v1/groups'].map((path) => [path] as const),
+    ...['/messages', '/v1/streams', '/v1/groups', '/v1/schedules'].map((path) => [path] as const),
     ...parts.flatMap(questionsAbout),
     ...writer.repeatable.map(({ path, request }) => [path, request] as const),
   ];
   const exchanges: Exchange[] = [];
   for (const [path, request] of questions) exchanges.push(await exchange(node, path, request));
   const contents: Record<string, readonly Envelope[]> = {};
-  for (const name of ['dead/*', ...parts.flatMap((part) => streams.map((stream) => `${part}/${stream}`))])
+  for (const name of [
+    ...prefixes,
+    ...parts.flatMap(prefixesOf),
+    ...parts.flatMap((part) => streams.map((stream) => `${part}/${stream}`)),
+  ])
     contents[name] = await forwards(node, name);
   await succeeds([node], ['backup', join(backup, 'messages.ndjson')]);
   await pause(5000); // The node saves its history every second, and uploads every two.
   assert.is((await node.call('/cluster/archive')).json.lag_seconds, 0);
   const period = { from, to: Date.now() };
   const [settings, history] = [await settingsOf(node), await historyOf(node, period)];
-  return { period, exchanges, contents, settings, history, receipt };
+  return { period, exchanges, contents, settings, history, receipt, taskKeys: writer.taskKeys };
 }
 
 const folder = folderOf(newestFormat);
@@ -245,6 +364,7 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   const kinds = new Set(entriesIn(readFileSync(join(dataDir, 'diary'), 'utf8')).map(({ kind }) => kind));
   assert.equal([...kinds].sort(), ['absence', 'delay', 'event', 'sign', 'slice']);
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
+  assert.is(filesIn(dataDir).filter(isImageName).length, 1);
   packFolder(dataDir, join(folder, '1'));
   packFolder(archive, join(folder, 'archive'));
   packFolder(backup, join(folder, 'backup'));
