@@ -1,4 +1,7 @@
-/** A cluster moves between releases while clients write and read at every node. */
+/**
+ * A cluster moves between releases while clients write and read at every node. From 0.8.0 on, an application runs too, with the
+ * library of that release beside today's.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -6,8 +9,9 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
+import { isDone } from '../history/facts.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
-import { type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
+import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
 import { isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
@@ -23,9 +27,17 @@ import {
   showsAll,
   startClients,
 } from '../support/upgrade.ts';
+import { Application } from '../support/upgradeApplication.ts';
 import { drain, ok } from '../support/wholeReads.ts';
 
 const Upgrade = suite('a rolling upgrade');
+
+/** The oldest release whose library has workflows. */
+const firstWithWorkflows = '0.9.0';
+const hasWorkflows = (release: string): boolean => (newestFormatOf[release] as number) >= 6;
+
+/** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
+const workPerMixture = isSoak ? 10 : 1;
 
 const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
 const upgrade = ({ nodes }: RealCluster) => run(nodes.map(urlOf), ['upgrade', '--yes']);
@@ -78,13 +90,19 @@ async function servesStreams({ nodes }: RealCluster, name: string): Promise<void
 }
 
 /** Upgrades the log format while node 1 is down. From then on, no node can go back to the release. */
-async function upgradesFormat(cluster: RealCluster, clients: Clients, release: string): Promise<void> {
+async function upgradesFormat(
+  cluster: RealCluster,
+  clients: Clients,
+  release: string,
+  application: Application,
+): Promise<void> {
   const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
   if (!hasStreams(release)) await refusesStreams(cluster);
   assert.is(await cluster.violations(), 0);
   await first.kill();
   const { code, out, err } = await upgrade(cluster);
   assert.equal([code, out], [0, `The log has format ${newestFormat} now.\n`], err);
+  if (hasStreams(release) && !hasWorkflows(release)) await application.startWorkflows(firstWithWorkflows);
 
   // Node 1 missed the upgrade. The release starts there, but the others do not let it take part.
   first.release = release;
@@ -110,6 +128,36 @@ async function refusesFolder(node: RealNode, release: string): Promise<void> {
   assert.match(await failedStart(node, release), /written by a newer version of this program/);
 }
 
+/** Adds the application to the plain clients: `served` waits for both, and `stop` checks what the application has written. */
+async function addApplication(clients: Clients, application: Application, release: string): Promise<Clients> {
+  await application.startOrders(release);
+  if (hasWorkflows(release)) await application.startWorkflows(release);
+  const begunAt = performance.now();
+  const served: Clients['served'] = async (count, running) => {
+    await Promise.all([clients.served(count, running), application.served(isSoak ? 200 : 1, /orders/)]);
+  };
+  const stop: Clients['stop'] = async () => {
+    const seconds = (performance.now() - begunAt) / 1000;
+    const orders = application.orderCount;
+    const events = await clients.stop();
+    await application.finish();
+    const messages = events.filter((event) => event.kind === 'append' && event.beganAt >= begunAt && isDone(event));
+    const rate = (count: number): number => Math.round(count / seconds);
+    printNote(
+      `${rate(orders + messages.length)} writes a second for ${Math.round(seconds)} s: ${rate(orders)} orders and ` +
+        `${rate(messages.length)} plain messages, besides the writes of workers and workflows. ${application.summary}`,
+    );
+    return events;
+  };
+  return { served, stop };
+}
+
+const withApplication = (release: string, use: (cluster: RealCluster, application: Application) => Promise<void>) =>
+  withCluster({ release }, (cluster) => {
+    const application = new Application(cluster.nodes);
+    return use(cluster, application).finally(() => application.close());
+  });
+
 for (const release of keptReleases) {
   // Each pass restarts all nodes with a release, or with this build. Only the soak rolls back to the older releases.
   const rollsBack = isSoak || release === keptReleases.at(-1);
@@ -117,12 +165,11 @@ for (const release of keptReleases) {
   Upgrade(
     `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to the newest format loses and duplicates nothing`,
     async () => {
-      await withCluster({}, async (cluster) => {
-        for (const node of cluster.nodes) node.release = release;
+      await withApplication(release, async (cluster, application) => {
         cluster.start();
         await cluster.ready();
         await cluster.leads(3);
-        const clients = startClients(cluster);
+        let clients = startClients(cluster);
         await clients.served(20);
         const backup = join(cluster.folder, 'messages.ndjson');
         await succeeds(cluster.nodes, ['backup', backup]);
@@ -130,6 +177,9 @@ for (const release of keptReleases) {
         // The starts that each node's incident history should have. 0.1.0 records none.
         const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
         for (const [pass, next] of passes.entries()) {
+          // The soak runs the application through the rollback too. In CI it starts with the last pass, when all nodes are old.
+          if (hasStreams(release) && pass === (isSoak ? 0 : passes.length - 1))
+            clients = await addApplication(clients, application, release);
           for (const node of cluster.nodes) {
             assert.is(await cluster.violations(node.id), 0); // Check now: the counter resets on restart.
             assert.equal(await node.kill('SIGTERM'), { code: 0, signal: null });
@@ -137,7 +187,7 @@ for (const release of keptReleases) {
             node.release = next;
             node.start();
             await cluster.ready(node.id);
-            await clients.served(20);
+            await Promise.all([clients.served(20), application.served(workPerMixture)]);
             if (next !== '0.1.0') starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
             await remembersStarts(cluster, starts);
             if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
@@ -151,9 +201,9 @@ for (const release of keptReleases) {
         }
         const first = cluster.node(1);
         assert.is(await agreedFormat(first), newestFormatOf[release]);
-        await upgradesFormat(cluster, clients, release);
+        await upgradesFormat(cluster, clients, release, application);
         await servesStreams(cluster, 'chat');
-        await clients.served(20);
+        await Promise.all([clients.served(20), application.served(workPerMixture)]);
         await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + 3);
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(

@@ -20,7 +20,7 @@ export function nodeScript(release?: string): string {
   return release === unbundled ? built('node/main.js') : `${folder}${release}.mjs`;
 }
 
-/** The library of a kept release, from 0.9.0 on. */
+/** The library of a kept release, from 0.8.0 on. That of 0.8.0 lacks much of what the type has, such as workflows and timers. */
 export const libraryOf = (
   release: string,
 ): Promise<typeof import('../../client/node.ts') & typeof import('../../client/xstate.ts')> =>
