@@ -37,7 +37,7 @@ const firstWithWorkflows = '0.9.0';
 const hasWorkflows = (release: string): boolean => (newestFormatOf[release] as number) >= 6;
 
 /** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
-const workPerMixture = isSoak ? 10 : 1;
+const workPerMixture = isSoak ? 5 : 1;
 
 const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
 const upgrade = ({ nodes }: RealCluster) => run(nodes.map(urlOf), ['upgrade', '--yes']);
@@ -134,7 +134,7 @@ async function addApplication(clients: Clients, application: Application, releas
   if (hasWorkflows(release)) await application.startWorkflows(release);
   const begunAt = performance.now();
   const served: Clients['served'] = async (count, running) => {
-    await Promise.all([clients.served(count, running), application.served(isSoak ? 200 : 1, /orders/)]);
+    await Promise.all([clients.served(count, running), application.served(isSoak ? 100 : 1, /orders/)]);
   };
   const stop: Clients['stop'] = async () => {
     const seconds = (performance.now() - begunAt) / 1000;

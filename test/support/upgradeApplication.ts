@@ -25,6 +25,8 @@ const writersPerProcess = 15;
 const orderEveryMs = 100;
 /** With few streams, a lease holds many orders, and the workers leave CPU time for the nodes that start. */
 const orderStreams = 4;
+/** A worker rests now and then. Otherwise today's, which claims sooner, would leave hardly any order to the other. */
+const rest = { afterOrders: 100, ms: 150 };
 const countEveryMs = 500;
 const workflowEveryMs = 1_000;
 /** A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. */
@@ -129,8 +131,10 @@ export class Application {
 
   /** Waits until each process has done each kind of work `count` more times. `kinds` chooses among them by name. */
   async served(count: number, kinds = /./): Promise<void> {
+    // Each step has its own deadline, so work fails here if it stands still, and not if the machine is slow.
     for (const [work, before] of [...this.#counts].filter(([name]) => kinds.test(name)))
-      await this.#until(`this: ${work}`, () => (this.#counts.get(work) as number) >= before + count);
+      for (let goal = before + 1; goal <= before + count; goal++)
+        await this.#until(`"${work}" to reach ${goal}`, () => (this.#counts.get(work) as number) >= goal);
   }
 
   /** The number of acknowledged orders. */
@@ -195,8 +199,10 @@ export class Application {
 
   #bill(log: Log, release: string): void {
     const count = this.#counter(`${release} bills orders`);
+    let billed = 0;
     const options = { streams: 'orders/*', concurrency: 1, leaseMs, worker: release };
-    const worker = log.consume('billing', options, ({ stream, offset, value }) => {
+    const worker = log.consume('billing', options, async ({ stream, offset, value }) => {
+      if (++billed % rest.afterOrders === 0) await pause(rest.ms);
       count();
       return [{ stream: `invoices/${stream}`, values: [{ offset, value }] }];
     });
