@@ -35,6 +35,7 @@ async function openShop(cluster: TestCluster, log: Log<string>): Promise<void> {
   const worker = checkouts.work();
   await checkouts.start('1234', undefined);
   await until('the workers', async () => `${(await log.listGroups()).map(({ lag }) => lag)}` === '1,0,0' || undefined);
+  await until('the structure', async () => (await log.listStreams({ prefix: 'snapshots/carts/$machine/' }))[0]);
   await Promise.all([billing.stop(), worker.stop()]);
   await cluster.advance(50_000);
   await log.stream('orders/late').append(['for jane']);
@@ -103,7 +104,7 @@ test('answers where an order is, what is stuck, what died, and what happened whe
       await see(page, /The group billing makes no progress: its oldest waiting message is \d+ (s|min) old/);
       await see(page, 'Open dead letters: billing (25).');
       await see(page, '"for jane"');
-      await page.locator('.card', { hasText: 'Messages sent' }).getByText('128').waitFor();
+      await page.locator('.card', { hasText: 'Messages sent' }).getByText('129').waitFor();
       assert.is(await page.getByText('No messages yet').count(), 0);
       await judge(page, 'shop overview');
 
