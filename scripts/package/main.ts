@@ -59,9 +59,7 @@ function main(args: readonly string[]): number {
   }
   try {
     const file = quoted(pack(resolve(root, files[0] ?? '.')));
-    process.stdout.write(
-      `${file}\n\nTo use it in your project:\n  npm install ${file}\n  npx distributed-log\n`,
-    );
+    process.stdout.write(`${file}\n\nTo use it in your project:\n  npm install ${file}\n  npx distributed-log\n`);
     return 0;
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : error}\n`);
