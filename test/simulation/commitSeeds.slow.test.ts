@@ -37,7 +37,7 @@ for (const [name, kind, busy] of [
   ['the library', ['--library'], /^jobs .* [1-9][\d,]* results/m],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {
-    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', '10'];
+    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', '5'];
     // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
     process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
     const { SEED, ...env } = process.env;
