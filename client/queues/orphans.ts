@@ -3,6 +3,8 @@
  * job can be replayed after that stream has been cleaned up. Such an orphan runs under the leases of `dead/NAME` instead, so whatever
  * comes into a new stream of the same name must wait for it. No further letter becomes an orphan while that stream exists.
  */
+
+import { lifetime } from '../streams/lifetime.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, DeadLetter, Delivery } from '../types.ts';
 import type { QueueContext } from './context.ts';
@@ -22,4 +24,11 @@ export async function isBehindOrphans(
     if (!last) return query.has('after');
     query.set('after', last.letter);
   }
+}
+
+/** Gives orphans the best priority. Otherwise a more urgent job that waits for them could get every lease, and they would never run. */
+export async function hurryOrphans({ layout, source }: QueueContext, options: CallOptions): Promise<void> {
+  await lifetime
+    .configureStream(source(), `dead/${layout.name}`, { ...options, priority: 1 })
+    .catch((error) => error.code === 'STREAM_NOT_FOUND' || Promise.reject(error));
 }

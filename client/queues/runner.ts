@@ -13,7 +13,7 @@ import { confirmLease, delayStart, giveBack } from '../workers/internals.ts';
 import { copyOf } from './appends.ts';
 import { checkJson, validated } from './checks.ts';
 import { isJob, isOutcome, isWake, type Outcome, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
-import { isBehindOrphans } from './orphans.ts';
+import { hurryOrphans, isBehindOrphans } from './orphans.ts';
 import type { WorkerContext } from './queue.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
@@ -84,7 +84,7 @@ export class Runner {
       readRecord(source(), stream, boundsOf(message)),
       stream !== message.stream && isBehindOrphans(this.#context, message, boundsOf(message)),
     ]);
-    if (mustWait) return this.#postpone(message);
+    if (mustWait) return this.#yieldToOrphans(message);
     const isOwn = record !== undefined && isRecordOf(record, message.value);
     const state = isOwn ? record.outcome?.state : 'forgotten';
     // Only a finished job is cleaned up. An operator can still replay its dead letter.
@@ -100,7 +100,7 @@ export class Runner {
   async #runOfSchedule(message: Message, name: string, noteStart: () => void): Promise<Results> {
     const { source } = this.#context;
     const { stream, offset, time, replayed } = message;
-    if (await isBehindOrphans(this.#context, message, boundsOf(message))) return this.#postpone(message);
+    if (await isBehindOrphans(this.#context, message, boundsOf(message))) return this.#yieldToOrphans(message);
     if (!replayed) {
       const [previous] = await messagesOf(source(), stream, { ...boundsOf(message), last: 1, before: offset });
       if (previous && !isOutcome(previous.value)) return [endOfRun(stream, { state: 'skipped' })];
@@ -130,6 +130,11 @@ export class Runner {
     if (lag === 0) return confirmLease(message);
     await this.#postpone(message);
     return false;
+  }
+
+  async #yieldToOrphans(message: Message): Promise<Results> {
+    await hurryOrphans(this.#context, boundsOf(message));
+    return this.#postpone(message);
   }
 
   /** Gives the message back after a short pause, which uses no try. */

@@ -104,6 +104,26 @@ test('a new job of a sequence waits for the replay of a job whose sequence had b
   assert.equal(steps, ['dead begins', 'dead ends', 'new begins', 'new ends']);
 });
 
+test('an urgent job does not take the only slot from the replay that it waits for', async (log) => {
+  const queue = log.queue<string>('q');
+  const handled: string[] = [];
+  let isFixed = false;
+  queue.work(({ value }) => (isFixed ? void handled.push(value) : Promise.reject(new PermanentFailure('not yet'))), {
+    limit: { concurrency: 1 },
+  });
+  await queue.add('dead', { sequence: 's' });
+  await log.advance(60_000);
+  await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
+
+  isFixed = true;
+  await log.group('q').pause();
+  await log.group('q').replay();
+  await queue.add('urgent', { sequence: 's', priority: 1 });
+  await log.group('q').resume();
+  await untilTrue('both jobs', () => handled.length === 2);
+  assert.equal(handled, ['dead', 'urgent']);
+});
+
 for (const sequence of [undefined, 's']) {
   const kind = sequence ? 'in a sequence' : 'by itself';
 
