@@ -14,13 +14,18 @@ import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
 
 const backoffMs = 25;
-const maxBackoffMs = 5_000;
+/**
+ * A worker of 0.9.0 fails the messages of newer instances, and each failure uses up one of its waiting claims. With a longer back-off,
+ * the claim of a newer worker would time out before its turn had come, again and again.
+ */
+const maxBackoffMs = 1_000;
+const maxHandOverMs = 5_000;
 
 /**
  * A worker that lacks an instance's code fails the message. Many such workers may get it before one that has the code, so the wait
  * grows much more slowly than the group's back-off: 20 tries take a second.
  */
-const handOverMsAfter = (failures: number): number => Math.min(10 * 1.15 ** failures, maxBackoffMs);
+const handOverMsAfter = (failures: number): number => Math.min(10 * 1.15 ** failures, maxHandOverMs);
 
 export function work(
   workflow: Workflow,

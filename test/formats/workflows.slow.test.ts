@@ -95,7 +95,9 @@ Released('run each task once while workers and senders of both libraries share t
     ] as const;
     const ids = Array.from({ length: 40 }, (_, i) => `${i}`);
     try {
-      for (const flow of flows) flow.work();
+      flows[0].work();
+      await untilTrue('the older worker to create its groups', async () => (await logs[1].listGroups()).length === 2);
+      flows[1].work();
       const results = ids.map(async (id, i) => {
         const [starter, sender] = [flows[i % 2], flows[(i >> 1) % 2]];
         await starter?.start(id, id);

@@ -124,6 +124,11 @@ export class Application {
       const own = this.#workOnCheckouts(library, log, release, `checkouts-${release === today ? 'new' : 'old'}`);
       this.#checkOut(`own-${release}`, own, [own]);
       shared.push(this.#workOnCheckouts(library, log, release, 'checkouts'));
+      // As in a deploy, today's worker starts last, and so decides the settings of the groups.
+      await this.#until('the groups of the shared workflow', async () => {
+        const names = (await log.listGroups()).map(({ group }) => group);
+        return names.includes('checkouts') && names.includes('checkouts.tasks');
+      });
     }
     for (const [i, release] of [oldRelease, today].entries())
       this.#checkOut(`shared-${release}`, shared[i] as Checkouts, shared);
