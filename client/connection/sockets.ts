@@ -45,6 +45,7 @@ export class Sockets {
   readonly #newest = new Map<string, CallSocket>();
   readonly #open = new Set<CallSocket>();
   readonly #fallbacks = new Map<string, Fallback>();
+  #isClosed = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -85,11 +86,14 @@ export class Sockets {
     return [socket ? overSocket(socket) : instead(), cancel];
   }
 
+  /** A call that this interrupts may be repeated before it learns that it is abandoned. It must not open another socket. */
   close(): void {
+    this.#isClosed = true;
     for (const socket of this.#open) socket.close();
   }
 
   #socketTo(url: string, tryMs: number): CallSocket | undefined {
+    if (this.#isClosed) return undefined;
     const fallback = this.#fallbacks.get(url);
     let socket = this.#newest.get(url);
     if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);

@@ -2,7 +2,9 @@
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Sockets as SocketPool } from '../../../client/connection/sockets.ts';
 import { connect } from '../../../client/node.ts';
+import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
 import type { TestCluster } from '../../../testing/cluster.ts';
 import { slow } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
@@ -36,6 +38,16 @@ test('one socket carries the appends, reads and follows of all sessions, and a l
   assert.equal([(await values('split')).sort(), sockets.length, paths], [texts, 1, []]);
   await log.stream('split').append(['€'.repeat(100_000)]);
   assert.equal([sockets.length, paths], [1, ['/v1/append']]);
+});
+
+test('a call that is repeated after the client has closed opens no socket', async ({ cluster }) => {
+  const { sockets, paths } = watching(cluster);
+  const pool = new SocketPool(nodeRuntime);
+  pool.close();
+  const [url = ''] = cluster.urls;
+  const call = { method: 'GET', path: '/v1/groups', headers: {}, body: '', tryMs: 5000, isClaim: false } as const;
+  const [answer] = pool.send(url, { ...call, canJoin: false }, () => fetch(url + call.path));
+  assert.equal([(await answer).status, sockets.length, paths], [200, 0, [call.path]]);
 });
 
 test('the appends of one tick are one joint write, and each ends by itself', async ({ log, cluster, values }) => {
