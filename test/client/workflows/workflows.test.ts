@@ -16,37 +16,15 @@ import {
 } from 'xstate';
 import { type Log, RetryLater } from '../../../client/node.ts';
 import type { Message } from '../../../client/workflows/messages.ts';
-import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
-import { ownerToken, tokensFor } from '../../support/nodeCalls.ts';
+import { workflows } from '../../../client/xstate.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { clientTests } from '../world.ts';
+import { withTask } from './withTask.ts';
 
 const Workflows = suite('client: workflows');
 const test = clientTests(Workflows, { nodes: 1 });
 const v1 = { version: 'v1' };
-
-/** Runs one task with the input, and ends with its output. `stop` leaves the task early. */
-const withTask = (run: (task: Task, input: number) => Promise<unknown>) =>
-  setup({
-    types: { input: {} as number, context: {} as { value: unknown }, events: {} as { type: 'stop' } },
-    actors: { task: fromPromise<unknown, number>((args) => run(taskOf(args), args.input)) },
-  }).createMachine({
-    context: ({ input }) => ({ value: input }),
-    initial: 'busy',
-    states: {
-      busy: {
-        invoke: {
-          src: 'task',
-          input: ({ context }) => context.value as number,
-          onDone: { target: 'done', actions: assign({ value: ({ event }) => event.output }) },
-        },
-        on: { stop: 'done' },
-      },
-      done: { type: 'final' },
-    },
-    output: ({ context }) => context.value,
-  });
 
 const namesBelow = async (log: Log<string>, prefix: string): Promise<string[]> =>
   (await log.listStreams({ prefix })).map(({ stream }) => stream);
@@ -423,64 +401,5 @@ test('fans out over more tasks than one write can start, and runs each once', as
     items,
   );
 });
-
-const [guarded, token = ''] = tokensFor(['read:narrow/a', 'write:narrow/a']);
-
-test(
-  'lets a token that may write only the instance start it and send to it',
-  async ({ client }) => {
-    const machine = withTask(async (_, input) => input + 1);
-    const page = workflows(client({ auth: token }).log, 'narrow', machine, v1);
-    assert.is(await page.start('a', 1), true);
-    workflows(client({ auth: ownerToken }).log, 'narrow', machine, v1).work();
-    assert.is(await page.result('a'), 2);
-  },
-  guarded,
-);
-
-test('publishes the structure of each version once, and again when it has changed', async ({ log }) => {
-  const machine = withTask(async () => {});
-  const changed = createMachine({ initial: 'only', states: { only: {} } });
-  const counts = async (): Promise<string> =>
-    `${(await log.listStreams({ prefix: 'snapshots/drawn/$' })).map(({ messages, keep }) => keep && messages)}`;
-  for (const [current, expected] of [
-    [machine, '1,1'],
-    [changed, '1,2'],
-  ] as const) {
-    const flow = workflows(log, 'drawn', current, { version: 'a b/..', older: { v1: machine } });
-    const pools = [flow.work(), flow.work()];
-    await untilTrue('the structures', async () => (await counts()) === expected);
-    await Promise.all(pools.map((pool) => pool.stop()));
-  }
-  const refusal = await workflows(log, 'drawn', machine, v1)
-    .start('$machine/v1', 1)
-    .catch((error) => error);
-  assert.instance(refusal, TypeError);
-});
-
-const [withoutStructure, limited = ''] = tokensFor([
-  ...['plain/', 'tasks/plain/', 'snapshots/plain/a'].flatMap(
-    (prefix) => [`read:${prefix}`, `write:${prefix}`] as const,
-  ),
-  'write:dead/plain',
-]);
-
-test(
-  'goes on working, with a notice, if it may not publish its machine',
-  async ({ client }) => {
-    const { log, notices } = client({ auth: limited });
-    const flow = workflows(
-      log,
-      'plain',
-      withTask(async (_, input) => input + 1),
-      v1,
-    );
-    flow.work();
-    await until('the notice', () => notices.find((text) => text.includes('the dashboard cannot draw this machine')));
-    await flow.start('a', 1);
-    assert.is(await flow.result('a'), 2);
-  },
-  withoutStructure,
-);
 
 Workflows.run();
