@@ -4,9 +4,33 @@
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Actors, activeStatesOf } from './actors.ts';
-import type { Child, Effect, Timer } from './instance.ts';
+import type { Actor, Child, Effect, Timer } from './instance.ts';
 import { mismatch } from './mismatch.ts';
 import { invokedBy, logicOf } from './sources.ts';
+
+/**
+ * After the step with this number, marks the children that the active states have invoked, so that a later deploy can be checked.
+ *
+ * XState can enter a state without having left it, as in a transition to its parent's history state. The state then invokes a child
+ * again, and only the newest counts.
+ */
+export function markInvocations(actors: Actors, id: string, count: number): void {
+  const { state, effects } = actors.get(id);
+  const isNew = (actorId: string): boolean => actorId.startsWith(`${count}.`);
+  const states = activeStatesOf(actors.machineOf(id).root, state);
+  const names = new Set(states.flatMap((node) => node.invoke.map((each) => each.id)));
+  // One step can make thousands of machines, and finding the children of each would take quadratic time.
+  if (names.size === 0 && isNew(id)) return;
+  const children = actors.childrenOf(id);
+  const invoked = children.filter((child) => names.has(child.name) && (child.isInvoked || isNew(child.id)));
+  const newest = new Map(invoked.map((child) => [child.name, child]));
+  const marked = <C extends Child>(child: C): C => {
+    const isInvoked = newest.get(child.name) === child || undefined;
+    return isInvoked === child.isInvoked ? child : { ...child, isInvoked };
+  };
+  actors.update(id, { effects: effects.map((effect) => (effect.kind === 'actor' ? marked(effect) : effect)) });
+  for (const child of children) if (actors.has(child.id)) actors.set(marked(child as Actor));
+}
 
 export function renameForToday(actors: Actors, id: string): void {
   const { state, effects } = actors.get(id);
@@ -38,7 +62,9 @@ function* newDelayNames(states: readonly AnyStateNode[], timers: readonly Timer[
   const delays = new Map(
     states.flatMap((node) => node.after.map(({ eventType, delay }) => [eventType, { node, delay }] as const)),
   );
-  for (const timer of timers.filter(({ name }) => !delays.delete(name))) {
+  const changed = timers.filter(({ name }) => !delays.has(name));
+  for (const { name } of timers) delays.delete(name);
+  for (const timer of changed) {
     const left = [...delays];
     const inSameState = left.filter(([, { node }]) => timer.name.endsWith(`.${node.id}`));
     const asLong = left.filter(([, { delay }]) => timer.name.startsWith(`xstate.after.${delay}.`));

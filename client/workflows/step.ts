@@ -5,12 +5,12 @@
  * the machines are delivered within the step, in the order of XState's own actors. So they take effect exactly once, with the step.
  */
 import type { AnyActorRef, AnyActorScope, AnyEventObject, AnyMachineSnapshot, ExecutableActionObject } from 'xstate';
-import { type Actors, activeStatesOf } from './actors.ts';
+import type { Actors } from './actors.ts';
 import { checkActor, notDurable, withOwnContext } from './checks.ts';
 import { type ActionTask, type Actor, type Child, type Effect, rootId, type Timer } from './instance.ts';
 import { isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
-import { renameForToday } from './renaming.ts';
+import { markInvocations, renameForToday } from './renaming.ts';
 import { isMachine, sourceOf } from './sources.ts';
 import { isUnstored, type Stored, storeExactly } from './values.ts';
 
@@ -358,15 +358,8 @@ export class Step {
     const { value: state, historyValue, output, context: live } = actors.snapshotOf(id);
     const context = storeExactly(live, actors);
     const remembered = Object.entries(historyValue).map(([key, nodes]) => [key, nodes.map((node) => node.id)]);
-    const invoked = new Set(
-      activeStatesOf(actors.machineOf(id).root, state).flatMap((node) => node.invoke.map((each) => each.id)),
-    );
-    const isNewInvocation = (child: Child): boolean =>
-      child.id.startsWith(`${this.#count}.`) && invoked.has(child.name);
     const saved = (effect: Effect): Effect => {
-      if (effect.kind === 'actor')
-        return invoked.size > 0 && isNewInvocation(effect) ? { ...effect, isInvoked: true } : effect;
-      if (effect.kind === 'timer') return effect;
+      if (effect.kind !== 'action') return effect;
       return {
         ...effect,
         context: patchBetween(context, contexts.get(effect.id) ?? patched(before.context, effect.context)),
@@ -379,9 +372,7 @@ export class Step {
       history: remembered.length > 0 ? Object.fromEntries(remembered) : undefined,
       effects: effects.map(saved),
     });
-    if (invoked.size === 0) return;
-    for (const child of actors.all)
-      if (child.parent === id && isNewInvocation(child)) actors.update(child.id, { isInvoked: true });
+    markInvocations(actors, id, this.#count);
   }
 }
 

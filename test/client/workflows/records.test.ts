@@ -59,6 +59,21 @@ Records('a pending delay or invocation finds its transition after a deploy has r
   }
 });
 
+Records('a state that XState enters again without leaving it is not taken for a changed machine', async () => {
+  const on = { resume: 'history' };
+  const aNestedMachine = (state: object) =>
+    aMachine({ open: { initial: 'busy', states: { busy: { ...state, on }, history: { type: 'history' } } } });
+  const invoking = new PureInstance(aNestedMachine({ invoke: { src: 'charge', onDone: '#(machine).paid' } }));
+  assert.is((await invoking.send({ type: 'resume' }).endAll()).snapshot.value, 'paid');
+
+  const delaying = new PureInstance(aNestedMachine({ after: { 1000: '#(machine).late', 2000: {} } }));
+  delaying.send({ type: 'resume' });
+  const named = (delay: string) => delaying.effects.filter(({ name }) => name.includes(delay));
+  for (const timer of named('2000')) await delaying.end(timer);
+  assert.equal([named('1000').length, named('2000').length], [2, 0]);
+  assert.is((await delaying.end()).snapshot.value, 'late');
+});
+
 Records('an instance waits, and says why, if its state or its invocation is gone; it can still be cancelled', () => {
   for (const [states, reason] of [
     [{ paying: charging }, /the state "charging" no longer exists/],
