@@ -1,0 +1,21 @@
+/** Only the soak builds the image. This test notices sooner when its build would lack a folder. */
+import { readFileSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+
+const read = (file: string): string => readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8');
+
+const Context = suite("the image's build context");
+
+Context('has the source of everything that the package ships', () => {
+  const { files }: { files: string[] } = JSON.parse(read('package.json'));
+  const shipped = new Set(files.flatMap((path) => /^dist\/(\w+)/.exec(path)?.[1] ?? []));
+  const included = read('.dockerignore').split(/\r?\n/);
+  assert.ok(shipped.has('actors'));
+  assert.equal(
+    [...shipped].filter((folder) => !included.includes(`!${folder}`)),
+    [],
+  );
+});
+
+Context.run();
