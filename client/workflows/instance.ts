@@ -17,6 +17,8 @@ export interface InlineSource {
   readonly index: number;
   readonly length: number;
   readonly hash: number;
+  /** Its place among the functions in its list that have the same text, such as `1/2`. A factory makes such functions. */
+  readonly rank: string;
 }
 
 /** What promises and child machines have in common. */

@@ -39,15 +39,24 @@ const textOf = (code: unknown): string =>
 
 const inlines = new WeakMap<AnyStateMachine, readonly Inline[]>();
 
+function inlinesIn(node: AnyStateNode, list: string, items: readonly unknown[]): Inline[] {
+  const place = { state: node.path.join('.'), list, length: items.length };
+  const found = items.flatMap((code, index) => {
+    const isInline = list === 'invoke' ? typeof code !== 'string' : isInlineAction(code);
+    return isInline ? [{ ...place, index, hash: hashOf(textOf(code)), code }] : [];
+  });
+  return found.map((inline) => {
+    const alike = found.filter(({ hash }) => hash === inline.hash);
+    return { ...inline, rank: `${alike.indexOf(inline) + 1}/${alike.length}` };
+  });
+}
+
 function inlinesOf(machine: AnyStateMachine): readonly Inline[] {
   const found =
     inlines.get(machine) ??
     statesOf(machine.root).flatMap((node) =>
       [...actionListsOf(node), ['invoke', invokedBy(node)] as const].flatMap(([list, items]) =>
-        items.flatMap((code, index): Inline[] => {
-          if (list === 'invoke' ? typeof code === 'string' : !isInlineAction(code)) return [];
-          return [{ state: node.path.join('.'), list, index, length: items.length, hash: hashOf(textOf(code)), code }];
-        }),
+        inlinesIn(node, list, items),
       ),
     );
   inlines.set(machine, found);
@@ -79,7 +88,7 @@ export function logicOf(machine: AnyStateMachine, source: Source): AnyActorLogic
 
 function inlineCodeOf(machine: AnyStateMachine, source: Source): unknown {
   if (source instanceof Unstored) return source.value;
-  const { state, list, index, length, hash } = source as InlineSource;
+  const { state, list, index, length, hash, rank } = source as InlineSource;
   const all = inlinesOf(machine).filter((each) => (each.list === 'invoke') === (list === 'invoke'));
   const inPlace = all.find(
     (each) => each.state === state && each.list === list && each.index === index && each.length === length,
@@ -87,7 +96,8 @@ function inlineCodeOf(machine: AnyStateMachine, source: Source): unknown {
   const alike = all.filter((each) => each.hash === hash);
   const soleOf = (some: readonly Inline[]): Inline | undefined =>
     new Set(some.map(({ code }) => code)).size === 1 ? some[0] : undefined;
-  const moved = soleOf(alike.filter((each) => each.state === state));
+  const inState = alike.filter((each) => each.state === state);
+  const moved = inState.find((each) => each.list === list && each.rank === rank) ?? soleOf(inState);
   const found = inPlace?.hash === hash ? inPlace : (moved ?? inPlace ?? soleOf(alike));
   if (found) return found.code;
   throw mismatch(

@@ -97,7 +97,8 @@ Records('a pending inline action is found after it has moved or changed, and is 
   await deployed([mail], [edited, mail]).endAll();
   await deployed([mail], [edited]).endAll();
   await deployed([saying('a'), saying('b')], [saying('a'), saying('b')]).endAll();
-  assert.equal(runs, ['mail', 'edited', 'a', 'b']);
+  await deployed([saying('c'), saying('d')], ['log', saying('c'), saying('d')]).endAll();
+  assert.equal(runs, ['mail', 'edited', 'a', 'b', 'c', 'd']);
   const unclear = deployed([saying('a')], [saying('new'), saying('a')]);
   assert.match(await unclear.end().catch((error) => error.message), 'no longer has the inline function');
 });
