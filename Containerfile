@@ -19,6 +19,7 @@ COPY . .
 RUN touch node_modules/.package-lock.json \
   && node scripts/bootstrap.mjs build \
   && find dist -type f \( -name '*.d.ts' -o -name '*.map' -o -name '.*' \) -delete \
+  && rm -r dist/testing \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/
 
 # The optional packages are a C++ tracer and the dependencies of the logger's command-line tool.
