@@ -21,7 +21,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   sweeps: {
     about: 'every scenario with all its seeds',
     files:
-      /^test\/(?:actors|history|protocol|simulation)\/|\/(?:backupProperty|workflows\/chaos|workflows\/reference)\./,
+      /^test\/(?:actors|history|protocol|simulation)\/|\/(?:backupProperty|workflows\/chaos|workflows\/deploys|workflows\/reference)\./,
   },
   models: { about: 'the model checker in large worlds', files: /^test\/model\// },
   fuzz: { about: 'every parser on fresh inputs', files: /^test\/fuzz\// },
