@@ -88,7 +88,7 @@ test(
     await says(first, '.last-incident', /1 crashed or was killed/);
     // The three writers cannot exceed 150 messages per second. The backlog would add at least 2,000.
     const chart = await first.locator('[aria-labelledby=throughput] .picture').getAttribute('aria-label');
-    assert.match(chart ?? '', /now \d{1,3}\/s, maximum \d{1,3}\/s/);
+    assert.match(chart ?? '', /now \d{1,3}(\.\d)?\/s, maximum \d{1,3}(\.\d)?\/s/);
     await says(first, '.nodes', /3\s*★ leader\s*up to date/);
   }),
 );
