@@ -47,6 +47,8 @@ export class Job {
   #startedAt = 0;
   #reportStartAt = Infinity;
   #startsLater = false;
+  /** How many handlers have begun. It is counted only for a group that has a rate. */
+  #starts = 0;
   /** Why the job was cut short. */
   #end: Error | undefined;
   #isAborted = false;
@@ -159,6 +161,7 @@ export class Job {
   #noteStart(message: Lease['messages'][number]): void {
     const { messages, rate_ms: rateMs } = this.lease;
     if (!rateMs) return;
+    this.#starts++;
     this.#startedAt = this.#context.runtime.monotonicNow();
     if (message === messages.at(-1)) this.#reportStartAt = this.#startedAt + rateMs / 2;
   }
@@ -234,6 +237,7 @@ export class Job {
             report(new Error(`the results of ${this.#stream} wait for room: ${error.message}`, { cause: error }));
             await pause();
           } else if (refusal === 'noRoom' || refusal === 'other' || this.results.isEmpty) {
+            await this.#reportStartsBeyond(0);
             await calls.settle(this.lease.receipt, []);
             throw error;
           } else if (!this.#fallBack(error)) this.#dropRefused(refusal, error);
@@ -244,10 +248,18 @@ export class Job {
     }
   }
 
-  #send(): Promise<unknown> {
+  /** The nodes count only the settled messages against a rate. If further handlers have begun, they must count the whole lease. */
+  #reportStartsBeyond(settled: number): Promise<unknown> | undefined {
+    return this.#starts > settled ? this.#context.calls.reportStart(this.lease, this.#startedMsAgo) : undefined;
+  }
+
+  async #send(): Promise<unknown> {
     const { calls } = this.#context;
     const { lease, results } = this;
-    const last = lease.messages[results.messages - (this.#failure ? 0 : 1)];
+    const settled = results.messages + (this.#failure ? 1 : 0);
+    const reporting = this.#reportStartsBeyond(settled);
+    if (reporting) await reporting;
+    const last = lease.messages[settled - 1];
     if (!last) return calls.giveBack(lease, this.keepsPlace);
     return calls.settle(last.receipt, results.joined(), this.#failure, lease.rate_ms && this.#startedMsAgo);
   }

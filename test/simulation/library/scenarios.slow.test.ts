@@ -131,6 +131,19 @@ Scenarios('within a second, a backlog makes way for another stream, and a pause 
   }),
 );
 
+Scenarios('a handler counts against a rate even if its results are dropped with those before it', () =>
+  play(async ({ own: { log, host } }) => {
+    const max = 64; // A lease then has two messages.
+    await log.stream('paced').append(numbers(100));
+    let starts = 0;
+    log.consume('paced', { streams: 'paced', backoffMs: 0, limit: { rate: { max, perMs: 60_000 } } }, () =>
+      ++starts === 1 ? [{ stream: 'paced', values: [0], expected: '-1' }] : [],
+    );
+    await host.sleep(5000);
+    assert.is(starts, max);
+  }),
+);
+
 Scenarios('jobs that were claimed ahead of a slow one keep their place', () =>
   play(async ({ own: { log, host }, until, journal }) => {
     await fill(log, 'line', 300);
