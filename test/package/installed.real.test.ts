@@ -263,7 +263,8 @@ heavy(Installed)('also installs from git, where npm builds it', () => {
   git('add', '--all');
   git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message=all');
   const there = emptyFolder();
-  install(there, '--allow-git=all', `git+file://${repository}`); // npm 12 requires --allow-git.
+  // The build is a script, so scripts must be allowed. npm 12 also requires --allow-git.
+  said(there, 'npm', 'install', '--allow-git=all', `git+file://${repository}`);
   assert.match(said(there, 'npx', 'distributed-log', '--version'), /^\d+\.\d+\.\d+\n$/);
   assert.match(said(there, 'npx', 'distributed-log', '--help'), /^ {2}start /m);
 });
