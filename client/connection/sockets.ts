@@ -45,6 +45,8 @@ export class Sockets {
   readonly #newest = new Map<string, CallSocket>();
   readonly #open = new Set<CallSocket>();
   readonly #fallbacks = new Map<string, Fallback>();
+  /** HTTP has worked where a socket has not. The same gateway may stand before the other nodes. */
+  #suspectsGateway = false;
   #isClosed = false;
 
   constructor(runtime: Runtime) {
@@ -58,10 +60,16 @@ export class Sockets {
     let cancelOnSocket: Cancel | undefined;
     // If HTTP fails too, the node is down and its socket is not to blame.
     const instead = (): Promise<Reply> =>
-      overHttp().catch((error) => {
-        if (!isCancelled) this.#fallbacks.delete(url);
-        throw error;
-      });
+      overHttp().then(
+        (reply) => {
+          this.#suspectsGateway ||= this.#fallbacks.has(url);
+          return reply;
+        },
+        (error) => {
+          if (!isCancelled) this.#fallbacks.delete(url);
+          throw error;
+        },
+      );
     const overSocket = (socket: CallSocket): Promise<Reply> =>
       new Promise((resolve, reject) => {
         const framesBefore = socket.frames;
@@ -97,9 +105,10 @@ export class Sockets {
     const fallback = this.#fallbacks.get(url);
     let socket = this.#newest.get(url);
     if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);
-    // Where a socket has failed before, calls do not wait for the next one to open.
-    const isDoubtful =
-      fallback && (!socket?.hasOpened || (fallback.wasSilent && !socket.frames && tryMs > firstReadTryMs));
+    // Once a socket has failed, calls do not wait for another to open.
+    const isDoubtful = socket?.hasOpened
+      ? fallback?.wasSilent && !socket.frames && tryMs > firstReadTryMs
+      : fallback || this.#suspectsGateway;
     return isDoubtful ? undefined : socket;
   }
 

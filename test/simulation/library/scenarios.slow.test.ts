@@ -1,6 +1,7 @@
 /** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { handshakeWaitMs } from '../../../client/limits.ts';
 import type { Log } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
@@ -102,6 +103,28 @@ Scenarios('appends that are seconds apart share a socket, and close() ends it al
     machine.link.silence(true);
     void log.listGroups().catch(() => {});
     await own.close(100);
+  }),
+);
+
+Scenarios('behind a gateway that ignores sockets, only the first node costs the wait for a handshake', () =>
+  play(async ({ start, until, journal }) => {
+    const waits: number[] = [];
+    const main = async ({ log, host, machine }: AppProcess): Promise<void> => {
+      for (const killed of [undefined, 1, 2, 3]) {
+        if (killed) machine.world.nodes.cluster.kill(killed);
+        const beganAt = journal.now;
+        await log.stream('gated').append([0]);
+        waits.push(journal.now - beganAt);
+        if (killed) machine.world.nodes.cluster.start(killed);
+        await host.sleep(5000);
+      }
+    };
+    start(main, { socketRefusal: 'ignores' });
+    await until('all appends', () => waits.length === 4);
+    assert.equal(
+      waits.map((ms) => ms >= handshakeWaitMs),
+      [true, false, false, false],
+    );
   }),
 );
 
