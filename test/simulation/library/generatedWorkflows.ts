@@ -4,6 +4,7 @@ import { LogError, RetryLater } from '../../../client/errors.ts';
 import type { Consumer, Envelope } from '../../../client/types.ts';
 import { runMark } from '../../../client/workflows/instance.ts';
 import { type Message, startType } from '../../../client/workflows/messages.ts';
+import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 import { taskOf, workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
 import {
@@ -170,11 +171,14 @@ export class GeneratedWorkflows {
   /** What a sender was told is what every reader finds, whichever release it runs. */
   #checkSends(id: string, { states }: Seen, messages: readonly Envelope<Message>[]): void {
     const history = recordsOnly();
+    const machine = this.#machineWith(new Outside());
     for (const message of messages) {
       history.add(message);
       const n = message.value.n as number;
-      const [root] = history.recorded?.actors ?? [];
-      if (states.has(n) && isDeepStrictEqual(states.get(n), [root?.state, root?.context])) states.delete(n);
+      if (!states.has(n) || !history.recorded) continue;
+      // XState can leave a region out of a value. It fills that in again for the sender and for each reader.
+      const { value, context } = snapshotOf(machine, history.recorded);
+      if (isDeepStrictEqual(states.get(n), [value, context])) states.delete(n);
     }
     for (const n of states.keys())
       this.#journal.report('L16', `the step of the event ${n} in the instance ${id} has changed, or is gone`);
