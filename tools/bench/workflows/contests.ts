@@ -83,11 +83,16 @@ const samplesOf = (turns: readonly Turn[][], figure: (turn: Turn) => number): nu
   turns.map((own) => own.map(figure));
 
 function judgeRates({ book }: Bench, clusters: readonly Cluster[], rates: readonly number[][]): void {
-  const [first, rival] = [ours, postgres].map((wanted) => rates[clusters.findIndex(({ system }) => system === wanted)]);
+  const [first, rival] = [ours.name, 'restate'].map((side) => rates[clusters.findIndex(({ name }) => name === side)]);
   if (!first || !rival) return;
   const judge = new VerdictBuilder();
   const ratio = median(first.map((rate, i) => rate / rival[i]!));
-  judge.aim('rate', ratio, { least: 2 }, `${ratio.toFixed(2)} times the workflows a second of DBOS, target at least 2`);
+  judge.aim(
+    'rate',
+    ratio,
+    { least: 1.5 },
+    `${ratio.toFixed(2)} times the workflows a second of Restate, target at least 1.5`,
+  );
   book.verdicts.push(judge.verdict(scenario, ours.name));
 }
 
