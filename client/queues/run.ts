@@ -86,13 +86,16 @@ export class Run {
     const abort = new AbortController();
     const { signal } = this.#delivery;
     this.#abort = abort;
-    whenAborted(signal, () => abort.abort(signal.reason));
     const record = this.#record;
     if (record && !this.#isOver)
       this.#stopWatching = this.#context.source().runtime.setTimer(watchAfterMs, () => {
         // If this fails, the result is still refused.
         this.#watch(record, abort).catch(() => {});
       });
+    whenAborted(signal, () => {
+      this.#stopWatching?.(); // The handler may ignore its signal, and never end.
+      abort.abort(signal.reason);
+    });
     return abort.signal;
   }
 

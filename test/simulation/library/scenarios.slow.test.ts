@@ -128,6 +128,20 @@ Scenarios('behind a gateway that ignores sockets, only the first node costs the 
   }),
 );
 
+Scenarios('a job that `close()` abandons leaves no timer behind', () =>
+  play(async ({ own, until }) => {
+    const queue = own.log.queue('endless');
+    let hasBegun = false;
+    queue.work(({ signal }) => {
+      hasBegun = !signal.aborted;
+      return new Promise(() => {});
+    });
+    await queue.add(0);
+    await until('the job', () => hasBegun);
+    await own.close(100);
+  }),
+);
+
 const fill = async (log: Log<string>, prefix: string, count: number): Promise<void> => {
   for (let from = 0; from < count; from += 100)
     await log.appendAll(numbers(100).map((i) => ({ stream: `${prefix}/${from + i}`, values: [from + i] })));
