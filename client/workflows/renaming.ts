@@ -8,16 +8,27 @@ import type { Actor, Child, Effect, Timer } from './instance.ts';
 import { mismatch } from './mismatch.ts';
 import { invokedBy, logicOf } from './sources.ts';
 
+const isDelay = ({ kind, name }: Effect): boolean => kind === 'timer' && name.startsWith('xstate.after.');
+
 /**
- * After the step with this number, marks the children that the active states have invoked, so that a later deploy can be checked.
+ * After the step with this number, makes the delays and invocations agree with the active states. So any difference that a later step
+ * finds comes from a deploy.
  *
- * XState can enter a state without having left it, as in a transition to its parent's history state. The state then invokes a child
- * again, and only the newest counts.
+ * XState can enter a state without having left it, as in a transition to its parent's history state. It can also drop a state without
+ * running its exit.
  */
-export function markInvocations(actors: Actors, id: string, count: number): void {
+export function alignWithStates(actors: Actors, id: string, count: number): void {
   const { state, effects } = actors.get(id);
-  const isNew = (actorId: string): boolean => actorId.startsWith(`${count}.`);
   const states = activeStatesOf(actors.machineOf(id).root, state);
+  const delays = new Set(states.flatMap((node) => node.after.map(({ eventType }) => eventType)));
+  actors.update(id, { effects: effects.filter((effect) => !isDelay(effect) || delays.has(effect.name)) });
+  markInvocations(actors, id, count, states);
+}
+
+/** If a state has invoked a child twice, only the newest counts. */
+function markInvocations(actors: Actors, id: string, count: number, states: readonly AnyStateNode[]): void {
+  const { effects } = actors.get(id);
+  const isNew = (actorId: string): boolean => actorId.startsWith(`${count}.`);
   const names = new Set(states.flatMap((node) => node.invoke.map((each) => each.id)));
   // One step can make thousands of machines, and finding the children of each would take quadratic time.
   if (names.size === 0 && isNew(id)) return;

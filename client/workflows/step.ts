@@ -10,7 +10,7 @@ import { checkActor, notDurable, withOwnContext } from './checks.ts';
 import { type ActionTask, type Actor, type Child, type Effect, rootId, type Timer } from './instance.ts';
 import { isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
-import { markInvocations, renameForToday } from './renaming.ts';
+import { alignWithStates, renameForToday } from './renaming.ts';
 import { isMachine, sourceOf } from './sources.ts';
 import { isUnstored, type Stored, storeExactly } from './values.ts';
 
@@ -372,7 +372,7 @@ export class Step {
       history: remembered.length > 0 ? Object.fromEntries(remembered) : undefined,
       effects: effects.map(saved),
     });
-    markInvocations(actors, id, this.#count);
+    alignWithStates(actors, id, this.#count);
   }
 }
 

@@ -1,6 +1,7 @@
 /** A deploy that only adds actions must leave no instance waiting for its old machine. Here two releases take turns at random. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { activeStatesOf } from '../../../client/workflows/actors.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak } from '../../support/seeds.ts';
 import { drawMachine, eventTypes, inputOf, Outside } from './generatedMachines.ts';
@@ -8,6 +9,17 @@ import { PureInstance } from './pureInstance.ts';
 
 const Deploys = suite('workflows: deploys');
 const steps = 25;
+/** With the seed 334, XState drops a state that has a pending delay. */
+const seeds = isSoak ? Array(1_000).keys() : [...Array(40).keys(), 334];
+
+/** A later step would take such a delay for one that a deploy has renamed. */
+function delaysOfLeftStates({ machine, current }: PureInstance): string[] {
+  const [root] = current.actors;
+  const active = root ? activeStatesOf(machine.root, root.state) : [];
+  const delays = active.flatMap((node) => node.after.map(({ eventType }) => eventType));
+  const names = root?.effects.map(({ name }) => name) ?? [];
+  return names.filter((name) => name.startsWith('xstate.after.') && !delays.includes(name));
+}
 
 async function run(random: SeededRandom): Promise<void> {
   const machineWith = drawMachine(random);
@@ -21,11 +33,12 @@ async function run(random: SeededRandom): Promise<void> {
     const { effects } = instance;
     if (effects.length > 0 && random.chance(0.6)) await instance.end(random.pick(effects));
     else instance.send({ type: random.pick([...eventTypes, 'refuel']), n });
+    assert.equal(delaysOfLeftStates(instance), []);
   }
 }
 
 Deploys('either release of a generated machine can take each step', async () => {
-  for (let seed = 0; seed < (isSoak ? 1_000 : 40); seed++)
+  for (const seed of seeds)
     await run(new SeededRandom(`${seed}`)).catch((error) => assert.unreachable(`seed ${seed}: ${error.message}`));
 });
 
