@@ -187,7 +187,7 @@ AdmissionControl(
       page.say(`GET /leader HTTP/1.1\r\n${host}User-Agent: Mozilla/5.0\r\n\r\n`);
       return page.closed;
     }, 'a browser is turned away');
-    assert.not.match(page.received, /503/, 'it asks again by itself');
+    assert.not.match(page.received, /HTTP\/1.1 503/, 'it asks again by itself');
     assert.is((await fetch(`${url}/health`)).status, 200);
     assert.is(node.appends.length, 5);
     node.release();
@@ -208,7 +208,7 @@ slow(AdmissionControl)(
     await busy(world, 5);
     old.say(read);
     await pause(150);
-    assert.not.match(old.received, /503/);
+    assert.not.match(old.received, /HTTP\/1.1 503/);
     assert.not.ok(old.closed);
   },
 );
