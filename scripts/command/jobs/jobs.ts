@@ -76,7 +76,10 @@ function planAdd(name: string, given: Arguments): Work {
 
 function planForJob(name: string, id: string, given: Arguments): Work {
   if (id !== '') checkLength('ID', name, id, given);
-  else if (given.faults.length === 0) given.faults.push('ID: (nothing given); to add a job, use --add or --add-file');
+  else if (given.faults.length === 0)
+    given.faults.push(
+      'ID: (nothing given); to add a job, use --add or --add-file; to see the backlog, use the groups command',
+    );
   for (const option of jobOptionNames)
     if (given.has(option)) given.faults.push(`--${option}: needs --add or --add-file`);
   const action = given.has('cancel') ? cancel : given.has('wait') ? wait : show;
