@@ -9,6 +9,7 @@ import type { Formats } from './format.ts';
 import { leader, own, state } from './live.ts';
 import { chooseLanguage, chooseTheme, format, language, theme, themes, words } from './preferences.ts';
 import { faultWords, roleWord } from './standing.tsx';
+import { notePartMissing } from './usePolled.ts';
 import { languages, type Words } from './words.ts';
 
 /** Only the dashboard of a node with tokens loads the controls for signing in and out. */
@@ -17,7 +18,7 @@ effect(() => {
   if (tokenFor.value === null || tokenFor.value === 'nothing') return;
   void import('./account.tsx').then((loaded) => {
     Account.value = loaded.Account;
-  });
+  }, notePartMissing);
 });
 
 const languageNames = { en: 'English', es: 'Español' } as const;

@@ -16,13 +16,13 @@ import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
 import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
 import { breakMs, LiveState } from './state.ts';
+import { notePartMissing } from './usePolled.ts';
 // These imports keep the shell in one chunk, which compresses better.
 import './messages/address.ts';
 import './messages/rowWindow.ts';
 import './overview/sparkline.ts';
 import './pagesStyle.ts';
 import './standing.tsx';
-import './usePolled.ts';
 
 export const state = new LiveState();
 
@@ -193,6 +193,8 @@ export const feed = new Feed(
   },
 );
 
+const loadBacklog = () => import('./backlog.ts').catch(notePartMissing);
+
 /** Fetches the messages that were committed before the page subscribed, or while it was disconnected or not showing them. */
 async function catchUp(): Promise<void> {
   const lastId = own.value?.view?.status.lastId ?? 0;
@@ -200,9 +202,10 @@ async function catchUp(): Promise<void> {
   if (lastId <= shownId) return;
   // Stop short of the archive, so that the first view does not depend on it.
   const knownId = Math.max(shownId, state.cluster.value?.firstId ?? 0);
+  const backlog = await loadBacklog();
+  if (!backlog) return;
   try {
-    const { readNewest } = await import('./backlog.ts');
-    state.addMessages(await readNewest(Math.max(1, lastId - knownId)));
+    state.addMessages(await backlog.readNewest(Math.max(1, lastId - knownId)));
   } catch {
     setTimeout(() => isLive.peek() && showsMessages.peek() && catchUp(), 2000);
   }
@@ -225,7 +228,7 @@ export function startFeed(): void {
   effect(() => {
     if (!showsMessages.value) return;
     if (state.hello.peek() !== null) owe();
-    else import('./backlog.ts').catch(() => {}); // This loads while the feed connects. `catchUp` handles a failure.
+    else void loadBacklog(); // This loads while the feed connects.
   });
   const beat = (): void => {
     state.now.value = Date.now();

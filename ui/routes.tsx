@@ -5,7 +5,7 @@ import { needsSignIn, wantsSignIn } from './access.ts';
 import { type Route, route } from './address.ts';
 import { styled } from './pagesStyle.ts';
 import { words } from './preferences.ts';
-import { usePolled } from './usePolled.ts';
+import { isPartMissing, usePolled } from './usePolled.ts';
 
 type Shown = Route | 'signIn';
 export const shown = computed<Shown>(() => (needsSignIn.value || wantsSignIn.value ? 'signIn' : route.value));
@@ -47,15 +47,16 @@ effect(() => {
 });
 
 const retryMs = 2000;
+type Failure = 'pageFailed' | 'partFailed';
 /** Whether a reload has just failed to help. Reloading again and again would make the dashboard unusable. */
-const hasReloadFailed = (): boolean =>
+const hasReloadFailed = (failure: Failure): boolean =>
   (performance.getEntriesByType('navigation')[0] as PerformanceNavigationTiming | undefined)?.type === 'reload' &&
-  Object.values(loaded.peek()).every((one) => 'failed' in one);
+  (failure === 'partFailed' || Object.values(loaded.peek()).every((one) => 'failed' in one));
 
-/** Reloads the dashboard once its node answers. Importing the page again would not do, because browsers cache the failure. */
-function Failed() {
+/** Reloads the dashboard once its node answers. Importing the code again would not do, because browsers cache the failure. */
+function Failed({ failure }: { readonly failure: Failure }) {
   const w = words.value;
-  const isRetrying = !hasReloadFailed();
+  const isRetrying = !hasReloadFailed(failure);
   usePolled<true>(
     async (signal, hasWaited) => {
       if (isRetrying && hasWaited && (await fetch(location.pathname, { cache: 'no-store', signal })).ok)
@@ -66,7 +67,7 @@ function Failed() {
   );
   return (
     <p class="loading">
-      {w.pageFailed} {isRetrying && `${w.pageRetries} `}
+      {w[failure]} {isRetrying && `${w.pageRetries} `}
       <button type="button" onClick={() => location.reload()}>
         {w.tryAgain}
       </button>
@@ -79,7 +80,12 @@ export function CurrentPage() {
   const found = loaded.value[wanted];
   const w = words.value;
   if (found === undefined) return <p class="loading">{w.loading}</p>;
-  if ('failed' in found) return <Failed />;
+  if ('failed' in found) return <Failed failure="pageFailed" />;
   const Page = found.page;
-  return <Page />;
+  return (
+    <>
+      {isPartMissing.value && <Failed failure="partFailed" />}
+      <Page />
+    </>
+  );
 }

@@ -1,4 +1,5 @@
 /** Keeps a component's data up to date by asking the node again and again. */
+import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 /** The newest answer and its time. If the latest call failed, there is an `error`, and the answer is old. */
@@ -62,6 +63,12 @@ export function usePolled<T>(
   return polled;
 }
 
-/** What the first view can do without loads after it. If that fails, their places stay empty. */
+/** Whether the code for a part of a page has failed to load. The page then says so above its other parts. */
+export const isPartMissing = signal(false);
+export function notePartMissing(): undefined {
+  isPartMissing.value = true;
+}
+
+/** Loads a part that the first view can do without. */
 export const useLoaded = <T>(isNeeded: boolean, load: () => Promise<T>): T | undefined =>
-  usePolled(async () => (isNeeded ? load() : undefined), { inputs: [isNeeded], retryMs: Infinity }).value;
+  usePolled(async () => (isNeeded ? load().catch(notePartMissing) : undefined), { inputs: [isNeeded] }).value;

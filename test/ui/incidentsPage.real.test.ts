@@ -134,4 +134,23 @@ test('loads by itself once its node is back, and marks data that it cannot refre
   });
 });
 
+test("the overview's line about incidents loads once its node is back, but never reloads the page twice", async () => {
+  await onPage(
+    await fakeFeed(),
+    async ({ page }) => {
+      const notice = page.getByText('A part of this page could not be loaded.');
+      await page.locator('main .panel').first().waitFor();
+      await page.route('**/assets/last-*.js', (request) => request.abort('connectionrefused'));
+      await Promise.all([page.waitForEvent('load'), page.evaluate(`location.hash = 'overview'`)]);
+      assert.not.match(await notice.innerText(), /It will load/);
+
+      await page.unrouteAll();
+      await notice.getByRole('button', { name: 'Try again' }).click();
+      await page.locator('.last-incident a').first().waitFor();
+      assert.is(await notice.count(), 0);
+    },
+    { hash: 'cluster' },
+  );
+});
+
 Incidents.run();

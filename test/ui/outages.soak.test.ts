@@ -32,6 +32,7 @@ const outage = (headline: RegExp, act: (cluster: RealCluster, first: Page, third
       });
       try {
         await says(first, '.cards', /Write latency\s*\d/);
+        await says(first, '.last-incident', /\S/); // The page has loaded all its parts, so it will not reload.
         await act(cluster, first, third);
         await cluster.leads(3);
         await says(first, '.health', /Healthy/);

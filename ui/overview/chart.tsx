@@ -11,6 +11,7 @@ import type { Formats } from '../format.ts';
 import { coloursVersion, format, language, words } from '../preferences.ts';
 import { columnsOf, type Point, type Timed } from '../rings.ts';
 import { Table } from '../table.tsx';
+import { notePartMissing } from '../usePolled.ts';
 
 export interface Line<P = Point> {
   readonly word: 'messagesPerSecond' | 'medianMs' | 'maxMs' | 'replicationMs' | 'lag';
@@ -111,7 +112,7 @@ function Canvas<P extends Timed>({
         element,
       );
       watcher.observe(element);
-    });
+    }, notePartMissing);
     return () => {
       isGone = true;
       watcher.disconnect();
