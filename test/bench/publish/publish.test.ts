@@ -49,7 +49,8 @@ Pages('show a value without its limit, and a check that did not hold, and treat 
   const judge = new VerdictBuilder();
   judge.aim('memoryMiB', 80, { most: 100 }, 'small enough');
   judge.aim('startMs', 3000, { most: 2000 }, 'too slow');
-  for (const id of ['gapMs', 'pauseMs']) judge.aim(id, 1, { most: 2 }, 'short enough');
+  for (const id of ['killedStartMs', 'trimmedStartMs', 'gapMs', 'pauseMs'])
+    judge.aim(id, 1, { most: 2 }, 'short enough');
   judge.look(false, 'some writes failed');
   const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
   const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
@@ -67,20 +68,19 @@ Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   assert.match(page, 'extra start time | not measured |');
   assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
   assert.equal(faultsOf('stream-table', changed('stream-table', {})), [
-    'no figure for memoryMiB, startMs, gapMs, pauseMs',
+    'no figure for memoryMiB, startMs, killedStartMs, trimmedStartMs, gapMs, pauseMs',
   ]);
   const figures = { memory: { ours: [0, 0, 0] } } as const;
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
 });
 
-Pages('have a column for RabbitMQ, which can win a row, only if it took part', () => {
+Pages('have a column for each system that promises the same, which can win a row', () => {
   const rates = { ours: [50, 0, 0], rabbitmq: [80, 0, 0], nats: [20, 0, 0], bullmq: [30, 0, 0] } as const;
-  const figures = { 'application place 64': rates };
-  const pages = pagesOf(changed('application', { figures, versions: { rabbitmq: '4.2.0' } }), read);
-  for (const file of ['README.md', 'docs/speed.md'])
-    assert.match(pages[file]!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
-  assert.match(pages['README.md']!, '| a majority | a majority | no node | one node |');
-  assert.match(pagesOf(changed('application', { figures }), read)['README.md']!, '| **50/s** | 20/s | 30/s | wins |');
+  const pages = pagesOf(changed('application', { figures: { 'application place 64': rates } }), read);
+  assert.match(pages['docs/speed.md']!, '| place orders, 64 callers | 50/s | **80/s** | 20/s | 30/s | loses |');
+  assert.match(pages['README.md']!, '| | this log | RabbitMQ | Restate | NATS | BullMQ | result |');
+  assert.match(pages['README.md']!, '| a majority | a majority | a majority | no node | one node |');
+  assert.match(pages['README.md']!, '| place orders, 64 callers | 50/s | **80/s** | | 20/s | 30/s | loses |');
 });
 
 Pages('compare workflows with Restate, and the wake of a long instance with that of a short one', () => {

@@ -100,18 +100,18 @@ const workflow = rowsOf('workflows', 'Workflows of three tasks');
 const besideRestate = { systems: ['ours', 'restate'] } as const;
 
 export const workflowRows: readonly PublishedRow[] = [
-  workflow('workflows rate', '64 workflows at a time', besideRestate),
-  workflow('workflows alone', 'one workflow alone', { ...besideRestate, unit: 'ms' }),
+  workflow('workflows rate', '64 workflows at a time', {
+    ...besideRestate,
+    readme: ['workflows of three tasks, 64 at a time', 'flujos de trabajo de tres tareas, 64 a la vez'],
+  }),
+  workflow('workflows alone', 'one workflow alone', {
+    ...besideRestate,
+    unit: 'ms',
+    readme: ['one such workflow alone', 'uno solo de esos flujos'],
+  }),
 ];
 
 export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...workflowRows, ...logRows, ...streamRows];
-
-/** Whether the saved result has RabbitMQ. A result from before it joined is still complete, and has no column for it. */
-export const hasRabbit = ({ scenarios }: Saved): boolean => scenarios.application?.versions.rabbitmq !== undefined;
-
-/** The systems that took part in a row of this result. */
-export const entrantsOf = (saved: Saved, { systems }: PublishedRow): readonly SystemName[] =>
-  systems.filter((system) => system !== 'rabbitmq' || hasRabbit(saved));
 
 export const figureOf = (
   saved: Saved,
@@ -127,7 +127,7 @@ export interface Outcome {
 
 /** Returns nothing unless every system that takes part was measured. A tie counts as a loss. */
 export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | undefined {
-  const entrants = entrantsOf(saved, published);
+  const entrants = published.systems;
   const medians = entrants.flatMap((system) => figureOf(saved, published, system)?.[0] ?? []);
   if (medians.length < entrants.length) return undefined;
   const [own = 0, ...others] = medians;

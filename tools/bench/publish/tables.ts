@@ -2,8 +2,6 @@
 import { regions } from '../../../scripts/wan/regions.ts';
 import {
   applicationRows,
-  entrantsOf,
-  hasRabbit,
   logRows,
   outcomeOf,
   type PublishedRow,
@@ -124,9 +122,12 @@ const syncedBy = {
   bullmq: 'one',
 } as const;
 
+/** The systems that promise the same as this log come first. */
+const readmeColumns: readonly SystemName[] = ['ours', 'rabbitmq', 'restate', 'nats', 'bullmq'];
+
 export function readmeTable(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
-  const columns = entrantsOf(saved, applicationRows[0]!);
+  const columns = readmeColumns;
   const synced = [phrases.synced, ...columns.map((system) => phrases.syncedBy[syncedBy[system]]), ''];
   const among = (row: PublishedRow) => ({ ...row, systems: row.systems.filter((system) => columns.includes(system)) });
   const rows = publishedRows.flatMap((published) =>
@@ -177,9 +178,7 @@ const results = (rows: readonly Cells[]): string => table(['', 'result'], rows);
 
 function tableOf(sheet: Sheet, rows: readonly PublishedRow[]): string {
   const names = Object.keys(systemNames) as SystemName[];
-  const columns = names.filter((system) =>
-    rows.some((published) => entrantsOf(sheet.saved, published).includes(system)),
-  );
+  const columns = names.filter((system) => rows.some((published) => published.systems.includes(system)));
   return table(
     headOf(sheet, columns),
     rows.map((published) => [published.words, ...cellsOf(sheet, published, columns, true)]),
@@ -189,14 +188,9 @@ function tableOf(sheet: Sheet, rows: readonly PublishedRow[]): string {
 function application(sheet: Sheet): string {
   const { saved } = sheet;
   const bare = sheet.figure('application', 'application bare', '/s');
-  const size = figureIn(saved, 'application', 'application size at first');
   const notes = [
-    size
-      ? `This log held ${sheet.number(size[0], 'MB')} before the first row.`
-      : 'These figures are older than the method above: this log began empty.',
-    ...(hasRabbit(saved)
-      ? [`RabbitMQ is ${versionOf(saved, 'rabbitmq')}, and BullMQ's server is ${versionOf(saved, 'bullmq')}.`]
-      : []),
+    `This log held ${sheet.figure('application', 'application size at first', 'MB')} before the first row.`,
+    `RabbitMQ is ${versionOf(saved, 'rabbitmq')}, and BullMQ's server is ${versionOf(saved, 'bullmq')}.`,
     `In the same run, one caller made ${bare} plain appends on a bare WebSocket.`,
   ];
   return `${tableOf(sheet, applicationRows)}\n\n${notes.join('\n')}`;
@@ -273,12 +267,6 @@ const release = (sheet: Sheet): string =>
     releaseRows.map(([words, id, unit]) => [words, ...pairOf(sheet, 'versus-release', id, unit, ['ours', '0.9.0'])]),
   );
 
-/** A result that has only one start time is still complete. */
-const furtherStarts: readonly ValueRow[] = [
-  ['the same, after kill -9', 'killedStartMs', 'ms'],
-  ['the same, after a trim', 'trimmedStartMs', 'ms'],
-];
-
 function streams(sheet: Sheet): string {
   const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
   const more = results([
@@ -287,7 +275,8 @@ function streams(sheet: Sheet): string {
     ...valuesOf(sheet, 'stream-table', [
       ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
       ['a million streams: extra start time', 'startMs', 'ms'],
-      ...furtherStarts.filter(([, id]) => sheet.saved.scenarios['stream-table']?.values[id] !== undefined),
+      ['the same, after kill -9', 'killedStartMs', 'ms'],
+      ['the same, after a trim', 'trimmedStartMs', 'ms'],
       ['a million streams: failover gap ÷ that of no streams', 'gapMs', '%'],
       ['a million streams: longest pause of a node', 'pauseMs', 'ms'],
     ]),
