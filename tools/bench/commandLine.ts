@@ -56,7 +56,7 @@ export const usage = ({ systems }: Choice): string =>
                 [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--gb N] [--minutes N]
                 [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
-npm run bench -- --publish   measures all published figures in at most 80 minutes, saves them in docs/speed.json, and rewrites
+npm run bench -- --publish   measures all published figures in at most 100 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
                              --quick it makes a trial run. A check that does not hold does not change its exit code.
 npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring

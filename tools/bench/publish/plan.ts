@@ -1,7 +1,7 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
 import type { Findings } from './saved.ts';
 
-export const limitSeconds = 80 * 60;
+export const limitSeconds = 100 * 60;
 
 export interface Step {
   readonly scenario: string;
@@ -27,11 +27,11 @@ export const steps: readonly Step[] = [
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
   { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
-  { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 110, isOptional: true, needs: ['rabbitmq'] },
-  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 120, isOptional: true },
-  { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 120, isOptional: true },
+  { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 160, isOptional: true, needs: ['rabbitmq'] },
+  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 170, isOptional: true },
+  { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
-  { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
+  { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 110, isOptional: true },
   { scenario: 'application-steady', options: '--minutes 10', seconds: 620, isOptional: true },
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
