@@ -12,7 +12,6 @@ import { JobLookup } from './lookup.ts';
 import { type JobRecord, messagesOf, readRecord } from './records.ts';
 import type { Job, JobStatus, Stored } from './types.ts';
 
-/** What the parts of a queue share. `source` throws once the client is closed. */
 export class JobHandle<Result> implements Job<Result> {
   readonly id: string;
   readonly #context: QueueContext;
