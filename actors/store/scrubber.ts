@@ -3,7 +3,8 @@
  *
  * - It first writes the missing segment summaries, which make the next startup fast. Then it reads the segments for which the
  *   last startup used only the summary. Damage is thus found some time after startup, even if no reader runs into it.
- * - It works at most a tenth of the time and reads at most about 20 MB per second.
+ * - It normally works at most a tenth of the time and reads at most about 20 MB per second. But a segment's stream index stays in
+ *   memory until the scrubber has been there, so it hurries when those pile up.
  * - Finding damage does not stop the node, although a read of that part would. The scrubber logs the damage and deletes the
  *   summary, so the next startup reads the segment and handles it (R-D3).
  */
@@ -44,7 +45,7 @@ export class Scrubber implements Pace {
 
   rest(goOn: () => void): void {
     const worked = this.#clock.now() - this.#since;
-    this.#after(Math.max(restMs, worked * restShare), goOn);
+    this.#after(this.#segments.hasIndexBacklog ? restMs : Math.max(restMs, worked * restShare), goOn);
   }
 
   #after(ms: number, next: () => void): void {

@@ -489,6 +489,12 @@ export class SegmentedLog {
 
   // ---------------------------------------------------------------------------------------------------- summaries
 
+  /** Whether the stream indexes of several full segments are waiting in memory for the scrubber. */
+  get hasIndexBacklog(): boolean {
+    const isWaiting = (segment: number): boolean => segment < this.#segment && !this.#summarized.has(segment);
+    return this.streams.index.segmentsInMemory.filter(isWaiting).length > 1;
+  }
+
   /** The next segment to scrub: a full one without a summary, or else one that startup did not read. Null if there is none. */
   nextToSurvey(): FullSegment | null {
     if (!this.#summaries || this.#state !== 'open') return null;
@@ -504,7 +510,7 @@ export class SegmentedLog {
     const { segment } = full;
     const isKnown = this.#summarized.has(segment);
     const index = this.streams.index.inMemory(segment);
-    survey({ ...full, disk: this.#disk, summaries, keys, index, pace }, (found) => {
+    survey({ ...full, disk: this.#disk, summaries, keys, index, pace, isUrgent: this.hasIndexBacklog }, (found) => {
       this.#summarized.add(segment);
       if (segment < this.#firstKept || found.kind === 'failed') done(null);
       else if (found.kind === 'damaged') this.distrust(segment, () => done(`segment ${segment}: ${found.why}`));

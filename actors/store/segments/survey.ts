@@ -20,6 +20,8 @@ import type { Summaries } from './summaries.ts';
 import { type Bounds, encodeKeys, encodeSummary } from './summary.ts';
 
 const blockBytes = 128 * 1024;
+/** Each read waits for a turn of the event loop, in which a busy node can write more than a small block. */
+const urgentBlockBytes = 1024 * 1024;
 
 export interface FullSegment {
   readonly segment: number;
@@ -50,6 +52,8 @@ export interface SurveyInput extends FullSegment {
   /** The index that the node has kept while it wrote or recovered the segment, if that holds streams. */
   readonly index?: SegmentIndex | undefined;
   readonly pace: Pace;
+  /** Whether to read larger blocks, in order to catch up with the writes. */
+  readonly isUrgent?: boolean;
 }
 
 export function survey(input: SurveyInput, done: (survey: Survey) => void): void {
@@ -89,7 +93,7 @@ function withHeader(disk: Disk, segment: number, done: (opened: Opened | null) =
 }
 
 function surveyFrames(
-  { segment, end, isCrossed, keys, pace, index: kept }: SurveyInput,
+  { segment, end, isCrossed, keys, pace, isUrgent, index: kept }: SurveyInput,
   file: DiskFile,
   header: SegmentHeader,
   next: SegmentHeader,
@@ -118,7 +122,7 @@ function surveyFrames(
     file,
     from: { segment, offset: segmentHeaderBytes },
     chain: header.previousCrc,
-    blockBytes,
+    blockBytes: isUrgent ? urgentBlockBytes : blockBytes,
     rest: (goOn) => pace.rest(goOn),
     take: ({ begins, previous, commit }, batch, place) => {
       if (pace.isStopped) return 'stopped';

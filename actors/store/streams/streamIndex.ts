@@ -61,6 +61,9 @@ export class StreamIndex {
     this.#segments = this.#segments.filter((each) => each.segment >= segment);
   }
 
+  get segmentsInMemory(): number[] {
+    return this.#segments.filter(({ source }) => source instanceof SegmentIndex).map(({ segment }) => segment);
+  }
   inMemory(segment: number): SegmentIndex | undefined {
     const source = this.#segments.find((each) => each.segment === segment)?.source;
     return source instanceof SegmentIndex ? source : undefined;

@@ -2,17 +2,16 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { start as nothing } from '../../../actors/protocol/epoch.ts';
-import { type Batch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import { encodeWrite, streamsMark } from '../../../actors/protocol/formats/write.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { streamSizes } from '../../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../../actors/protocol/streams/logged.ts';
-import { operationCodec } from '../../../actors/protocol/streams/operations.ts';
 import { imageHeaderBytes, isImageName, type Owner } from '../../../actors/store/image/imageFile.ts';
 import { ImageKeeper, isImageDue } from '../../../actors/store/image/imageKeeper.ts';
 import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
-import { e, noFailpoints } from '../../support/actorWorld.ts';
+import { noFailpoints } from '../../support/actorWorld.ts';
 import { aDiskWorld, call, smallSegments, writeGroup } from '../../support/logWorld.ts';
 import { contentsOf, create, StreamWorld } from '../../support/streamWorld.ts';
+import { newestBatchOf } from './streamBatches.ts';
 
 const Image = suite("the image of a node's stream table");
 
@@ -60,15 +59,11 @@ class Node {
   write(count: number, isMarked = true): void {
     for (let i = 0; i < count; i++) {
       this.streams.write(create(`s/${this.batches.length}`, {}, 'x'.repeat(1000)));
-      const { at, steps } = this.streams.log.at(-1)!;
-      const contents = operationCodec.encode(steps);
-      const tag = { origin: 1, boot: 1, n: at };
-      const bytes = encodeWrite({ tag, stream: streamsMark, seen: 0, physicalSeconds: 1, contents });
-      const header = { epoch: e(1, 1), type: 'streams', baseIndex: at, baseLamport: at, firstId: 1, count: 2 } as const;
-      const batch = encodeBatch(header, [{ bytes, tag, count: 2 }], null, 6);
+      const batch = newestBatchOf(this.streams);
       const previous = this.batches.at(-1)?.end ?? nothing;
       this.batches.push(batch);
-      writeGroup(this.world.clock, this.started.queue.segments, [{ previous, batch }], isMarked ? at + 1 : at - 1);
+      const commit = isMarked ? batch.endIndex : previous.index;
+      writeGroup(this.world.clock, this.started.queue.segments, [{ previous, batch }], commit);
       this.started.recovered.streams.commit(batch);
     }
   }
