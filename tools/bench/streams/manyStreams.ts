@@ -15,6 +15,7 @@ import { inTurns, pause, type Stage, times, words } from '../stage.ts';
 import type { Endpoint } from '../systems.ts';
 import { residentMiB } from '../usage.ts';
 import { forEach, request } from './calls.ts';
+import { pathOf } from './ways.ts';
 
 const scenario = 'stream-table';
 const nameOf = (i: number): string =>
@@ -43,7 +44,10 @@ async function useAll(at: Endpoint, streams: number): Promise<void> {
   await request(at, 'PUT', '/v1/groups/all', '{"streams":"orders/*"}');
   const { lag } = JSON.parse(await request(at, 'GET', '/v1/groups/all'));
   if (lag !== streams) throw new Error(`a new group lags by ${words(lag)} messages instead of ${words(streams)}`);
+  // The oldest streams may have been trimmed. Without an urgent one, the claim would first write a loss note for each of them.
+  await request(at, 'POST', '/v1/append', '{"appends":[{"stream":"orders/urgent","values":[1],"priority":1}]}');
   await request(at, 'POST', '/v1/groups/all/claim', '{}');
+  await request(at, 'DELETE', pathOf('orders/urgent'));
   await request(at, 'DELETE', '/v1/groups/all');
   for (const group of [`billing${streams}`, `shipping${streams}`])
     await request(at, 'PUT', `/v1/groups/${group}`, '{"streams":"orders/*","from":"now"}');
