@@ -30,6 +30,7 @@ const archiveWaitMs = 5000;
 const afterHang = { forMs: 15_000, waitMs: 250 };
 
 const postponed = new HttpError('ARCHIVE_UNAVAILABLE', "the group's next messages could not be read a moment ago");
+const stillSkipping = new HttpError('OVERLOADED', 'the group is still skipping messages that are trimmed or dead');
 
 export class Claim {
   readonly #ports: ClaimPorts;
@@ -78,6 +79,8 @@ export class Claim {
           outage = attempt.postponedBy;
           if (clock.now() > giveUpAt) return outage;
         }
+        // A trim may have taken the messages of millions of streams. The next claim goes on with the rest.
+        if (clock.now() > giveUpAt) return stillSkipping;
       }
       return null;
     } finally {

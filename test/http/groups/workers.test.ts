@@ -159,6 +159,25 @@ test('a group notes what a trim took from it, and still gets all of a kept strea
   assert.equal(await read(two, 'dead/slow'), [{ stream: 'slow/plain', lost: 2 }]);
 });
 
+test('a claim that runs out of time among trimmed streams says so, and the next one goes on', async ([one]) => {
+  await put(one, 'late', { streams: 'late/*' });
+  for (const n of [1, 2, 3]) await append(one, `late/${n}`, [n]);
+  await trimAll(one);
+  await append(one, 'late/4', [4]);
+  // The HTTP layer reads the real clock, which jumps ahead once the first note is written.
+  const now = performance.now.bind(performance);
+  const unwatch = one.parts.facade.streams.watch('dead/', () => {
+    performance.now = () => now() + 6_000;
+  });
+  const answer = await post(one, 'late/claim?timeout=0').finally(() => {
+    unwatch();
+    Reflect.deleteProperty(performance, 'now');
+  });
+  assert.is(errorOf(answer), '503 OVERLOADED');
+  assert.equal(await read(one, 'dead/late'), [{ stream: 'late/1', lost: 1 }]);
+  assert.equal(valuesIn(await claim(one, 'late')), [4]);
+});
+
 test('a claim whose client has gone takes no message', async ([one, two]) => {
   await put(one, 'fickle', { streams: 'fickle' });
   const url = `${one.url}/v1/groups/fickle/claim?timeout=60000`;
