@@ -43,7 +43,7 @@ restore:
   # Stop before this message id, or at this time, such as 2026-03-01T12:00:00Z. By default, everything is restored.
   before: ''
 
-# A busy node uses about 250 MiB, or 480 with an archive, and up to 256 MiB more for idempotency keys.
+# A busy node uses about 250 MiB, or 500 with an archive or a busy job queue, and up to 256 MiB more for idempotency keys.
 # Do not set a CPU limit: to the other nodes, a throttled leader looks dead.
 resources:
   requests:
