@@ -92,6 +92,7 @@ export const noSocketMsMin = 30_000;
 export const noSocketMsMax = 900_000; // This outlasts the longest lease.
 /** A socket that breaks sooner than this after it was made has not worked. */
 export const newSocketMs = 10_000;
-/** An idle socket is closed after this long. If it keeps its program alive, the shorter time applies. */
-export const socketIdleMs = 60_000;
+/** A socket on which nothing has arrived for this long gets no more calls, and an idle one is closed. */
+export const socketIdleMs = 30_000;
+/** An idle socket that keeps its program alive is closed sooner. */
 export const foregroundSocketIdleMs = 2_000;

@@ -6,6 +6,7 @@
  *   does when such a call is repeated, and for one that breaks during a claim, whose leases may be lost. Any other is just replaced.
  * - A call that times out ends alone. If nothing at all has arrived since it was sent, the socket may be dead, but it may also be busy
  *   with a large answer. So it gets no further calls, and keeps those that it has.
+ * - The same goes for a socket that has been silent for a long time. A power cut or a router may have ended it without a reset.
  */
 
 import { LogError } from '../errors.ts';
@@ -104,6 +105,7 @@ export class Sockets {
     if (this.#isClosed) return undefined;
     const fallback = this.#fallbacks.get(url);
     let socket = this.#newest.get(url);
+    if (socket?.takesCalls && socket.isStale) socket.retire();
     if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);
     // Once a socket has failed, calls do not wait for another to open.
     const isDoubtful = socket?.hasOpened

@@ -1,7 +1,7 @@
 /** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { handshakeWaitMs } from '../../../client/limits.ts';
+import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
 import type { Log } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
@@ -105,6 +105,20 @@ Scenarios('appends that are seconds apart share a socket, and close() ends it al
     await own.close(100);
   }),
 );
+
+for (const isWaiting of [false, true])
+  Scenarios(`a call avoids a socket that died half a minute ago, ${isWaiting ? 'during a wait' : 'while idle'}`, () =>
+    play(async ({ own: { log, host, machine }, journal }) => {
+      const job = await log.queue('unattended').add(1);
+      if (isWaiting) job.result().catch(() => {});
+      await host.sleep(1000);
+      for (const connection of machine.link.connections) connection.forget();
+      await host.sleep(30_000);
+      const beganAt = journal.now;
+      await log.stream('later').append([1]);
+      assert.ok(journal.now - beganAt < firstTryMs, 'the first attempt timed out');
+    }),
+  );
 
 Scenarios('behind a gateway that ignores sockets, only the first node costs the wait for a handshake', () =>
   play(async ({ start, until, journal }) => {
