@@ -1,11 +1,11 @@
 /**
- * Runs a seed, either in this process or in a worker that `--jobs` started. The result is the same.
+ * Runs a seed, either in this process or in a worker. The result is the same.
  *
  * A worker is the same script, started with one argument. It receives one seed at a time, and exits with its parent.
  *
  * The seeds that were run form a contiguous range, however many workers share them, so `--from` and `--seeds` can repeat them.
  */
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import type { LibraryFaultName } from './library/plan.ts';
@@ -42,25 +42,38 @@ export const runInProcess: SeedRunner = async (options) => {
 const jobArgument = 'job';
 export const isJob = (): boolean => process.send !== undefined && process.argv[2] === jobArgument;
 
-/** Starts a worker. `script` must call `serveParent` if `isJob` returns true. */
-export function startWorker(script: string): SeedRunner {
-  const job = fork(script, [jobArgument], { serialization: 'advanced' }); // Advanced serialization supports Map.
-  job.once('exit', (code, signal) => {
-    process.stderr.write(`a worker process exited unexpectedly (${signal ?? `exit code ${code}`})\n`);
-    process.exit(1);
-  });
-  process.once('exit', () => job.kill());
+/**
+ * Starts a worker. `script` must call `serveParent` if `isJob` returns true.
+ *
+ * The worker's process is replaced when it has grown beyond `maxBytes`. A simulated kill leaves connections open, and Node never
+ * frees their HTTP parsers, which keep the whole run in memory.
+ */
+export function startWorker(script: string, maxBytes = 1024 ** 3): SeedRunner {
+  let job: ChildProcess | undefined;
+  process.once('exit', () => job?.kill());
   return async (options) => {
+    // Advanced serialization supports Map.
+    job ??= fork(script, [jobArgument], { serialization: 'advanced' }).once('exit', exitWithWorker);
     job.send(options);
-    const [played] = await once(job, 'message');
+    const [{ residentBytes, ...played }] = await once(job, 'message');
+    if (residentBytes > maxBytes) {
+      job.off('exit', exitWithWorker).kill();
+      await once(job, 'exit');
+      job = undefined;
+    }
     return played as TimedResult;
   };
+}
+
+function exitWithWorker(code: number | null, signal: string | null): never {
+  process.stderr.write(`a worker process exited unexpectedly (${signal ?? `exit code ${code}`})\n`);
+  process.exit(1);
 }
 
 export function serveParent(): void {
   process.on('SIGINT', () => {}); // A terminal signals the whole process group. Only the parent reacts.
   process.on('message', async (options: SeedOptions) => {
-    const played = await runInProcess(options);
+    const played = { ...(await runInProcess(options)), residentBytes: process.memoryUsage.rss() };
     process.send?.(played, undefined, undefined, () => {}); // Ignore the error if the parent has exited.
   });
 }

@@ -1,5 +1,6 @@
 /** Tests `npm run simulate` as a process, with and without `--jobs`, and runs a long simulation of rot and failpoints. */
-import { spawnSync } from 'node:child_process';
+import { type ChildProcess, spawnSync } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ import * as assert from 'uvu/assert';
 import { createMutant } from './bugs/mutant.ts';
 import { type SeededBug, seededBugs } from './bugs/table.ts';
 import { type FaultName, failpoints } from './faults.ts';
-import { distributeSeeds } from './player.ts';
+import { distributeSeeds, startWorker } from './player.ts';
 import { runSimulation } from './run.ts';
 
 const Simulate = suite('npm run simulate');
@@ -113,6 +114,19 @@ Jobs('gives the same totals as a single process', () => {
   });
   assert.is(one?.totals.seeds, 3);
   assert.equal(two, one);
+});
+
+Jobs('replaces a worker whose memory has grown too large, and the next one gives the same result', async () => {
+  const pids: (number | undefined)[] = [];
+  const note = (message: unknown): void => {
+    const { process: child } = message as { process: ChildProcess };
+    child.once('exit', () => pids.push(child.pid));
+  };
+  subscribe('child_process', note);
+  const play = startWorker(script, 0);
+  const [first, second] = [await play({ seed: 5, calm: true }), await play({ seed: 5, calm: true })];
+  unsubscribe('child_process', note);
+  assert.equal([new Set(pids).size, second.result.hash], [2, first.result.hash]);
 });
 
 Jobs('has run a contiguous range of seeds when time is up, even if one worker is slower', async () => {

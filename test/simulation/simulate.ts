@@ -96,8 +96,11 @@ async function main(wanted: SimulateOptions): Promise<never> {
   const goesOn = (): boolean => performance.now() < end && !isInterrupted;
   const seeds = wanted.seed === undefined ? wanted.seeds : 1;
   const jobs = Math.min(wanted.jobs, seeds);
-  const players =
-    jobs === 1 ? [runInProcess] : Array.from({ length: jobs }, () => startWorker(fileURLToPath(import.meta.url)));
+  // A search of the library needs a process that can be replaced (see `startWorker`).
+  const isInProcess = wanted.library ? seeds === 1 : jobs === 1;
+  const players = isInProcess
+    ? [runInProcess]
+    : Array.from({ length: jobs }, () => startWorker(fileURLToPath(import.meta.url)));
   if (wanted.seed === undefined) say(`seeds from ${wanted.from}`);
   await distributeSeeds(players, seeds, goesOn, async (play, n) => {
     const { result, coreMs } = await play({ ...wanted, seed: wanted.seed ?? String(wanted.from + n) });
