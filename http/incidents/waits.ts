@@ -236,9 +236,10 @@ export function* waitsAt(known: Known, node: NodePast, calls: Calls, until: numb
 }
 
 const sizeOf = (cause: Cause): number => ('ms' in cause ? cause.ms : 0);
-/** Whether two causes have the same kind and concern the same node. */
+/** Whether two causes have the same kind and concern the same nodes. */
 function isSame(a: Cause, b: Cause): boolean {
   if (a.kind !== b.kind) return false;
   if (a.kind === 'no_leader' && b.kind === 'no_leader') return a.ms === b.ms;
+  if (a.kind === 'no_majority' && b.kind === 'no_majority') return `${a.away}` === `${b.away}`;
   return ('node' in a ? a.node : null) === ('node' in b ? b.node : null);
 }

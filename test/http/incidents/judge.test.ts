@@ -405,6 +405,17 @@ Judge('does not call a failover harmless if clients waited in an outage that ove
   );
 });
 
+Judge('does not blame a long loss of the majority on the nodes of brief stalls that follow it', () => {
+  const long: Absence = { from: 3000, to: 8000, kind: 'paused' };
+  const brief = [8500, 8720].map((from): Absence => ({ from, to: from + 200, kind: 'paused' }));
+  const nodes = [
+    past(1, [led(1, 500, 1, 3)], [long, ...brief]),
+    past(2, [led(2, 500, 1, 3)], [long]),
+    { ...past(3, [led(3, 500, 1, 3)], brief), delays: [slowWrite(3000, 5100), slowWrite(8500, 420)] },
+  ];
+  assert.match(summariesOf(nodes)[0] ?? '', /^1 and 2 stalled, which left no majority: .*waited up to 5.1 s$/);
+});
+
 Judge('does not measure a total outage by the one call that waited at its end', () => {
   const down = (id: NodeId, kind: Absence['kind'], from = 3000): NodePast => ({
     ...past(
