@@ -212,7 +212,11 @@ function judge(story: Story, frames: readonly Kept[], headers: ReadonlyMap<numbe
     isHeaderWhole(segment) ||
     frames.some((frame) => frame.segment === segment && frame.offset === 64 && isWhole(frame));
   const looksTorn = (frame: Kept): boolean =>
-    isErased && frame.segment === bad.segment + 1 && frame.writeStart === 0 && !hasBeginning(frame.segment);
+    place > 0 &&
+    isErased &&
+    frame.segment === bad.segment + 1 &&
+    frame.writeStart === 0 &&
+    !hasBeginning(frame.segment);
   const isProof = (frame: Kept): boolean =>
     (frame.segment > bad.segment || frame.writeStart > place) && isWhole(frame) && !looksTorn(frame);
   // Without the next header, stray bytes after a segment's last frame could be the remains of a write that was durable.
@@ -281,6 +285,17 @@ Logs(
     assert.is(openLog(story.clock, story.platter.restart()).recovered.verdict.kind, 'damaged');
   },
 );
+
+Logs('with a blank segment are damaged, even if only the header of the next segment is left', () => {
+  const story = written(Array<Step>(4).fill({ batches: 4, bytes: 1156, replaced: 0, isMarker: false }));
+  const faults: DiskFault[] = [
+    { kind: 'header', segment: 0, fill: 0 },
+    { kind: 'frame', segment: 0, frame: 0, toEnd: true, fill: 0 },
+    { kind: 'frame', segment: 0.5, frame: 0, toEnd: true, fill: 0 },
+  ];
+  strike(story, faults, framesOn(story));
+  assert.is(openLog(story.clock, story.platter.restart()).recovered.verdict.kind, 'damaged');
+});
 
 /** Checks that the log accepts writes again, and still has all of them after the next restart. */
 function goesOn(story: Story, items: readonly LogItem[], last: Position): void {

@@ -281,7 +281,9 @@ export class Recovery {
         if (frame.writeStart > bad.offset) return this.#damaged(bad, `write ${frame.write} follows it`);
       }
       this.#evidence(bad.segment + 1, false, (isProof, hasData) => {
-        if (isProof && data.length > 0) return this.#damaged(bad, 'a later segment was written');
+        // Zeros can be the normal end of a segment, but the writer never skips a whole one.
+        const mayBeEnd = data.length === 0 && bad.offset > 0;
+        if (isProof && !mayBeEnd) return this.#damaged(bad, 'a later segment was written');
         if (isProof) return this.#judgeNext(bad);
         const { missing } = this.#segments;
         if (missing) return this.#damaged(bad, `segment ${missing} is missing`);
