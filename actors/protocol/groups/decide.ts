@@ -9,7 +9,7 @@ import { isLimit } from './limits.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import { place } from './placement.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
-import { covers, defaultSettings, groupLimits, noLimits } from './rows.ts';
+import { covers, deadLettersOf, defaultSettings, groupLimits, noLimits } from './rows.ts';
 import type { GroupTable } from './table.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;
@@ -87,7 +87,7 @@ function control(
 /** Only open letters are taken, so each is replayed or discarded once, however many operators ask (R74). */
 function takeLetters(table: StreamTable, { row, letters }: Group, request: LettersRequest, time: number): Decision {
   const dead = table.get(request.stream);
-  if (!dead || dead.isDeleted) return 'streamNotInGroup';
+  if (dead?.name !== deadLettersOf(row.name) || dead.isDeleted) return 'streamNotInGroup';
   const replayStreamOf = (name: string): number => {
     const origin = covers(row.streams, name) ? table.named(name) : undefined;
     return origin && !origin.isDeleted ? origin.id : dead.id;

@@ -122,6 +122,15 @@ Control('only so many letters can be taken ahead of the oldest, which can always
   assert.equal([answers, world.group.letters.taken.size], [['done', 'tooManyLetters', 'done'], 0]);
 });
 
+Control("letters are taken only from the group's own stream of dead letters", () => {
+  const world = new World();
+  world.write(append('dead/other', { ifMissing }, '1'));
+  const stream = world.row('dead/other').id;
+  const letters = [{ offset: stream + 1, count: 1, origin: 'gone' }];
+  const answer = world.write(toGroup({ kind: 'takeLetters', group: world.group.row.id, stream, letters }));
+  assert.is(answer, 'streamNotInGroup');
+});
+
 Control('in log format 5, the leader writes the very bytes that 0.8.0 wrote', () => {
   const world = new GroupWorld({ tries: 2 });
   world.now = 0;
