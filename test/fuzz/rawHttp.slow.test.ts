@@ -99,6 +99,10 @@ async function converse({ port }: HttpWorld, { bytes, cuts }: Saying, stays = fa
 const statuses = new Set([100, 200, 204, ...Object.values(errors).map(({ status }) => status)]);
 statuses.delete(errors.INTERNAL.status);
 
+/** A client older than HTTP/1.1 cannot read chunks, so its body of unknown length ends with the connection. */
+const endsWithConnection = (head: string): boolean =>
+  head.startsWith('HTTP/1.1 200 ') && /^connection: close/im.test(head) && !/^content-length:/im.test(head);
+
 /** Returns the status of each response, and checks that there are no stray bytes between responses. */
 function statusesIn(heard: Buffer): number[] {
   const found: number[] = [];
@@ -109,6 +113,7 @@ function statusesIn(heard: Buffer): number[] {
     found.push(Number(head[1]));
     text = text.slice(head[0].length);
     if (/transfer-encoding: chunked/i.test(head[0])) text = text.slice(text.indexOf('0\r\n\r\n') + 5);
+    else if (endsWithConnection(head[0])) break;
     else {
       const length = Number(/content-length: (\d+)/i.exec(head[0])?.[1] ?? 0);
       // A response to HEAD has a Content-Length but no body, so the next response starts immediately.
