@@ -4,14 +4,14 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { type Batch, decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
-import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
+import { CommittedStreams, streamWritesOf } from '../../actors/protocol/streams/logged.ts';
 import { operationCodec } from '../../actors/protocol/streams/operations.ts';
 import { idAt, streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { requestCodec, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -23,6 +23,19 @@ import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch 
 const Streams = suite('fuzz: stream operations');
 
 const contradiction = /the same name$|a stream lost messages|beyond the tail|out of order$/;
+/** This contradiction has no invariant of its own: a letter waits in a stream that is not its group's. It shows as a wrong lag. */
+function hasStrayLetter({ table }: CommittedStreams, batches: readonly Batch[]): boolean {
+  const steps = batches.flatMap((batch) => streamWritesOf(batch)).flatMap((write) => write.steps);
+  const rows = steps.flatMap(({ head }) => {
+    if (head.kind === 'checkpoint') return head.summary?.letters ?? [];
+    return head.kind === 'letters' ? [head] : [];
+  });
+  return rows.some(({ group, taken }) =>
+    taken
+      .flatMap(({ waitsIn }) => table.get(waitsIn) ?? [])
+      .some(({ name }) => table.groups.covering(name).every(({ row }) => row.id !== group)),
+  );
+}
 
 const writes = fc.oneof(
   operationSteps.map((steps) => operationCodec.encode(steps)),
@@ -79,6 +92,14 @@ Streams('a packed stream decodes to what was encoded, and its name and id can be
     3,
   ),
 );
+
+Streams('an append whose due time is 0 is malformed, even if other fields follow', () => {
+  const plainAppend = [1, 0, 1, 97, ...Array(10).fill(0)];
+  const dueAndFinishFlags = 12;
+  const isMalformed = (due: number): boolean =>
+    operationCodec.decode([Buffer.from([...plainAppend, dueAndFinishFlags, due, 1, 1])]) === 'malformed';
+  assert.equal([1, 0].map(isMalformed), [false, true]);
+});
 
 Streams('a damaged write is malformed, or the encoding of what it yields', () =>
   holds(
@@ -148,13 +169,16 @@ Streams(
         const batch = decodeBatch(bytes);
         if (batch === 'malformed') return;
         new SegmentIndex().add(batch, 0);
+        const streams = new CommittedStreams();
         try {
-          const streams = new CommittedStreams();
           streams.commit(streamsBatch(earlier));
           assert.is(streams.commit(batch).length, batch.type === 'streams' ? batch.writeCount : 0);
           applied++;
         } catch (error) {
-          if (!(error instanceof InvariantViolation && contradiction.test(error.message))) throw error;
+          if (!(error instanceof InvariantViolation)) throw error;
+          const isStray =
+            error.message.endsWith('miscounted its lag') && hasStrayLetter(streams, [streamsBatch(earlier), batch]);
+          if (!isStray && !contradiction.test(error.message)) throw error;
         }
       }),
       3,

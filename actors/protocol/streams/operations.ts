@@ -213,6 +213,13 @@ const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from
 /** In format 6, this byte is only `keeps`. */
 const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8 };
 
+/** A due time of 0 is left out, together with its flag. */
+function readDue(from: ByteReader): number {
+  const due = from.varint();
+  if (due === 0) from.fail();
+  return due;
+}
+
 function readAppend(from: ByteReader): AppendOperation {
   const append: AppendOperation = {
     kind: 'append',
@@ -236,7 +243,7 @@ function readAppend(from: ByteReader): AppendOperation {
     ...append,
     keeps: (flags & appendFlags.keeps) > 0,
     ...(flags & appendFlags.hasRouting && { routing: readRouting(from) }),
-    ...(flags & appendFlags.hasDue && { due: given(from, from.varint()) }),
+    ...(flags & appendFlags.hasDue && { due: readDue(from) }),
     ...(flags & appendFlags.finishes && { finish: readFinishLimits(from) }),
   };
 }
