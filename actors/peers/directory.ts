@@ -78,9 +78,18 @@ export class Directory {
         this.#connected.delete(event.peer);
         return;
       case 'voters.received':
-        // Ignore a peer whose configuration is older than ours.
-        if (event.frame.revision >= this.#configuration.revision) this.#find(event.frame.voters);
+        return this.#heard(event.frame);
     }
+  }
+
+  /**
+   * From a peer with an older configuration, we take only the addresses that we lack. We cannot ignore it altogether, because our
+   * configuration may never be committed, and the peer would then have no reason to tell us again.
+   */
+  #heard({ revision, voters }: Voters): void {
+    const own = this.#configuration;
+    if (revision >= own.revision) this.#find(voters);
+    else this.#note(voters.filter(({ id }) => own.ids.includes(id) && !this.#addresses.has(id)));
   }
 
   #find(voters: Voters['voters']): void {

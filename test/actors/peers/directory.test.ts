@@ -57,9 +57,9 @@ function aDirectory(configuration = formed): DirectoryWorld {
 const toldTo = ({ ear }: DirectoryWorld, peer: number): readonly string[] =>
   ear.framesOf('voters', peer).map(({ voters }) => voters.map(({ id, address }) => `${id}@${address}`).join(' '));
 
-const KeyCheckpoint = suite('directory');
+const Discovery = suite('directory');
 
-KeyCheckpoint('sends a new node the voter addresses that it knows, and again when another voter connects', () => {
+Discovery('sends a new node the voter addresses that it knows, and again when another voter connects', () => {
   const world = aDirectory();
   world.greets(3);
   world.greets(7);
@@ -74,7 +74,7 @@ KeyCheckpoint('sends a new node the voter addresses that it knows, and again whe
   assert.is(toldTo(world, 7).length, 3, 'it may have forgotten');
 });
 
-KeyCheckpoint('sends nothing to the founders as long as they are the only voters', () => {
+Discovery('sends nothing to the founders as long as they are the only voters', () => {
   const world = aDirectory();
   for (const id of [1, 3]) world.greets(id);
   assert.equal(world.ear.framesOf('voters'), []);
@@ -84,7 +84,7 @@ KeyCheckpoint('sends nothing to the founders as long as they are the only voters
   assert.equal(toldTo(world, 3), ['3@host3:1 4@four:1']);
 });
 
-KeyCheckpoint('has the node connect to peers that it hears about, but does not pass their addresses on', () => {
+Discovery('has the node connect to peers that it hears about, but does not pass their addresses on', () => {
   const world = aDirectory();
   world.greets(7);
   world.ear.forget();
@@ -94,16 +94,19 @@ KeyCheckpoint('has the node connect to peers that it hears about, but does not p
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-KeyCheckpoint('ignores addresses from a peer with an older configuration', () => {
+Discovery('takes only the missing addresses of its own voters from a peer with an older configuration', () => {
   const world = aDirectory(changed);
-  world.hears(8, [1, 'one:1']);
+  world.hears(8, [1, 'one:1'], [3, 'old:3'], [4, 'old:4']);
   assert.equal(world.ear.history, []);
-  assert.is(addressAt(world.addresses, 1, 0), '');
+  assert.equal(
+    [1, 3, 4].map((id) => addressAt(world.addresses, id, 0)),
+    ['', 'old:3', 'four:1'],
+  );
   world.hears(9, [3, 'three:1']);
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-KeyCheckpoint('keeps a known address when a peer or the log has none, and tries several addresses in turn', () => {
+Discovery('keeps a known address when a peer or the log has none, and tries several addresses in turn', () => {
   const world = aDirectory(changed);
   world.greets(4, '');
   assert.is(addressAt(world.addresses, 4, 0), 'four:1');
@@ -119,16 +122,13 @@ KeyCheckpoint('keeps a known address when a peer or the log has none, and tries 
   assert.equal(world.addresses.get(4), ['d:1', 'c:1', 'b:1']);
 });
 
-KeyCheckpoint(
-  'resends the addresses when the revision increases, because the peer may have ignored them before',
-  () => {
-    const world = aDirectory(changed);
-    world.greets(7);
-    const later = new Configuration({ ...changed, revision: 12 });
-    for (const configuration of [later, new Configuration({ ...later, time: 99 })])
-      world.directory.receive({ type: 'configuration.changed', configuration });
-    assert.equal(toldTo(world, 7), ['4@four:1', '4@four:1']);
-  },
-);
+Discovery('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
+  const world = aDirectory(changed);
+  world.greets(7);
+  const later = new Configuration({ ...changed, revision: 12 });
+  for (const configuration of [later, new Configuration({ ...later, time: 99 })])
+    world.directory.receive({ type: 'configuration.changed', configuration });
+  assert.equal(toldTo(world, 7), ['4@four:1', '4@four:1']);
+});
 
-KeyCheckpoint.run();
+Discovery.run();
