@@ -61,4 +61,10 @@ const violations: readonly (readonly [what: string, change: Change, found: RegEx
 for (const [what, change, found] of violations)
   Checkers(`they find ${what}`, () => assert.match(judged(change).join('\n'), found));
 
+Checkers('a lag counts only the messages that came before the workers were stopped', () => {
+  const consumptions = [{ group: 'g', stream: 's', offsets: [10, 20], position: 10, traces: [result(10)] }];
+  const found = (stoppedAt: number) => judgeGroups({ consumptions, stoppedAt }).map(({ invariant }) => invariant);
+  assert.equal([19, 20].map(found), [[], ['H26']]);
+});
+
 Checkers.run();

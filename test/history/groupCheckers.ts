@@ -54,17 +54,20 @@ export interface GroupHistory {
   readonly consumptions: readonly Consumption[];
   readonly keyedCalls?: readonly KeyedCall[];
   readonly poison?: Poison;
+  /** The end of the log when the workers were stopped. A timer may add a message after that, which nobody is left to handle. */
+  readonly stoppedAt?: number;
 }
 
 /** Returns the first few violations of H24 to H26, and a count of the rest. */
-export function judgeGroups({ consumptions, keyedCalls = [], poison }: GroupHistory): readonly Violation[] {
+export function judgeGroups(history: GroupHistory): readonly Violation[] {
+  const { consumptions, keyedCalls = [], poison, stoppedAt = Infinity } = history;
   const each = (check: (consumption: Consumption) => string[]): string[] =>
     consumptions.flatMap((one) => check(one).map((words) => `group ${one.group} in ${one.stream}: ${words}`));
   return [
     ...violationsOf('H24', [...each(wrongCover), ...keyedCalls.flatMap(refusedRepeats)]),
     ...violationsOf('H25', each(wrongLosses)),
     ...violationsOf('H26', [
-      ...each(remainingLag),
+      ...each((one) => remainingLag(one, stoppedAt)),
       ...(poison ? excessCrashes(poison) : []),
       ...(poison?.isOnlyFault ? each((one) => healthyDeadLetters(one, poison)) : []),
     ]),
@@ -110,8 +113,8 @@ function wrongLosses(consumption: Consumption): string[] {
   return wrong;
 }
 
-function remainingLag(consumption: Consumption): string[] {
-  const lag = consumption.offsets.length - acknowledgedIn(consumption);
+function remainingLag(consumption: Consumption, stoppedAt: number): string[] {
+  const lag = consumption.offsets.filter((offset) => offset <= stoppedAt).length - acknowledgedIn(consumption);
   return lag > 0 && !consumption.ending ? [`a lag of ${lag} remains`] : [];
 }
 

@@ -111,13 +111,15 @@ export class HealedCluster {
     );
     this.#staysQuiet(best);
     // H26 reports a group that does not catch up.
-    waitFor(cluster, () => invariants.broken.length > 0 || (this.#users.workers?.hasCaughtUp ?? true), catchUpMsMax);
+    const haveCaughtUp = (): boolean => invariants.broken.length > 0 || (this.#users.workers?.hasCaughtUp ?? true);
+    const isInTime = waitFor(cluster, haveCaughtUp, catchUpMsMax);
     const expiring = (): readonly string[] => this.#users.streams?.expiring ?? [];
     const haveExpired = waitFor(cluster, () => invariants.broken.length > 0 || expiring().length === 0, convergeMsMax);
     invariants.check(haveExpired, 'I38', () => `these streams outlive their time to live: ${expiring()}`);
     const overdue = (): readonly string[] => this.#users.workers?.overdue ?? [];
     const areCleanedUp = waitFor(cluster, () => invariants.broken.length > 0 || overdue().length === 0, convergeMsMax);
     invariants.check(areCleanedUp, 'I38', () => `these finished streams outlive their limits: ${overdue()}`);
+    if (isInTime) waitFor(cluster, haveCaughtUp, catchUpMsMax); // A timer may just have added a message.
     this.#users.workers?.stop();
     invariants.check(
       waitFor(cluster, () => this.#users.clients.questions.unanswered.length === 0, answerMsMax),

@@ -71,6 +71,7 @@ export class Workers {
   /** After healing, these are the nodes that workers use. */
   #healthy: (() => readonly NodeId[]) | null = null;
   #isStopping = false;
+  #stoppedAt = Infinity;
 
   constructor(surroundings: Surroundings, streams: StreamCalls, random: SeededRandom, plan: Plan, groups: GroupsPlan) {
     this.#cluster = surroundings.cluster;
@@ -104,6 +105,7 @@ export class Workers {
     const survives = (at: Lamport): boolean => !lost.some(({ after, before }) => at > after && at < before);
     return {
       consumptions: groups.consumptions(messages),
+      stoppedAt: this.#stoppedAt,
       keyedCalls: this.#calls.keyed.map(({ key, answers }) => ({
         key,
         answers: answers.filter(({ at }) => survives(at)),
@@ -132,6 +134,7 @@ export class Workers {
   /** Starts no further claims. Call it when the cluster has been quiet for a while. */
   stop(): void {
     this.#isStopping = true;
+    this.#stoppedAt = this.#ledger.committed.table.appliedTo;
     this.#controller.checkFired();
   }
 
