@@ -26,7 +26,7 @@ import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.
 import { Wake } from '../runtime/wake.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
 import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
-import type { StreamOutcome } from './streams/streamStore.ts';
+import type { ChunksOutcome } from './streams/chunkReader.ts';
 import { beginningFormat, type WriteQueue } from './writeQueue.ts';
 
 export interface WriterInput {
@@ -387,7 +387,7 @@ export class Writer {
   }
   #answerNothing(
     reply: (none: []) => void,
-    outcome: Exclude<ReadOutcome | StreamOutcome, { kind: 'batches' | 'chunks' }>,
+    outcome: Exclude<ReadOutcome | ChunksOutcome, { kind: 'batches' | 'chunks' }>,
   ): void {
     if (outcome.kind === 'gone') return reply([]);
     // The node stops without a reply, because an empty one would tell the reader that the entries are gone.

@@ -9,8 +9,9 @@ import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import { type Block, decodeDirectory, SegmentIndex } from '../../actors/protocol/streams/segmentIndex.ts';
 import type { SegmentReader } from '../../actors/store/segments/reader.ts';
+import type { ChunksOutcome } from '../../actors/store/streams/chunkReader.ts';
 import { IndexFiles } from '../../actors/store/streams/indexFiles.ts';
-import { type BuiltIndex, type StreamOutcome, StreamStore } from '../../actors/store/streams/streamStore.ts';
+import { type BuiltIndex, StreamStore } from '../../actors/store/streams/streamStore.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
 import {
   areWritesOf,
@@ -71,7 +72,7 @@ async function storeWith(segments: Segments, files: readonly Buffer[]) {
     await new Promise((resolve) => new IndexFiles(memory).write(segment, files[segment]!, resolve));
     store.index.adopt(segment, index.from, bounds);
   }
-  const read = (range: StreamRange): Promise<StreamOutcome> =>
+  const read = (range: StreamRange): Promise<ChunksOutcome> =>
     new Promise((resolve, fail) => {
       [lookups, reject] = [0, fail];
       store.read(range, resolve);

@@ -11,8 +11,6 @@ import { ChunkReader, type ChunksOutcome } from './chunkReader.ts';
 import { IndexFiles } from './indexFiles.ts';
 import { StreamIndex } from './streamIndex.ts';
 
-export type StreamOutcome = ChunksOutcome | { readonly kind: 'gone' };
-
 export interface BuiltIndex {
   readonly index: SegmentIndex;
   readonly bounds: Bounds;
@@ -50,12 +48,16 @@ export class StreamStore {
     this.#chunks.written(batch, place);
   }
 
-  read(range: StreamRange, done: (outcome: StreamOutcome) => void): void {
+  /**
+   * Yields the writes of the range that still exist. A trim may delete a segment while the search looks at it, even one that has
+   * nothing of the range. The index no longer lists that segment, so we search again.
+   */
+  read(range: StreamRange, done: (outcome: ChunksOutcome) => void): void {
     this.#waiting.push(() =>
       this.#read(range, (outcome) => {
         this.#searches--;
-        const isGone = outcome.kind !== 'chunks' && this.#segments.isTrimmed(outcome.at.segment);
-        done(isGone ? { kind: 'gone' } : outcome);
+        if (outcome.kind !== 'chunks' && this.#segments.isTrimmed(outcome.at.segment)) this.read(range, done);
+        else done(outcome);
         this.#startSearches();
       }),
     );

@@ -1,4 +1,4 @@
-/** What it costs to find a stream's messages. The fuzzer of index files checks what is found. */
+/** What it costs to find a stream's messages, and what a trim does to a search. The fuzzer of index files checks what is found. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk } from '../../../../actors/ports.ts';
@@ -6,7 +6,7 @@ import { SegmentIndex } from '../../../../actors/protocol/streams/segmentIndex.t
 import type { SegmentReader } from '../../../../actors/store/segments/reader.ts';
 import { IndexFiles } from '../../../../actors/store/streams/indexFiles.ts';
 import { search } from '../../../../actors/store/streams/search.ts';
-import { type StreamOutcome, StreamStore } from '../../../../actors/store/streams/streamStore.ts';
+import { StreamStore } from '../../../../actors/store/streams/streamStore.ts';
 import { memoryDisk } from '../../../../storage/memoryDisk.ts';
 import { historyOf } from '../../../fuzz/indexDraws.ts';
 
@@ -49,13 +49,33 @@ Search('reads a backlog of 3,000 streams from a closed segment with a few calls 
   const store = new StreamStore({ ...memory, open }, 0, access as never);
   store.index.adopt(0, index.from, bounds);
   const reads = streams.map(
-    ({ id, tail }) => new Promise<StreamOutcome>((done) => store.read({ id, after: 0, tail, maxBytes: 1 }, done)),
+    ({ id, tail }) => new Promise((done) => store.read({ id, after: 0, tail, maxBytes: 1 }, done)),
   );
   assert.equal(
     await Promise.all(reads),
     streams.map(({ chunks }) => ({ kind: 'chunks', chunks })),
   );
   assert.ok(calls < 30, `${calls} calls`);
+});
+
+Search('finds the messages if a trim deletes an earlier segment while the search looks at it', async () => {
+  const { parts, streams } = historyOf([[[[0, 1]], [[1, 1]]], [[[0, 1]]]]);
+  const [trimmed, kept] = [parts[0]![0]!, parts[1]![0]!];
+  const { id, tail, chunks } = streams[0]!;
+  let firstKept = 1;
+  const store = new StreamStore(memoryDisk(), 2 ** 20, {
+    reader: {} as SegmentReader,
+    isTrimmed: (segment) => segment < firstKept,
+    buildIndex: (_, done) => setImmediate(done, null),
+  });
+  store.index.adopt(1, trimmed.baseLamport, { header: 1, next: 2, stamp: 0 });
+  store.written(kept, { segment: 2, offset: 0 });
+  store.index.commitTo(kept.endIndex);
+
+  const read = new Promise((done) => store.read({ id, after: id + 1, tail, maxBytes: 1 }, done));
+  firstKept = 2;
+  store.index.dropBefore(firstKept);
+  assert.equal(await read, { kind: 'chunks', chunks: chunks.slice(1) });
 });
 
 Search.run();
