@@ -4,38 +4,23 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Batch, decodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { InvariantViolation } from '../../actors/protocol/logicalLog.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
-import { CommittedStreams, streamWritesOf } from '../../actors/protocol/streams/logged.ts';
+import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { operationCodec } from '../../actors/protocol/streams/operations.ts';
 import { idAt, streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { requestCodec, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { SegmentIndex } from '../../actors/protocol/streams/segmentIndex.ts';
 import { create, putGroup, StreamWorld } from '../support/streamWorld.ts';
+import { isContradiction } from './contradictions.ts';
 import { anyBytes, damaged, holds, someDamages } from './property.ts';
 import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch } from './streamDraws.ts';
 
 const Streams = suite('fuzz: stream operations');
-
-const contradiction = /the same name$|a stream lost messages|beyond the tail|out of order$/;
-/** This contradiction has no invariant of its own: a letter waits in a stream that is not its group's. It shows as a wrong lag. */
-function hasStrayLetter({ table }: CommittedStreams, batches: readonly Batch[]): boolean {
-  const steps = batches.flatMap((batch) => streamWritesOf(batch)).flatMap((write) => write.steps);
-  const rows = steps.flatMap(({ head }) => {
-    if (head.kind === 'checkpoint') return head.summary?.letters ?? [];
-    return head.kind === 'letters' ? [head] : [];
-  });
-  return rows.some(({ group, taken }) =>
-    taken
-      .flatMap(({ waitsIn }) => table.get(waitsIn) ?? [])
-      .some(({ name }) => table.groups.covering(name).every(({ row }) => row.id !== group)),
-  );
-}
 
 const writes = fc.oneof(
   operationSteps.map((steps) => operationCodec.encode(steps)),
@@ -175,10 +160,7 @@ Streams(
           assert.is(streams.commit(batch).length, batch.type === 'streams' ? batch.writeCount : 0);
           applied++;
         } catch (error) {
-          if (!(error instanceof InvariantViolation)) throw error;
-          const isStray =
-            error.message.endsWith('miscounted its lag') && hasStrayLetter(streams, [streamsBatch(earlier), batch]);
-          if (!isStray && !contradiction.test(error.message)) throw error;
+          if (!isContradiction(error, streams.table, [streamsBatch(earlier), batch])) throw error;
         }
       }),
       3,
