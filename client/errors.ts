@@ -51,6 +51,10 @@ export class LogError extends Error {
   }
 }
 
+/** A copy of the error of a request, for a call that has another outcome. */
+export const withOutcome = (error: LogError, outcome: Outcome | undefined): LogError =>
+  new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
+
 /** An answer that claims success but is not what a node would send. It counts as a failure of that address. */
 export class InvalidAnswer extends Error {
   constructor(expected: string) {

@@ -3,7 +3,6 @@
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { whenAborted } from '../runtime/waiting.ts';
-import { FlattenedIterator } from './flattenedIterator.ts';
 
 interface Reading<Piece, Item> {
   /** Resolves with the next messages, or with undefined at the end. */
@@ -19,11 +18,11 @@ interface Reading<Piece, Item> {
   readonly closing: AbortSignal;
 }
 
-export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterable<Item> {
+export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterableIterator<Item> {
   const { next, made, isComplete, ended, follows, signal, closing } = reading;
   /** How many messages have been received but not yet handed to the loop. */
   let buffered = 0;
-  async function* pieces(): AsyncGenerator<readonly Piece[]> {
+  async function* receive(): AsyncGenerator<readonly Piece[]> {
     const end = (): void => ended.abort(null); // Without a reason, this would make a costly DOMException.
     const subscriptions = [whenAborted(signal, end), whenAborted(closing, end)];
     try {
@@ -41,9 +40,39 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
     if (closing.aborted && !follows && !(isComplete() && buffered === 0))
       throw new LogError('CLOSED', 'the client was closed before the last message');
   }
-  const deliver = (piece: Piece): Item => {
-    buffered--;
-    return made(piece);
+
+  // The generator yields whole batches, so a buffered message costs only the await of `for await` itself.
+  const batches = receive();
+  let batch: readonly Piece[] = [];
+  let at = 0;
+  let isDone = false;
+  let refilling: Promise<void> | undefined;
+  async function refill(): Promise<void> {
+    try {
+      const { value = [], done } = await batches.next();
+      batch = value;
+      at = 0;
+      if (done) isDone = true;
+    } finally {
+      refilling = undefined;
+    }
+  }
+  const iterator: AsyncIterableIterator<Item> = {
+    [Symbol.asyncIterator]: () => iterator,
+    next() {
+      if (isDone) return Promise.resolve({ done: true, value: undefined });
+      if (at < batch.length && !ended.signal.aborted) {
+        buffered--;
+        return Promise.resolve({ done: false, value: made(batch[at++] as Piece) });
+      }
+      refilling ??= refill();
+      return refilling.then(() => iterator.next());
+    },
+    async return() {
+      isDone = true;
+      ended.abort(); // A generator would take the return only after a pending next().
+      return batches.return(undefined) as Promise<IteratorReturnResult<undefined>>;
+    },
   };
-  return new FlattenedIterator(pieces(), deliver, ended);
+  return iterator;
 }

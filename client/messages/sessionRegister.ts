@@ -2,7 +2,7 @@
  * The register of the sessions that `appendFrom` has begun. Nodes forget idempotency keys after a while, and then cannot tell a
  * second run from a first. The register can: it gives the time of the first run, by which nodes know whether they still have its keys.
  */
-import type { LogError } from '../errors.ts';
+import { type LogError, withOutcome } from '../errors.ts';
 import { appendAll, hashOf, type StreamSource } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { CallOptions } from '../types.ts';
@@ -32,7 +32,7 @@ export async function register(
     if (code === 'FORMAT_TOO_OLD') return undefined;
     // A token or a proxy may allow plain messages, but no streams.
     if (!/^(RIGHT_MISSING|TOKEN_|REDIRECTED|STREAM_|OFFSET_)/.test(code) && !(proxyStatus >= 400 && proxyStatus < 500))
-      throw Object.assign(error as LogError, { outcome: 'not_done' });
+      throw withOutcome(error as LogError, 'not_done');
     source.nodes.notice(`running the session ${session} again is safe only for ten minutes: ${message}`, error);
     return undefined;
   }

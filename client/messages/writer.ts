@@ -10,7 +10,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';
 import type { SessionPosition } from '../connection/sessionPosition.ts';
-import { LogError } from '../errors.ts';
+import { LogError, withOutcome } from '../errors.ts';
 import { deadlineCheckMs, maxJoinedBytes, maxMessagesInRequest } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
@@ -117,11 +117,7 @@ export class Writer implements Busy {
   /** Rejects these appends, and aborts the request in flight if no caller is waiting for it any more. */
   #giveUp(items: readonly Item[], errorOf: (tries: Attempts) => LogError): void {
     const error = errorOf(this.#tries);
-    const { code, message, cause } = error;
-    for (const item of items) {
-      const outcome = this.#underWay.has(item) ? error.outcome : 'not_done';
-      item.end(new LogError(code, message, { ...error, cause, outcome }));
-    }
+    for (const item of items) item.end(withOutcome(error, this.#underWay.has(item) ? error.outcome : 'not_done'));
     if (![...this.#underWay].some((item) => this.#open.has(item))) this.#stop.abort();
   }
 

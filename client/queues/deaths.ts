@@ -2,11 +2,12 @@
  * Handles the messages of the group NAME.dead, which reads the queue's dead letters. The nodes write those, also after a crash. For
  * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
  */
+
 import { isMissing, lacksRight } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
 import type { QueueContext } from './context.ts';
-import { isOutcome, isWake, type Outcome } from './layout.ts';
+import { isOutcome, isWake, lastAppend, type Outcome, placeOf } from './layout.ts';
 import { isRecordOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
 import { boundsOf, endOfRun } from './runner.ts';
@@ -23,7 +24,7 @@ export async function noteDeath(
   const bounds = boundsOf(message);
   const letter = message.offset;
   const dead: Outcome = { state: 'dead', error: error ?? 'no reason was given', failures, letter };
-  const { folder, key } = layout.placeOf(stream);
+  const { folder, key } = placeOf(layout, stream);
   if (folder === 'schedules') return resultsOf(await endOfDeadRun(context, stream, offset, dead, bounds), stream);
 
   const end = folder === 'sequences' ? await endOfSequence(source(), stream, offset, bounds) : undefined;
@@ -42,7 +43,7 @@ export async function noteDeath(
   // The job was cancelled while its last try failed. An operator has nothing to do about that.
   if (outcome?.state === 'cancelled') await discard(group, letter, bounds);
   const isOpen = !outcome || (outcome.state === 'dead' && outcome.letter !== letter);
-  return resultsOf(isOpen ? [layout.last(name, dead, record.tail)] : [], name, end);
+  return resultsOf(isOpen ? [lastAppend(layout, name, dead, record.tail)] : [], name, end);
 }
 
 /** A worker's token may not allow this, and the letter then stays. */

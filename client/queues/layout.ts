@@ -76,15 +76,18 @@ export class Layout {
   streamOf(key: string, folder?: Folder): string {
     return `${this.prefix}${folder ? `${folder}/` : ''}${escaped(key)}`;
   }
-  /** The inverse of `streamOf`. A name in no known folder is that of a record. */
-  placeOf(stream: string): Place {
-    const rest = stream.slice(this.prefix.length);
-    const [, folder, part = rest] = /^(sequences|schedules|progress)\/(.*)/s.exec(rest) ?? [];
-    return { folder: folder as Folder | undefined, key: unescaped(part) };
-  }
+}
 
-  /** Appends a message that may be the stream's last, and lets the nodes clean the stream up. */
-  last(stream: string, message: unknown, expected?: string): Append {
-    return { stream, values: [message], expected, finish: this.finish };
-  }
+// Only workers and the dashboard need the rest. These are not methods, so that the bundle for browsers can leave them out.
+
+/** The inverse of `streamOf`. A name in no known folder is that of a record. */
+export function placeOf({ prefix }: Layout, stream: string): Place {
+  const rest = stream.slice(prefix.length);
+  const [, folder, part = rest] = /^(sequences|schedules|progress)\/(.*)/s.exec(rest) ?? [];
+  return { folder: folder as Folder | undefined, key: unescaped(part) };
+}
+
+/** Appends a message that may be the stream's last, and lets the nodes clean the stream up. */
+export function lastAppend({ finish }: Layout, stream: string, message: unknown, expected?: string): Append {
+  return { stream, values: [message], expected, finish };
 }

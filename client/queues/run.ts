@@ -1,4 +1,5 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
+
 import { LogError } from '../errors.ts';
 import { whenAborted } from '../runtime/waiting.ts';
 import { appendAll } from '../streams/calls.ts';
@@ -6,7 +7,7 @@ import { readStream } from '../streams/reader.ts';
 import type { Append, Delivery } from '../types.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
-import { isOutcome, type JobMessage } from './layout.ts';
+import { isOutcome, type JobMessage, lastAppend, placeOf } from './layout.ts';
 import type { RunningJob } from './types.ts';
 
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
@@ -39,7 +40,7 @@ export class Run {
   jobWith({ headers = noHeaders }: JobMessage, value: unknown): RunningJob<never> {
     const { stream, tenant, failures, replayed, time } = this.#delivery;
     // A dead letter keeps only the time at which its schedule fired.
-    const isReplayedRun = replayed && this.#context.layout.placeOf(stream).folder === 'schedules';
+    const isReplayedRun = replayed && placeOf(this.#context.layout, stream).folder === 'schedules';
     const due = this.#delivery.due ?? (isReplayedRun ? time : undefined);
     const job = {
       id: this.#id,
@@ -75,7 +76,7 @@ export class Run {
     this.#newestProgress = progress ?? null;
     this.#nextReport ??= Promise.resolve(this.#lastReport).then(async () => {
       this.#nextReport = undefined;
-      await appendAll(source(), [layout.last(layout.streamOf(this.#id, 'progress'), this.#newestProgress)], {});
+      await appendAll(source(), [lastAppend(layout, layout.streamOf(this.#id, 'progress'), this.#newestProgress)], {});
     });
     this.#lastReport = this.#nextReport.catch(() => {});
     return this.#nextReport;

@@ -12,7 +12,16 @@ import type { Append, CallOptions, Delivery } from '../types.ts';
 import { confirmLease, delayStart, giveBack } from '../workers/internals.ts';
 import { copyOf } from './appends.ts';
 import { checkJson, validated } from './checks.ts';
-import { isJob, isOutcome, isWake, type Outcome, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
+import {
+  isJob,
+  isOutcome,
+  isWake,
+  lastAppend,
+  type Outcome,
+  placeOf,
+  scheduleTtlSeconds,
+  type WakeMessage,
+} from './layout.ts';
 import { hurryOrphans, isBehindOrphans } from './orphans.ts';
 import type { WorkerContext } from './queue.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
@@ -51,7 +60,7 @@ export class Runner {
     const { stream, value, replayed } = message;
     const { layout } = this.#context;
     const noteStart = delayStart(message);
-    const { folder, key } = layout.placeOf(stream);
+    const { folder, key } = placeOf(layout, stream);
     if (folder === 'progress' || isOutcome(value)) return [];
     if (folder === 'schedules') return this.#runOfSchedule(message, key, noteStart);
     // A wake that has died is repeated without a replay (deaths.ts).
@@ -59,7 +68,7 @@ export class Runner {
     if (folder === 'sequences') return this.#runInSequence(message, noteStart);
     if (replayed) return resultsOf(await this.#runIfOpen(message, key, stream, noteStart), stream);
     const run = await this.#run(message, key, stream, noteStart);
-    return run ? resultsOf([layout.last(stream, run.outcome), ...run.attached], undefined) : [];
+    return run ? resultsOf([lastAppend(layout, stream, run.outcome), ...run.attached], undefined) : [];
   }
 
   async #runInSequence(message: Message, noteStart: () => void): Promise<Results> {
@@ -92,7 +101,7 @@ export class Runner {
     const run = await this.#run(message, id, isOwn ? stream : undefined, noteStart);
     if (!run) return [];
     if (record && !isOwn) return run.attached; // Another job has its id now.
-    const outcome = layout.last(stream, run.outcome, record?.tail ?? '-1');
+    const outcome = lastAppend(layout, stream, run.outcome, record?.tail ?? '-1');
     return [record ? outcome : { ...outcome, values: [message.value, run.outcome], keep: true }, ...run.attached];
   }
 

@@ -20,10 +20,10 @@ export interface Runtime {
   workflowThrew?(failure: { readonly group: string; readonly stream: string; readonly error: unknown }): void;
 }
 
-/** Each call of `getRandomValues` takes microseconds, however little it returns. */
 const randomWords = /* @__PURE__ */ new Uint32Array(256);
 let wordsLeft = 0;
-function random(): number {
+/** Each call of `getRandomValues` takes microseconds, however little it returns. That matters at the rates of a server. */
+export function bufferedRandom(): number {
   wordsLeft ||= crypto.getRandomValues(randomWords).length;
   return (randomWords[--wordsLeft] as number) / 2 ** 32;
 }
@@ -36,7 +36,7 @@ export const standardRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
-  random,
+  random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
 };

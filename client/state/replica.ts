@@ -10,7 +10,7 @@
 import { json } from '../codec.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { ReplyHeaders } from '../connection/request.ts';
-import { LogError, type Outcome } from '../errors.ts';
+import { LogError, type Outcome, withOutcome } from '../errors.ts';
 import {
   eventsPerSnapshot,
   followerWaitMs,
@@ -123,7 +123,7 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     const shortened = (ms: number): number => Math.min(ms, (until - runtime.now()) / 2);
     const catchUp = (some: typeof replicas, outcome: Outcome | undefined): Promise<unknown> =>
       Promise.all(some.map((replica) => replica.#read(false, options()))).catch((error) => {
-        throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome });
+        throw withOutcome(error, outcome);
       });
 
     // The same key may be used for sends to other streams.

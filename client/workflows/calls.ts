@@ -1,5 +1,5 @@
 /** The deadlines and errors that all calls to an instance share. */
-import { LogError } from '../errors.ts';
+import { LogError, withOutcome } from '../errors.ts';
 import type { CallOptions } from '../types.ts';
 
 /** The options for the next request of a call, whose deadline covers all its requests. */
@@ -14,11 +14,5 @@ export const notStarted = (stream: string): LogError =>
 /** If a request fails before the event is written, the caller may safely send it again. With a key, an earlier call may have written it. */
 export const beforeWriting = <T>(request: Promise<T>, key?: string): Promise<T> =>
   request.catch((error) => {
-    throw error instanceof LogError
-      ? new LogError(error.code, error.message, {
-          ...error,
-          cause: error.cause,
-          outcome: key === undefined ? 'not_done' : 'unknown',
-        })
-      : error;
+    throw error instanceof LogError ? withOutcome(error, key === undefined ? 'not_done' : 'unknown') : error;
   });

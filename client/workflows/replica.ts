@@ -2,7 +2,7 @@
 
 import type { AnyEventObject, AnyMachineSnapshot } from 'xstate';
 import { Attempts } from '../connection/attempts.ts';
-import { LogError } from '../errors.ts';
+import { LogError, withOutcome } from '../errors.ts';
 import { onAbort, whenAborted, within } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';
 import type { AppendOptions, Envelope, Replica } from '../types.ts';
@@ -77,7 +77,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     this.#ended.signal.throwIfAborted();
     const state = await send({ instances, machineOf: this.#machineOf, stream, command, bounds, key }, history);
     const messages = await messagesOf(instances.source, stream, { ...bounds(), after: this.offset }).catch((error) => {
-      throw new LogError(error.code, error.message, { ...error, cause: error.cause, outcome: 'done' });
+      throw withOutcome(error, 'done');
     });
     for (const message of messages) this.#take(message);
     return state;

@@ -1,5 +1,5 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
-import { Layout } from '../../client/queues/layout.ts';
+import { Layout, placeOf } from '../../client/queues/layout.ts';
 import type { GroupSummary } from '../../client/types.ts';
 import type { GroupHistory } from '../../http/live/protocol.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
@@ -21,7 +21,7 @@ const layoutOf = (queue: string): Layout => new Layout(queue, 0, 0);
 function ownerIn({ kind, name }: Named, stream: string): Owner | undefined {
   const after = (prefix: string) => (stream.startsWith(prefix) ? stream.slice(prefix.length) : undefined);
   if (kind === 'queue' && after(`jobs/${name}/`)) {
-    const { folder, key } = layoutOf(name).placeOf(stream);
+    const { folder, key } = placeOf(layoutOf(name), stream);
     return { kind, name, id: !folder || folder === 'progress' ? key : undefined, isHelper: !!folder };
   }
   if (kind !== 'workflow') return undefined;

@@ -1,4 +1,5 @@
 /** One queue: its counts, its limits and tenants, its jobs by state, and its schedules. */
+import { placeOf } from '../../client/queues/layout.ts';
 import type { GroupPosition, GroupSummary } from '../../client/types.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
@@ -133,7 +134,7 @@ function JobName({
 }) {
   const w = words.value;
   const layout = layoutOf(queue);
-  const { folder, key } = layout.placeOf(stream);
+  const { folder, key } = placeOf(layout, stream);
   // Another program may have chosen a name that is no job's.
   if (!key || folder === 'progress' || layout.streamOf(key, folder) !== stream)
     return (
@@ -161,7 +162,7 @@ function JobName({
 function JobRow({ queue, position }: { readonly queue: string; readonly position: GroupPosition }) {
   const [w, f] = [words.value, format.value];
   const { stream, lag, worker, tenant, failures, error, retry_at, paused } = position;
-  const isSequence = layoutOf(queue).placeOf(stream).folder === 'sequences';
+  const isSequence = placeOf(layoutOf(queue), stream).folder === 'sequences';
   const id = usePolled(async (signal) => (isSequence ? nextJobIn(queue, stream, signal) : undefined), {
     pauseMs: () => (isSequence ? 2_000 : Infinity),
   }).value;
@@ -233,7 +234,7 @@ function DeadRow({ queue, letter }: { readonly queue: string; readonly letter: L
   const w = words.value;
   const { error, failures, offset, value } = letter;
   const stream = idOf({ id: letter.stream });
-  const name = idOf(value) ?? (stream && layoutOf(queue).placeOf(stream).key);
+  const name = idOf(value) ?? (stream && placeOf(layoutOf(queue), stream).key);
   const chosen = {
     group: queue,
     about: oneLine(cut(name || letter.letter, 255)),

@@ -1,5 +1,7 @@
 /** Finds jobs by the start of their ids, in any state. */
+
 import { useState } from 'preact/hooks';
+import { placeOf } from '../../client/queues/layout.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';
@@ -17,7 +19,7 @@ async function find(queue: string, text: string, signal: AbortSignal): Promise<F
   const layout = layoutOf(queue);
   // Three of the lines may be the folders of the helper streams.
   const lines = await listStreams({ prefix: layout.streamOf(text), delimiter: '/', limit: shownJobs + 4 }, signal);
-  return lines.flatMap(({ stream }) => (stream ? { queue, id: layout.placeOf(stream).key } : []));
+  return lines.flatMap(({ stream }) => (stream ? { queue, id: placeOf(layout, stream).key } : []));
 }
 
 /** With `listsAll`, an empty search shows the first jobs. */

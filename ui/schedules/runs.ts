@@ -1,5 +1,5 @@
 /** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
-import { isJob, isOutcome, type Outcome, ownTimer } from '../../client/queues/layout.ts';
+import { isJob, isOutcome, type Outcome, ownTimer, placeOf } from '../../client/queues/layout.ts';
 import type { Envelope } from '../../client/types.ts';
 import { layoutOf, queueIn } from '../queues/jobs.ts';
 
@@ -29,7 +29,7 @@ export const schedulesIn = (text: string): Schedule[] =>
 export function ownerOf({ stream, timer, value }: Schedule): { queue: string; name: string } | undefined {
   const queue = queueIn(stream);
   if (!queue || timer !== ownTimer || !isJob(value)) return undefined;
-  const { folder, key } = layoutOf(queue).placeOf(stream);
+  const { folder, key } = placeOf(layoutOf(queue), stream);
   return folder === 'schedules' ? { queue, name: key } : undefined;
 }
 

@@ -4,8 +4,5 @@ import type { Append } from '../../../../client/types.ts';
 
 export * from '../../../../client/queues/layout.ts';
 
-export class Layout extends real.Layout {
-  override last(stream: string, message: unknown): Append {
-    return super.last(stream, message);
-  }
-}
+export const lastAppend = (layout: real.Layout, stream: string, message: unknown): Append =>
+  real.lastAppend(layout, stream, message);
