@@ -136,7 +136,10 @@ export interface NamedStream<V> {
   schedule(value: V, options: AppendOptions & Due & { readonly name?: string }): Promise<string>;
   /** Sets a schedule, which appends the value at each of its times until it is cancelled. Setting the same again changes nothing. */
   schedule(value: V, options: AppendOptions & Schedule & { readonly name: string }): Promise<string>;
-  /** Cancels a timer or a schedule, and resolves with whether it was pending. Before log format 7, it resolves with undefined. */
+  /**
+   * Cancels a timer or a schedule, and resolves with whether it was pending. It resolves with undefined if it cannot tell: before log
+   * format 7, and sometimes after a retry with your own `key`.
+   */
   cancel(timer: string, options?: AppendOptions): Promise<boolean | undefined>;
   /** Lists the pending timers, the next to fire first. */
   timers(options?: CallOptions): Promise<PendingTimer<V>[]>;

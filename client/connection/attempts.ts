@@ -48,8 +48,6 @@ export class Attempts {
   }
   /** The error for a permanent failure. Its outcome covers all attempts, not only the last. */
   refused(error: LogError): LogError {
-    // A node checks the key before the offset, and a tail never goes back. So no earlier attempt is committed, or ever will be.
-    if (error.code === 'OFFSET_CONFLICT' && this.#outcome === 'unknown') this.#outcome = 'not_done';
     return this.#ended(error.code, error.message, error);
   }
 
@@ -57,8 +55,8 @@ export class Attempts {
     const outcome = graver(this.#outcome, this.#isUnderWay ? 'unknown' : undefined);
     return new LogError(code, message, {
       ...details,
-      outcome: this.#isWrite ? outcome : undefined,
       cause: details.cause,
+      outcome: this.#isWrite ? outcome : undefined,
     });
   }
 }

@@ -1,10 +1,11 @@
 /** Writes prepared jobs: in the order of their calls if they share a sequence, and in few writes if there are many. */
+import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { maxJoinedBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import { within } from '../runtime/waiting.ts';
-import { appendAll, type StreamSource } from '../streams/calls.ts';
+import { appendAll, isOvertaken, type StreamSource } from '../streams/calls.ts';
 import { appendIfNew, flatten, isConditional } from '../streams/conditional.ts';
 import type { CallOptions } from '../types.ts';
 import type { PreparedJob } from './types.ts';
@@ -41,8 +42,7 @@ export class SequenceOrder {
 async function waitFor({ runtime }: StreamSource, earlier: Promise<true>, options: CallOptions): Promise<void> {
   const { signal, timeoutMs = Infinity } = options;
   if (await within(runtime, timeoutMs, earlier, signal)) return;
-  if (signal?.aborted)
-    throw new LogError('ABORTED', 'the call was aborted', { outcome: 'not_done', cause: signal.reason });
+  if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
   throw new LogError('TIMEOUT', 'an earlier job of the sequence is still being added', { outcome: 'not_done' });
 }
 
@@ -92,7 +92,7 @@ async function addBatch(source: StreamSource, batch: PreparedJob[], added: Set<P
     await appendAll(source, flatten(batch, new Set()), options);
     for (const job of batch) added.add(job);
   } catch (error) {
-    if ((error as LogError).code !== 'OFFSET_CONFLICT') throw error;
+    if (!isOvertaken(error as LogError)) throw error;
     const order = new SequenceOrder();
     let failure: unknown;
     const add = async (job: PreparedJob): Promise<void> => {

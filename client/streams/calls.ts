@@ -4,13 +4,14 @@ import { json } from '../codec.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { RetriedCall } from '../connection/nodes.ts';
 import type { Reply } from '../connection/request.ts';
-import { InvalidAnswer, LogError, type Outcome } from '../errors.ts';
+import { InvalidAnswer, LogError, type Outcome, withOutcome } from '../errors.ts';
 import type { Source } from '../messages/reader.ts';
 import { keyHeaders } from '../messages/write.ts';
 import type { Busy } from '../messages/writer.ts';
 import type { SetLike } from '../runtime/turnoverSet.ts';
 import { Stop, whenAborted } from '../runtime/waiting.ts';
 import type { Append, AppendOptions, CallOptions, TruncateOptions } from '../types.ts';
+import { fence, mayStillCommit } from './lostAttempts.ts';
 
 export interface StreamSource extends Omit<Source<unknown>, 'codec'> {
   readonly busy: SetLike<Busy>;
@@ -25,8 +26,9 @@ export const noOffset: string = '-1';
 /** No stream ends here, so an append that expects this offset only finds out whether its key has been used. */
 export const unreachedOffset = '4000000000000000_0000000000000000';
 
-/** Whether a conditional append failed because another append, or a deletion, came first. */
-export const isOvertaken = ({ code }: LogError): boolean => code === 'OFFSET_CONFLICT' || code === 'STREAM_NOT_FOUND';
+/** Whether a conditional append failed for good because another append, or a deletion, came first. */
+export const isOvertaken = (error: LogError): boolean =>
+  (error.code === 'OFFSET_CONFLICT' && !mayStillCommit(error)) || error.code === 'STREAM_NOT_FOUND';
 
 export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$/.test(Object(error).code);
 export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
@@ -111,10 +113,35 @@ export const jsonHeaders = ({ nodes, memory }: StreamSource, key = nodes.newKey(
   Object.assign(keyHeaders(key, memory.lamport), jsonType);
 
 export function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
+  const { key = source.nodes.newKey() } = options;
+  const headers = jsonHeaders(source, key);
+  const request = appendRequest(source, appends, headers);
+  const expectedEmpty = appends
+    .filter(({ ifNew, expected }) => ifNew || expected === noOffset)
+    .map(({ stream }) => stream);
+  return tracked(source, options, ({ until, signal }) => {
+    const send = (question: typeof request): Promise<string[]> =>
+      ask(source, { until, signal, tries: new Attempts('write'), ...question });
+    return send(request).catch((error) => {
+      if (!mayStillCommit(error)) throw error;
+      // A tail never returns to an earlier offset.
+      if (error.code === 'OFFSET_CONFLICT' && !expectedEmpty.includes(error.stream))
+        throw withOutcome(error, 'not_done');
+      // Callers may use their own key again after a refusal, so a fence must not use it up.
+      if (options.key !== undefined) throw error;
+      return fence(error, key, (others) => send(others ? appendRequest(source, others, headers) : request));
+    });
+  });
+}
+
+function appendRequest(
+  source: StreamSource,
+  appends: readonly Append[],
+  headers: Record<string, string>,
+): Pick<RetriedCall<string[], Reply>, 'call' | 'read'> {
   const { length } = appends;
   const body = `{${appendsJson(appends.map(encodeAppend))}}`;
-  const headers = jsonHeaders(source, options.key);
-  return write(source, options, {
+  return {
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body, canJoin: true }),
     read: async ({ response }) => {
       const { offsets, not_kept: notKept } = Object(await response.json());
@@ -122,7 +149,7 @@ export function appendAll(source: StreamSource, appends: readonly Append[], opti
       if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
       throw new InvalidAnswer('a confirmation of this write');
     },
-  });
+  };
 }
 
 export async function cancelTimer(
@@ -131,16 +158,23 @@ export async function cancelTimer(
   name: string,
   options: AppendOptions,
 ): Promise<boolean | undefined> {
-  const until = source.runtime.now() + (options.timeoutMs ?? source.timeoutMs);
+  const bounds = withOneDeadline(source, options);
   const append = { stream, timers: { [name]: null } };
   try {
     await appendAll(source, [{ ...append, expectedTimers: [name] }], options);
     return true;
   } catch (error) {
     const { code } = error as LogError;
-    if (code === 'TIMER_NOT_PENDING') return false;
-    if (code !== 'FORMAT_TOO_OLD') throw error;
-    return void (await appendAll(source, [append], { ...options, timeoutMs: until - source.runtime.now() }));
+    const isInDoubt = mayStillCommit(error as LogError);
+    if (code === 'TIMER_NOT_PENDING' && !isInDoubt) return false;
+    // Without its condition, the write is committed and uses up the caller's key. Then a lost attempt cannot cancel a later timer.
+    // KEY_REUSED may mean that an earlier call has done that.
+    const mustUseKey = options.key !== undefined && (isInDoubt || code === 'KEY_REUSED');
+    if (code !== 'FORMAT_TOO_OLD' && !mustUseKey) throw error;
+    await appendAll(source, [append], { ...options, ...bounds }).catch((failure) => {
+      throw isInDoubt ? withOutcome(failure, 'unknown') : failure;
+    });
+    return undefined;
   }
 }
 

@@ -1,10 +1,10 @@
 /**
  * Appends with `ifNew` and `also`. Nodes know neither: `ifNew` goes as `expected: '-1'`, and if that is refused, the write is repeated
- * without the append. All rounds have the same idempotency key, so at most one of them is committed.
+ * without the append. A round begins only after the previous one has failed for good, so at most one of them is committed.
  */
 import type { LogError } from '../errors.ts';
 import type { Append, AppendOptions, CallOptions } from '../types.ts';
-import { appendAll, isMissing, type StreamSource, withOneDeadline } from './calls.ts';
+import { appendAll, isMissing, isOvertaken, type StreamSource, withOneDeadline } from './calls.ts';
 import { readPages } from './reader.ts';
 
 export const isConditional = ({ ifNew, also }: Append): boolean => ifNew === true || also !== undefined;
@@ -45,7 +45,6 @@ export async function appendIfNew(
   appends: readonly Append[],
   options: AppendOptions,
 ): Promise<Written> {
-  const { key = source.nodes.newKey() } = options;
   const bounds = withOneDeadline(source, options);
   const tails = new Map<string, string>();
   let existing: Existing[] | undefined;
@@ -53,13 +52,13 @@ export async function appendIfNew(
     const known = new Set(tails.keys());
     const left = flatten(appends, new Set(known));
     try {
-      const offsets = left.length > 0 ? await appendAll(source, left, { ...bounds, key }) : [];
+      const offsets = left.length > 0 ? await appendAll(source, left, { ...options, ...bounds }) : [];
       for (const [i, { stream }] of left.entries()) tails.set(stream, offsets[i] as string);
       return { tails, known };
     } catch (error) {
       const { code, stream: refused, tail } = error as LogError;
       const optional = left.filter(({ ifNew }) => ifNew).map(({ stream }) => stream);
-      if (code === 'OFFSET_CONFLICT' && optional.includes(refused as string)) {
+      if (isOvertaken(error as LogError) && optional.includes(refused as string)) {
         tails.set(refused as string, tail as string);
         continue;
       }

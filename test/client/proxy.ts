@@ -1,4 +1,4 @@
-/** A proxy that can rewrite a node's answers on their way to the client. */
+/** Proxies that rewrite a node's answers, or delay a request. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { withServer } from '../support/loopbackServer.ts';
@@ -27,3 +27,20 @@ export const withProxy = (target: string, rewrite: Rewrite, use: (url: string) =
       res.destroy();
     }
   }, use);
+
+/** A `fetch` whose first append fails, and reaches its node only at `deliver()`. `before` runs before each later append. */
+export function holdingFirstAppend(before?: (attempt: number) => unknown) {
+  let attempts = 0;
+  let sendFirst: () => Promise<Response>;
+  const holding: typeof fetch = async (url, init) => {
+    if (!String(url).includes('/v1/append')) return fetch(url, init);
+    if (++attempts === 1) {
+      sendFirst = () => fetch(url, { ...init, signal: null });
+      throw new Error('the connection broke');
+    }
+    await before?.(attempts);
+    return fetch(url, init);
+  };
+  const deliver = async (): Promise<string> => Object(await (await sendFirst()).json()).code ?? 'committed';
+  return { fetch: holding, deliver };
+}

@@ -11,6 +11,7 @@ import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { libraryOf } from '../support/releases.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
+import { holdingFirstAppend } from './proxy.ts';
 import { account, ones } from './state/replicas.ts';
 
 const Releases = suite('client: at earlier releases');
@@ -58,6 +59,22 @@ for (const release of ['0.1.0', '0.7.1'])
       const errors = await Promise.all(calls.map(failureOf));
       for (const { code, message } of errors) assert.match(`${code}: ${message}`, /^FORMAT_TOO_OLD: .*has no streams/);
       assert.is(errors[0]?.outcome, 'not_done');
+    }),
+  );
+
+for (const [release, outcome, lateAnswer] of [
+  ['0.8.0', 'unknown', 'committed'],
+  ['0.9.0', 'not_done', 'KEY_REUSED'],
+] as const)
+  Releases(`reports a conflict after a lost attempt as ${outcome} at a node of release ${release}`, () =>
+    withRunningCluster({ nodes: 1, release }, async (cluster) => {
+      const url = urlOf(cluster.node(1));
+      const { fetch, deliver } = holdingFirstAppend();
+      await connect(url).stream('late').append(['old']);
+      const stream = connect(url, { fetch }).stream('late');
+      const error = await failureOf(stream.append(['new'], { expected: '-1' }));
+      await stream.delete();
+      assert.equal([error.code, error.outcome, await deliver()], ['OFFSET_CONFLICT', outcome, lateAnswer]);
     }),
   );
 

@@ -41,9 +41,11 @@ Streams('repeats an append under one key until the answer has an offset for each
   assert.is(log.bookmark, 'log-1@7');
 });
 
-Streams('reports a conflict as not done even after a lost attempt, but no other refusal', async () => {
+Streams('reports an outdated offset as not done even after a lost attempt, but not a missing stream', async () => {
   const refusalAfterLoss = (code: string) =>
-    failureOf(clientOf(breaks, answers(409, { code, stream: 'a', tail: at(5) })).stream.append([1]));
+    failureOf(
+      clientOf(breaks, answers(409, { code, stream: 'a', tail: at(5) })).stream.append([1], { expected: at(4) }),
+    );
   const { outcome, stream, tail } = await refusalAfterLoss('OFFSET_CONFLICT');
   assert.equal([outcome, stream, tail], ['not_done', 'a', at(5)]);
   assert.is((await refusalAfterLoss('STREAM_NOT_FOUND')).outcome, 'unknown');

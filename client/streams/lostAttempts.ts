@@ -1,0 +1,36 @@
+/**
+ * Finds the outcome of an append that was refused after an earlier attempt got no answer.
+ *
+ * A node checks the key before the conditions, so the lost attempt has not been committed. But it may still be on its way, and a
+ * refusal does not use up the key (R45). That matters if the condition can become true again: a stream can be deleted, and a timer can
+ * be set. In that case we commit a fence, which is an empty write with the same key. Nodes then refuse the lost attempt.
+ */
+import { type LogError, withOutcome } from '../errors.ts';
+import type { Append } from '../types.ts';
+
+/** Whether a write's condition failed, but an earlier attempt may still be committed. */
+export const mayStillCommit = ({ code, outcome }: LogError): boolean =>
+  (code === 'OFFSET_CONFLICT' || code === 'TIMER_NOT_PENDING') && outcome === 'unknown';
+
+/**
+ * Commits a fence, and rejects with the refusal and its true outcome. If the lost attempt is committed first, it resolves with the
+ * offsets of that. `send` repeats the write, or sends other appends with its key.
+ */
+export async function fence(
+  refusal: LogError,
+  key: string,
+  send: (others?: Append[]) => Promise<string[]>,
+): Promise<string[]> {
+  try {
+    // The fence cancels a timer that does not exist.
+    await send([{ stream: refusal.stream as string, timers: { [key]: null } }]);
+  } catch (error) {
+    const { code } = error as LogError;
+    // Only an open JSON stream can have timers, and only from log format 6.
+    if (/^(STREAM_|FORMAT_TOO_OLD)/.test(code)) throw refusal;
+    if (code !== 'KEY_REUSED') throw withOutcome(error as LogError, 'unknown');
+    // The lost attempt has arrived. If it is committed, a repeat gets its offsets.
+    return send().catch(() => Promise.reject(refusal));
+  }
+  throw withOutcome(refusal, 'not_done');
+}
