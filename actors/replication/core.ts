@@ -24,7 +24,7 @@ import {
 } from '../protocol/membership/configuration.ts';
 import { closingSeconds } from '../protocol/streams/erasures.ts';
 import type { StreamLimits, StreamSizes } from '../protocol/streams/limits.ts';
-import { CommittedStreams } from '../protocol/streams/logged.ts';
+import { CommittedStreams, hasClockReading } from '../protocol/streams/logged.ts';
 import type { LogFacts } from '../runtime/archiveEvents.ts';
 import type { Recovered } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -59,7 +59,7 @@ export class Core {
   readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
   streams: CommittedStreams;
-  /** When this node learned the newest committed reading of the stream clock (R47). */
+  /** When this node last saw a reading of the stream clock committed (R47). */
   streamClockSeenAt: number;
   readonly streamSizes: StreamSizes;
   readonly streamLimits: StreamLimits;
@@ -359,7 +359,9 @@ export class Core {
     const marks = batches.reduce((sum, batch) => sum + this.keys.commit(batch).count, 0);
     const { clock: reading } = this.streams.table;
     const streamWrites = batches.flatMap((batch) => this.streams.commit(batch));
-    if (this.streams.table.clock > reading) this.streamClockSeenAt = this.clock.now();
+    // A leader that has only just learned the newest reading logs the same one again, however old it is.
+    if (this.streams.table.clock > reading || streamWrites.some(hasClockReading))
+      this.streamClockSeenAt = this.clock.now();
     if (batches.some(({ type }) => type === 'config')) {
       this.#datedAt = this.clock.now();
       const configuration = this.log.configurations.committedAt(index);

@@ -17,6 +17,10 @@ export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
   return writes;
 }
 
+/** Whether the leader has logged a reading of the stream clock with this write (R47, R84). */
+export const hasClockReading = ({ steps }: LoggedWrite): boolean =>
+  steps.some(({ head }) => (head.kind === 'position' ? !!head.charge : 'usedAt' in head && head.usedAt > 0));
+
 /** Names a batch by its end and its checksum. */
 export interface BatchName extends Position {
   readonly crc: number;
