@@ -1,5 +1,6 @@
 /**
- * The claims that the leader holds: those for several leases, and those that wait for a message (R80).
+ * The claims that the leader holds: those for several leases, those that wait for a message (R80), and those of a new group that has
+ * not found all its streams yet (R83).
  *
  * They are decided at the end of a batch of stream writes, in the order of their arrival. So a waiting claim gets its leases in the
  * batch that makes their streams ready, and its worker needs one commit instead of two.
@@ -11,6 +12,7 @@
  */
 import type { Lamport, NodeId } from '../../protocol/epoch.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import type { Group } from '../../protocol/groups/group.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { Answers } from './answers.ts';
 import type { StreamWriter } from './streamWriter.ts';
@@ -18,6 +20,8 @@ import type { Submission } from './submissions.ts';
 
 /** Once a batch has this many leases, the other claims are left for the next one. */
 const maxLeasesInBatch = 1_000;
+/** How long a group's claims wait for its sweep. A much longer wait would make the workers' calls time out. */
+const maxSweepWaitMs = 500;
 
 interface HeldClaim extends Submission {
   readonly request: ClaimRequest;
@@ -33,6 +37,8 @@ export class Claims {
   readonly #answers: Answers;
   readonly #isResponsive: (node: NodeId) => boolean;
   #held: HeldClaim[] = [];
+  /** When the first claim of each group began to wait for its sweep, on the stream clock. */
+  readonly #sweepWaits = new WeakMap<Group, number>();
 
   constructor(streams: StreamWriter, answers: Answers, isResponsive: (node: NodeId) => boolean) {
     this.#streams = streams;
@@ -43,7 +49,8 @@ export class Claims {
   /** Returns false if the write is not such a claim, and belongs in the ordinary queue. */
   hold(submission: Submission): boolean {
     const request = submission.write.decoded?.requests[0]?.head;
-    if (request?.kind !== 'claim' || !(request.waits || (request.leases ?? 1) > 1)) return false;
+    if (request?.kind !== 'claim') return false;
+    if (!(request.waits || (request.leases ?? 1) > 1 || this.#streams.mayLackLanes(request.group))) return false;
     this.#held.push({ ...submission, request });
     return true;
   }
@@ -53,8 +60,17 @@ export class Claims {
     return this.#held.some((claim) => this.#isDue(claim));
   }
   #isDue({ request }: HeldClaim): boolean {
-    const group = request.waits ? this.#streams.table.groups.get(request.group) : undefined;
-    return !group || group.nextTurn(this.#streams.clock) !== undefined;
+    const group = this.#streams.table.groups.get(request.group);
+    if (!group) return true;
+    if (this.#waitsForSweep(group)) return false;
+    return !request.waits || group.nextTurn(this.#streams.clock) !== undefined;
+  }
+  #waitsForSweep(group: Group): boolean {
+    if (!this.#streams.mayLackLanes(group.row.id)) return false;
+    const { clock } = this.#streams;
+    const since = this.#sweepWaits.get(group) ?? clock;
+    this.#sweepWaits.set(group, since);
+    return clock < since + maxSweepWaitMs;
   }
   /** How long it is until a limit may let a claim through that is not due now (R84). */
   get idleMs(): number {

@@ -21,11 +21,11 @@ import { claimBytes, expectedBytesOf } from '../../protocol/groups/delivery.ts';
 import type { Group } from '../../protocol/groups/group.ts';
 import { afterDeadline, charged } from '../../protocol/groups/leases.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
-import type { Position } from '../../protocol/groups/rows.ts';
+import type { GroupId, Position } from '../../protocol/groups/rows.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import { decide, firingOf } from '../../protocol/streams/decide.ts';
 import { deletionOf, type StreamMoment } from '../../protocol/streams/lifetime.ts';
-import { formatOfStreams, formatOfTimers, limitsIn } from '../../protocol/streams/limits.ts';
+import { formatOfLimits, formatOfStreams, formatOfTimers, limitsIn } from '../../protocol/streams/limits.ts';
 import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
 import { producersToForget } from '../../protocol/streams/producers.ts';
 import type { StreamId, StreamRow } from '../../protocol/streams/rows.ts';
@@ -158,6 +158,12 @@ export class StreamWriter {
   }
   get #unswept(): readonly Group[] {
     return this.#table?.groups.all.filter(({ needsSweep }) => needsSweep) ?? [];
+  }
+
+  /** Whether a group's sweep may still find another tenant or priority. Older log formats have neither. */
+  mayLackLanes(group: GroupId): boolean {
+    const table = this.#table ?? this.#core.streams.table;
+    return this.version >= formatOfLimits && table.groups.get(group)?.needsSweep === true;
   }
 
   /** Returns the next entry of the leader's own, if one is due. */
