@@ -139,8 +139,11 @@ export interface NamedStream<V> {
   /**
    * Cancels a timer or a schedule, and resolves with whether it was pending. It resolves with undefined if it cannot tell: before log
    * format 7, and sometimes after a retry with your own `key`.
+   *
+   * The result is a `boolean | undefined`. It is typed as `any` because programs written for 0.9.0 use it as `void`.
    */
-  cancel(timer: string, options?: AppendOptions): Promise<boolean | undefined>;
+  // biome-ignore lint/suspicious/noExplicitAny: no other type is assignable to both, also after `catch` or `Promise.all`
+  cancel(timer: string, options?: AppendOptions): Promise<any>;
   /** Lists the pending timers, the next to fire first. */
   timers(options?: CallOptions): Promise<PendingTimer<V>[]>;
   /** Iterates over the messages that the stream has now, oldest first. Fails with STREAM_NOT_FOUND if it does not exist. */
