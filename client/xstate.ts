@@ -2,18 +2,9 @@
  * The entry point `distributed-log/xstate`. It uses the application's own XState, which is a peer dependency. No other entry
  * point loads that.
  */
-import './xstateVersion.ts';
-import {
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type AnyStateNode,
-  createActor,
-  type EventFromLogic,
-  initialTransition,
-  type SnapshotFrom,
-  transition,
-} from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from 'xstate';
 import type { Logic } from './types.ts';
+import { createActor, initialTransition, transition } from './xstateVersion.ts';
 
 export type * from './workflows/types.ts';
 export { taskOf, workflows } from './workflows/workflows.ts';

@@ -3,15 +3,15 @@
  *
  * An instance may have thousands of children, so each is restored only when something asks for it.
  */
-import {
-  type AnyActorLogic,
-  type AnyActorRef,
-  type AnyEventObject,
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  type AnyStateNode,
-  createActor,
+import type {
+  AnyActorLogic,
+  AnyActorRef,
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
 } from 'xstate';
+import { createActor } from '../xstateVersion.ts';
 import type { Actor, Child, Instance } from './instance.ts';
 import { mismatch } from './mismatch.ts';
 import { logicOf } from './sources.ts';
@@ -21,7 +21,7 @@ import { type ActorRefs, restore } from './values.ts';
 /** Takes what the application sends to a reference. */
 export type Send = (to: string, event: AnyEventObject) => void;
 
-/** An actor that does nothing. We cannot import `fromTransition`, because XState 6 lacks it (xstateVersion.ts). */
+/** An actor that does nothing. */
 const inert: AnyActorLogic = {
   getInitialSnapshot: () => ({ status: 'active' }),
   getPersistedSnapshot: (snapshot) => snapshot,

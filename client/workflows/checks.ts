@@ -1,5 +1,6 @@
 /** Refuses the parts of XState that a workflow cannot run durably. Pure. */
-import { type AnyActorLogic, type AnyStateMachine, initialTransition, transition } from 'xstate';
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { initialTransition, transition } from '../xstateVersion.ts';
 import { actionListsOf, invokedBy, isMachine, statesOf } from './sources.ts';
 import { restore, storeExactly } from './values.ts';
 

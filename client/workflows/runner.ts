@@ -1,5 +1,5 @@
 /** Runs the application's code for a task: an action, or a promise actor. */
-import { createActor, toPromise } from 'xstate';
+import { createActor, toPromise } from '../xstateVersion.ts';
 import type { Actors } from './actors.ts';
 import type { Found, TaskEffect } from './instance.ts';
 import { patched } from './patches.ts';

@@ -37,15 +37,16 @@ const install = (folder: string, ...packages: readonly string[]): string =>
 const Installed = suite('installed package');
 
 const folder = emptyFolder();
+let tarball = '';
 
 Installed('installs from the tarball that npm run package builds, as instructed', () => {
   const told = said(root, 'npm', 'run', 'package', '--', folder);
-  const [, file = ''] = /^ {2}npm install (\S+\.tgz)$/m.exec(told) ?? [];
-  assert.ok(existsSync(file), told);
+  tarball = /^ {2}npm install (\S+\.tgz)$/m.exec(told)?.[1] ?? '';
+  assert.ok(existsSync(tarball), told);
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     readonly devDependencies: Readonly<Record<string, string>>;
   };
-  install(folder, file, `@types/node@${devDependencies['@types/node']}`);
+  install(folder, tarball, `@types/node@${devDependencies['@types/node']}`);
 });
 
 Installed('brings XState along for a project that has none, and shares the one that the project installs', () => {
@@ -209,6 +210,20 @@ Installed('types the input, events and output of a workflow, and the test kit', 
   assert.is(faultsIn(workflowProgram, [], ['node']), '');
 });
 
+/** `cancel` resolved with nothing in 0.9.0, and resolves with a boolean since 0.10.0. */
+const cancelProgram = `
+import { connect } from 'distributed-log/client';
+const log = connect('http://127.0.0.1:8001');
+const cancel = () => log.stream('mail').cancel('reminder');
+log.consume<string>('paid', { streams: 'paid' }, ({ value }) => log.stream(value).cancel('reminder'));
+log.consume('paid', { streams: 'paid' }, async () => await cancel());
+export const nothing: Promise<void>[] = [cancel(), cancel().catch(() => {}), cancel().finally(() => {})];
+export const wasPending: (boolean | undefined)[] = [await cancel(), ...(await Promise.all([cancel()]))];`;
+
+Installed("types a stream's cancel for programs that ignore its result, and for those that use it", () => {
+  assert.is(faultsIn(cancelProgram, [], ['node']), '');
+});
+
 /** The example on a page of the manual that imports XState. It gets the test kit's node instead of a cluster. */
 function exampleIn(page: string): string {
   const blocks = readFileSync(join(root, 'docs', page), 'utf8').split(/^```.*$/m);
@@ -242,17 +257,35 @@ Installed('has a test kit that works under node:test, Vitest and uvu, and lets t
   assert.match(run('uvu', 'test.run();'), /Passed: +1$/m);
 });
 
-Installed('refuses XState 6 by name, and still runs a node beside it', () => {
-  install(folder, '--legacy-peer-deps', 'xstate@6.0.0-alpha.52'); // Some package managers only warn about a peer's version.
-  const program = `
-    import { testLog } from 'distributed-log/testing';
-    await import('distributed-log/xstate').catch((error) => console.log(error.message));
-    const log = await testLog();
-    console.log((await log.append('one')).id);
-    await log.close();`;
-  writeFileSync(join(folder, 'refused.mjs'), program);
-  assert.match(said(folder, process.execPath, 'refused.mjs'), /does not support XState 6 .* xstate@5.*\n1\n$/);
-});
+/** Tries the entry point for XState with `import` and with `require`, and then uses the others. */
+const programBesideXState = `
+import { execFileSync } from 'node:child_process';
+import { serve } from 'distributed-log';
+import { connect } from 'distributed-log/client';
+import { testLog } from 'distributed-log/testing';
+const [entry, required] = ['distributed-log/xstate', 'try { require(process.argv[1]) } catch (error) { console.log(error.message) }'];
+await import(entry).catch((error) => console.log(error.message));
+process.stdout.write(execFileSync(process.execPath, ['--eval', required, entry]));
+const kit = await testLog();
+const log = connect(kit.url);
+console.log(typeof serve, (await log.append('one')).id);
+await log.close();
+await kit.close();`;
+
+for (const [version, refused] of [
+  ['4.38.3', '4 or earlier'],
+  ['5.18.2', '5.18 or earlier'],
+  ['6.0.0-alpha.52', '6 or later'],
+] as const) {
+  Installed(`installs in a project with XState ${version}, where only distributed-log/xstate refuses to load`, () => {
+    said(folder, 'npm', 'uninstall', 'distributed-log');
+    install(folder, '--save-exact', `xstate@${version}`);
+    install(folder, tarball);
+    assert.is(faultsIn(programBesideXState, [], ['node']), '');
+    const refusal = `distributed-log/xstate does not support XState ${refused}, which this project has; install xstate@5 (5.19 or later) instead\n`;
+    assert.is(said(folder, process.execPath, 'program.mjs'), `${refusal}${refusal}function 1\n`);
+  });
+}
 
 heavy(Installed)('also installs from git, where npm builds it', () => {
   // Use the current contents of this checkout, committed or not.
