@@ -22,8 +22,8 @@ import { aTime, parseTime } from '../request/times.ts';
 import { type Choice, lettersInWrite } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
 
-/** The requests that a worker can make with a receipt. */
-export type ReceiptKind = Exclude<ReceiptRequest['kind'], 'postpone'>;
+/** The calls that a worker can make with a receipt. */
+export type ReceiptKind = 'ack' | 'fail' | 'renew';
 
 export const defaultLeaseMessages = 100;
 
@@ -105,7 +105,7 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
   const acceptedTries = `0, for no limit, or an integer from ${minTries} to ${maxTries}`;
   const settings = {
     leaseMs: fields.integer('lease_ms', minLeaseMs, maxWaitMs),
-    backoffMs: fields.integer('backoff_ms', 0, maxWaitMs),
+    backoffMs: fields.integer('backoff_ms', 0, groupLimits.maxBackoffMs),
     maxBackoffMs: fields.integer('max_backoff_ms', 0, groupLimits.maxBackoffMs),
     tries: fields.integer('tries', 0, maxTries, acceptedTries),
   };
@@ -229,14 +229,17 @@ function positionIn(json: string): NamedPosition | HttpError {
 }
 
 export interface ReceiptCall extends Required<Failure>, Pacing {
+  /** Some fields turn a call into a request of another kind. */
+  readonly kind: Exclude<ReceiptRequest['kind'], 'postpone'>;
   readonly receipt: Receipt;
+  readonly restMs: number;
   readonly isAlone: boolean;
   readonly keepsPlace: boolean;
   readonly appends: readonly Step<AppendRequest>[];
 }
 const receiptFields = {
-  renew: ['receipt', 'alone', 'started_ms_ago'],
-  ack: ['receipt', 'appends', 'keep_place', 'started_ms_ago'],
+  renew: ['receipt', 'alone', 'suspect', 'started_ms_ago'],
+  ack: ['receipt', 'appends', 'keep_place', 'rest_ms', 'linger', 'started_ms_ago'],
   fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent', 'hold', 'started_ms_ago'],
 };
 
@@ -256,13 +259,24 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   const keepsPlace = fields.boolean('keep_place');
   const json = fields.raw('appends');
   const list = json ? (elementsOf(json) ?? fields.fail('"appends" must be a list')) : [];
+  const restMs = fields.integer('rest_ms', 1, groupLimits.maxWaitMs) ?? 0;
+  const isSuspect = fields.boolean('suspect');
+  const lingers = fields.boolean('linger');
   if (keepsPlace && list?.length) fields.fail('"keep_place" gives the lease back, so it cannot have "appends"');
+  if (restMs > 0 && list?.length) fields.fail('"rest_ms" gives the lease back, so it cannot have "appends"');
+  if ([keepsPlace, restMs > 0, lingers].filter(Boolean).length > 1)
+    fields.fail('only one of "keep_place", "rest_ms" and "linger" can be given');
+  if (isSuspect && isAlone) fields.fail('only one of "alone" and "suspect" can be given');
+  if ((isSuspect || lingers || restMs > 0) && startedMsAgo !== undefined)
+    fields.fail('"started_ms_ago" cannot go with "suspect", "rest_ms" or "linger"; send it with a renewal before');
   if (!receipt || !list || fields.error) return fields.error as HttpError;
   const appends = appendsOf(list, { otherOperations: 1 });
   return appends instanceof HttpError
     ? appends
     : {
+        kind: isSuspect ? 'beginSuspect' : lingers ? 'linger' : restMs > 0 ? 'rest' : kind,
         receipt,
+        restMs,
         error: error && shortened(error),
         retryAfterMs,
         isPermanent,

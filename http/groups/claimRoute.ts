@@ -23,7 +23,7 @@ type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
 
 const rules = {
-  parameters: ['timeout', 'leases', 'shared'],
+  parameters: ['timeout', 'leases', 'shared', 'supervised'],
   timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
 };
 
@@ -43,6 +43,8 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
   if (leases instanceof HttpError) return refuse(ctx, leases);
   const isShared = booleanOf(call.query, 'shared', false);
   if (isShared instanceof HttpError) return refuse(ctx, isShared);
+  const isSupervised = booleanOf(call.query, 'supervised', false);
+  if (isSupervised instanceof HttpError) return refuse(ctx, isSupervised);
   const { node, liveCalls, limits } = edge;
   if (liveCalls.counts.readers >= limits.maxLiveReaders)
     return refuse(
@@ -68,7 +70,13 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     spawn: (task) => void run(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
   };
-  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs, leases: leases || undefined, isShared });
+  const claim = new Claim(ports, {
+    ...wanted,
+    timeoutMs: call.timeoutMs,
+    leases: leases || undefined,
+    isShared: isShared || isSupervised,
+    isSupervised,
+  });
   ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
   const answer = await new Promise<ClaimAnswer>((resolve, reject) => {

@@ -3,7 +3,7 @@ import { claimBytes, expectedBytesOf } from '../../actors/protocol/groups/delive
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
 import type { Position } from '../../actors/protocol/groups/rows.ts';
-import { formatOfHeldClaims } from '../../actors/protocol/streams/limits.ts';
+import { formatOfHeldClaims, formatOfSupervision } from '../../actors/protocol/streams/limits.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import { all, type Task, wait } from '../../actors/protocol/task.ts';
 import { HttpError } from '../answer/errors.ts';
@@ -39,11 +39,12 @@ export class Grants {
     const now = view();
     const knowsTerms = now.kind === 'view' && now.format >= formatOfHeldClaims;
     const request: ClaimRequest = { kind: 'claim', group: group.row.id, worker, max };
+    const isSupervised = this.#options.isSupervised === true && knowsTerms && now.format >= formatOfSupervision;
     const mayWaitAtLeader = knowsTerms && timeoutMs > 0 && !this.#isTurnedAway && !this.#until.aborted;
     const wish = { leases, mayWaitAtLeader, hasMetLimit: this.#hasMetLimit };
     const granted = yield* queue.inTurn(group.row.id, wish, this.#until, (turn) => {
-      if (turn === 'atLeader') return this.#waitAtLeader({ ...request, isShared, leases, waits: true });
-      if (knowsTerms) return this.#ask([{ ...request, isShared, leases: turn }]);
+      if (turn === 'atLeader') return this.#waitAtLeader({ ...request, isShared, isSupervised, leases, waits: true });
+      if (knowsTerms) return this.#ask([{ ...request, isShared, isSupervised, leases: turn }]);
       // In an older log format, each lease is a write of its own, and none can be stored as shared.
       return this.#ask(Array(this.#fitting(group, turn)).fill(request));
     });

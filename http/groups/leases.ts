@@ -1,10 +1,12 @@
 /** A committed lease at the node that claimed it: reads its messages, and encodes them for the worker or as a dead letter. */
 import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
 import { Delivery, type LeasedMessage, type Outcome } from '../../actors/protocol/groups/delivery.ts';
-import { mustRunAlone, pointAfterLetter } from '../../actors/protocol/groups/leases.ts';
+import { crashesOf, mustRunAlone } from '../../actors/protocol/groups/failures.ts';
+import { pointAfterLetter } from '../../actors/protocol/groups/leases.ts';
 import {
   deadLettersOf,
   type GroupRow,
+  limitsConcurrency,
   type Point,
   type Position,
   type Receipt,
@@ -76,6 +78,7 @@ export class GrantedLease {
     const rateMs = Math.min(group.limits?.limit.perMs || Infinity, group.limits?.tenantLimit.perMs || Infinity);
     const marks =
       (this.#isShared ? ',"shared":true' : '') +
+      (position.lease?.isSupervised ? this.#supervisedMarks : '') +
       (mustRunAlone(group, position) ? ',"alone":true' : '') +
       (position.letter ? ',"replayed":true' : '') +
       (tenant === undefined ? '' : `,"tenant":${JSON.stringify(tenant)}`) +
@@ -89,6 +92,12 @@ export class GrantedLease {
       terms,
       `"messages":[${list}]`,
     ].join();
+  }
+
+  get #supervisedMarks(): string {
+    const crashes = crashesOf(this.#position);
+    const isLimited = limitsConcurrency(this.#group, this.#stream.settings.tenant);
+    return `,"supervised":true,"tries":${this.#group.tries}${crashes > 0 ? `,"crashes":${crashes}` : ''}${isLimited ? ',"limited":true' : ''}`;
   }
 
   giveBack(): Step<StreamRequest>[] {

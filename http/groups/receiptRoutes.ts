@@ -12,7 +12,6 @@ import { type ReceiptCall, type ReceiptKind, receiptCallIn } from './bodies.ts';
 import { errorFor, groupFor } from './calls.ts';
 
 interface ReceiptPart {
-  readonly kind: ReceiptKind;
   readonly wanted: ReceiptCall;
   readonly key: string | undefined;
 }
@@ -22,7 +21,7 @@ export async function postReceipt(edge: WriteNeeds, ctx: Exchange, name: string,
   if (!call) return;
   const parts = partsIn(edge, ctx, call, (body, key) => {
     const wanted = receiptCallIn(kind, body);
-    return wanted instanceof HttpError ? wanted : (denialToAppend(edge, ctx, wanted.appends) ?? { kind, wanted, key });
+    return wanted instanceof HttpError ? wanted : (denialToAppend(edge, ctx, wanted.appends) ?? { wanted, key });
   });
   const before = leaseMsOf(edge, name);
   const written = mapParts(await writeToGroup(edge, ctx, name, parts, call), (result, i) => {
@@ -66,8 +65,11 @@ async function writeToGroup(
   return results.map((result) => (missesGroup(result) ? (repeated.shift() as Result | HttpError) : result));
 }
 
-function requestOf(group: GroupId, { kind, wanted, key }: ReceiptPart): Part {
-  const { receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold, appends } = wanted;
-  const head = { kind, group, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold };
+function requestOf(group: GroupId, { wanted, key }: ReceiptPart): Part {
+  const { kind, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold, appends } = wanted;
+  const head =
+    kind === 'rest'
+      ? { kind, group, receipt, ms: wanted.restMs }
+      : { kind, group, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold };
   return { steps: [{ head, messages: [] }, ...appends], key };
 }

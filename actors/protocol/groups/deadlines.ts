@@ -6,7 +6,7 @@
 
 import { Heap } from '../heap.ts';
 import type { StreamId } from '../streams/rows.ts';
-import { backoffMsOf } from './leases.ts';
+import { backoffMsOf } from './failures.ts';
 import type { GroupId, GroupSettings, Position } from './rows.ts';
 import type { GroupTable } from './table.ts';
 

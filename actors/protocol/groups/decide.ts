@@ -41,6 +41,8 @@ function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decisio
   if (!known && !hasRoomFor(groups, streams)) return 'tooManyGroups';
   const { leaseMs, backoffMs, tries, maxBackoffMs } = known ?? defaultSettings;
   const { limit = (known?.limits ?? noLimits).limit, tenantLimit = (known?.limits ?? noLimits).tenantLimit } = request;
+  // A limit that nobody has chosen must not cut a long first back-off short.
+  const hasOwnLimit = maxBackoffMs !== usualMaxBackoffMs(backoffMs);
   const row = {
     id: known?.id ?? at,
     name,
@@ -48,12 +50,16 @@ function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decisio
     leaseMs: settings.leaseMs ?? leaseMs,
     backoffMs: settings.backoffMs ?? backoffMs,
     tries: settings.tries ?? tries,
-    maxBackoffMs: settings.maxBackoffMs ?? maxBackoffMs,
+    maxBackoffMs:
+      settings.maxBackoffMs ?? (hasOwnLimit ? maxBackoffMs : usualMaxBackoffMs(settings.backoffMs ?? backoffMs)),
     isPaused: known?.isPaused ?? false,
     ...((isLimit(limit) || isLimit(tenantLimit)) && { limits: { limit, tenantLimit } }),
   };
   return { kind: 'group', row, isFromNow: request.isFromNow && !known };
 }
+
+const usualMaxBackoffMs = (backoffMs: number): number =>
+  backoffMs > defaultSettings.maxBackoffMs ? groupLimits.maxBackoffMs : defaultSettings.maxBackoffMs;
 
 /** The name that the most groups would cover lies under the new group's own `streams`, or under those of a group within them. */
 function hasRoomFor(groups: GroupTable, streams: string): boolean {

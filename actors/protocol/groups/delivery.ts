@@ -6,7 +6,7 @@ import type { Lamport } from '../epoch.ts';
 import type { StreamChunk } from '../streams/chunks.ts';
 import { rangeFor, type StreamRange } from '../streams/reading.ts';
 import type { StreamRow } from '../streams/rows.ts';
-import { hasUsedAllTries } from './leases.ts';
+import { hasUsedAllTries } from './failures.ts';
 import type { GroupSettings, Point, Position } from './rows.ts';
 
 /** `count` includes the message itself. */

@@ -21,14 +21,24 @@
 import { invariant } from '../logicalLog.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import { atTailOf, type Stream } from '../streams/packing.ts';
-import { defaultPriority, type Routing, type StreamId } from '../streams/rows.ts';
+import { defaultPriority, type Routing, type StreamId, type StreamRow } from '../streams/rows.ts';
 import { type NameRange, nextAfter, rangeBelow, type StreamMap } from '../streams/streamMap.ts';
 import { Backlog } from './backlog.ts';
+import { hasUsedAllTries } from './failures.ts';
 import type { Lane } from './lane.ts';
 import { Letters, type LettersRow } from './letters.ts';
 import { Limiter, type Obstacle, type WindowRow } from './limits.ts';
 import { type ReadyImage, ReadyQueue, type Tenant } from './readyQueue.ts';
-import { deadLettersOf, type GroupRow, noLimits, type Point, type Position, startOf } from './rows.ts';
+import {
+  deadLettersOf,
+  type GroupRow,
+  type Lease,
+  limitsConcurrency,
+  noLimits,
+  type Point,
+  type Position,
+  startOf,
+} from './rows.ts';
 
 const nothingReady = new ReadyQueue();
 const isHeld = ({ lease, isBackingOff, isPaused }: Position): boolean => !!lease || !!isBackingOff || isPaused;
@@ -166,7 +176,7 @@ export class Group {
     return this.#lags;
   }
   /** The tracked streams that have unacknowledged messages, and are not held. */
-  get ready(): Pick<ReadyQueue, 'size' | 'first' | 'lanes' | typeof Symbol.iterator> {
+  get ready(): Pick<ReadyQueue, 'size' | 'first' | 'lanes' | 'hasLessUrgentThan' | typeof Symbol.iterator> {
     return this.row.isPaused ? nothingReady : this.#ready;
   }
   /** The number of such streams, tracked or not. */
@@ -425,6 +435,15 @@ export class Group {
     this.withdrawLease(stream, clock);
     if (stream === this.letters.stream) this.replaceLetters();
     else this.letters.reopenWaitingIn(stream);
+  }
+  /** The lease that goes on counting against a limit if this stream is finished, because its handler may still be running (R88). */
+  revokedLeaseIn({ id, settings }: StreamRow): Lease | null {
+    const position = this.#held.get(id);
+    if (!position?.lease?.isSupervised || hasUsedAllTries(this.row, position)) return null;
+    // `withdrawLease` charges it.
+    return limitsConcurrency(this.row, settings.tenant)
+      ? { ...position.lease, isCharged: true, isRevoked: true }
+      : null;
   }
   /** Call this before a stream's position is dropped. */
   withdrawLease(stream: StreamId, clock: number): void {

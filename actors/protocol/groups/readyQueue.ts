@@ -101,6 +101,9 @@ export class ReadyQueue {
   get first(): StreamId | undefined {
     return this.firstLane?.first;
   }
+  hasLessUrgentThan(priority: number): boolean {
+    return this.#turns.some((turns, each) => each > priority && turns.items.size > 0);
+  }
 
   add(lane: Lane, id: StreamId, isRetry: boolean, place: Lamport): void {
     const before = lane.size;

@@ -5,6 +5,7 @@ import {
   formatOfRestoredGroups,
   formatOfSharedLeases,
   formatOfStreams,
+  formatOfSupervision,
   formatOfTimers,
 } from '../streams/limits.ts';
 import {
@@ -53,6 +54,8 @@ export interface ClaimRequest {
   readonly max: number;
   /** The worker may hold the lease beside others, or may not begin it at once (R70). */
   readonly isShared?: boolean;
+  /** The leases are shared, and the worker follows R87 and R88. */
+  readonly isSupervised?: boolean;
   /** The most leases to grant, each on a stream of its own. Default: 1. */
   readonly leases?: number;
   /** While no stream is ready, the leader holds the claim instead of refusing it (R80). */
@@ -108,6 +111,12 @@ export type ReceiptRequest = Pacing &
     | { readonly kind: 'renew'; readonly group: GroupId; readonly receipt: Receipt; readonly isAlone?: boolean }
     /** Sent by a node that cannot read the lease's messages from the archive. It is not a failure (R67). */
     | { readonly kind: 'postpone'; readonly group: GroupId; readonly receipt: Receipt }
+    /** The worker begins this suspect beside other work (R87). */
+    | { readonly kind: 'beginSuspect'; readonly group: GroupId; readonly receipt: Receipt }
+    /** The worker has no room for this suspect, so its stream backs off for `ms` without a failure (R87). */
+    | { readonly kind: 'rest'; readonly group: GroupId; readonly receipt: Receipt; readonly ms: number }
+    /** Like `ack`, but the next message's handler may still be running, so the lease is revoked instead of ended (R88). */
+    | { readonly kind: 'linger'; readonly group: GroupId; readonly receipt: Receipt }
     | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure)
   );
 
@@ -123,6 +132,7 @@ export type GroupRequest =
 
 /** The log format that the request needs. */
 export function formatForGroup(request: GroupRequest): number {
+  if (needsFormat8(request)) return formatOfSupervision;
   if (request.kind === 'place') return formatOfRestoredGroups;
   if (hasLimits(request) || hasPacing(request)) return formatOfLimits;
   if (needsFormat7(request)) return formatOfSharedLeases;
@@ -133,6 +143,12 @@ const hasLimits = (request: GroupRequest): boolean =>
   request.kind === 'putGroup' && !!(request.limit ?? request.tenantLimit);
 const hasPacing = (request: GroupRequest): boolean =>
   'receipt' in request && (request.startedMsAgo ?? request.hold) !== undefined;
+
+function needsFormat8(request: GroupRequest): boolean {
+  if (request.kind === 'putGroup') return (request.settings.backoffMs ?? 0) > groupLimits.maxWaitMs;
+  if (request.kind === 'claim') return request.isSupervised === true;
+  return request.kind === 'beginSuspect' || request.kind === 'rest' || request.kind === 'linger';
+}
 
 function needsFormat7(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return request.settings.tries === 1;
@@ -206,7 +222,10 @@ function readClaim(from: ByteReader): ClaimRequest {
   const leases = 1 + Math.floor(terms / claimTerms.furtherLease);
   if (leases > groupLimits.claimLeases) from.fail();
   const isShared = (terms & claimTerms.isShared) > 0;
-  return { kind: 'claim', group, worker, max, isShared, leases, waits: (terms & claimTerms.waits) > 0 };
+  const waits = (terms & claimTerms.waits) > 0;
+  const isSupervised = readLastFlag(from);
+  if (isSupervised && !isShared) from.fail();
+  return { kind: 'claim', group, worker, max, isShared, leases, waits, ...(isSupervised && { isSupervised }) };
 }
 
 export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
@@ -245,6 +264,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       const terms = claimTermsOf(request);
       out.varint(request.group).text(request.worker).varint(request.max);
       if (terms > 0) out.varint(terms);
+      writeLastFlag(out, request.isSupervised);
     },
     read: readClaim,
   },
@@ -342,6 +362,21 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       retryAt: from.varint(),
       error: readOptional(from, readText),
     }),
+  },
+  beginSuspect: {
+    code: 115,
+    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
+    read: (from) => ({ kind: 'beginSuspect', group: from.varint(), receipt: readReceipt(from) }),
+  },
+  rest: {
+    code: 116,
+    write: (out, { group, receipt, ms }) => writeReceipt(out.varint(group).varint(ms), receipt),
+    read: (from) => ({ kind: 'rest', group: from.varint(), ms: from.varint(), receipt: readReceipt(from) }),
+  },
+  linger: {
+    code: 117,
+    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
+    read: (from) => ({ kind: 'linger', group: from.varint(), receipt: readReceipt(from) }),
   },
 };
 

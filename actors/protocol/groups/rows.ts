@@ -23,15 +23,13 @@ export const groupLimits = {
   /** The most groups that may cover any one name. Every append updates each of them. */
   groupsOnStream: 16,
   minLeaseMs: 1_000,
-  /** The limit for a lease, and for a first back-off. */
+  /** The limit for a lease. Before log format 8, it is also the limit for a first back-off. */
   maxWaitMs: 600_000,
-  /** The limit for `maxBackoffMs`, and for a wait that a worker asks for. */
+  /** The limit for any back-off, and for a wait that a worker asks for. */
   maxBackoffMs: 30 * 86_400_000,
   /** A single try needs log format 7, in which a failure with an unknown culprit cannot use it up (R56). */
   minTries: 1,
   maxTries: 100,
-  /** After this many crashes a message runs alone, so a position need not remember more (R70). */
-  unchargedCrashes: 2,
   leaseMessages: 1_000,
   claimLeases: 256,
   /** The dead letters of all groups that are being replayed, or are finished while an older one is not. One entry holds them all. */
@@ -49,6 +47,9 @@ export interface GroupRow extends GroupSettings {
 }
 export const noLimits: Limits = { limit: noLimit, tenantLimit: noLimit };
 
+export const limitsConcurrency = ({ limits = noLimits }: GroupRow, tenant: string | undefined): boolean =>
+  limits.limit.concurrency > 0 || (tenant !== undefined && limits.tenantLimit.concurrency > 0);
+
 /** Whether a group's `streams` include this name. If the name is a prefix too, whether they include all of it. */
 export const covers = (streams: string, name: string): boolean =>
   streams.endsWith('*') ? name.startsWith(streams.slice(0, -1)) : name === streams;
@@ -64,9 +65,10 @@ export interface Point {
 
 /**
  * What the worker has said about the other work in its process (R70). It may hold a `shared` lease beside others, or may not have
- * begun it. It has confirmed that it holds nothing besides a lease that is `alone`. The order is part of the log format.
+ * begun it. It has confirmed that it holds nothing besides a lease that is `alone`, or that it has begun a `suspect` beside other work
+ * (R87). The order is part of the log format.
  */
-export const sharings = ['unstated', 'shared', 'alone'] as const;
+export const sharings = ['unstated', 'shared', 'alone', 'suspect'] as const;
 
 export interface Lease {
   /** The Lamport time of the grant, so a later lease always has a higher number. */
@@ -77,6 +79,10 @@ export interface Lease {
   readonly sharing: (typeof sharings)[number];
   /** The worker has said that all its messages have started, and they count against the rates (R84). */
   readonly isCharged?: true;
+  /** The worker narrows down the suspects of a crash (R87), and gives back a revoked lease once its handler has ended (R88). */
+  readonly isSupervised?: true;
+  /** The lease can settle nothing any more. It only keeps the place of a handler that may still be running (R88). */
+  readonly isRevoked?: true;
 }
 
 /** How far a group has come in one stream. */
@@ -86,8 +92,8 @@ export interface Position extends Point {
   /** The failures since the position last moved, and the error of the last one. */
   readonly failures: number;
   readonly error: string | null;
-  /** Whether the last failure was a crash, that is, a lease that ran out. */
-  readonly hasCrashed: boolean;
+  /** Whether the last failure was a crash, that is, a lease that ran out. From log format 8, it says if the message ran `alone` then. */
+  readonly hasCrashed: boolean | 'alone';
   /** The shared leases that have run out since the position last moved. They are not among the failures (R70). */
   readonly unchargedCrashes: number;
   /** Leases hold one message each until `count` reaches this number (R55). */
@@ -149,7 +155,8 @@ export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), 
 /** A format uses bits that are always 0 in the earlier ones to say that more fields follow. A row without them is the same in all. */
 const groupHasMore = 128;
 const groupFlags = { isPaused: 1, hasLimits: 2 };
-const isChargedFlag = 4;
+/** The lowest two bits of a lease's terms are its sharing. */
+const leaseFlags = { isCharged: 4, isSupervised: 8, isRevoked: 16 };
 const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64 };
 
 const needsMore = ({ isPaused, maxBackoffMs, limits }: GroupRow): boolean =>
@@ -187,10 +194,17 @@ export function readGroup(from: ByteReader): GroupRow {
 }
 
 const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive'];
+const crashCodes: readonly Position['hasCrashed'][] = [false, true, 'alone'];
+
+const termsOf = ({ sharing, isCharged, isSupervised, isRevoked }: Lease): number =>
+  sharings.indexOf(sharing) |
+  (isCharged ? leaseFlags.isCharged : 0) |
+  (isSupervised ? leaseFlags.isSupervised : 0) |
+  (isRevoked ? leaseFlags.isRevoked : 0);
 
 /** Whether a reader of format 6 would take the position for a different one. */
 const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place }: Position): boolean =>
-  (lease !== null && (lease.sharing !== 'unstated' || lease.isCharged === true)) ||
+  (lease !== null && termsOf(lease) > 0) ||
   unchargedCrashes > 0 ||
   place > 0 ||
   hasCrashed !== isCrashBeforeFormat7(error);
@@ -211,8 +225,8 @@ export function writePosition(out: ByteWriter, position: Position): void {
   if (backoff) out.varint(backoff.ms).varint(backoff.until);
   if (letter) writePoint(out, letter);
   if (!(flags & positionFlags.hasFormat7Fields)) return;
-  out.bool(position.hasCrashed).varint(position.unchargedCrashes).varint(position.place);
-  if (position.lease) out.u8(sharings.indexOf(position.lease.sharing) | (position.lease.isCharged ? isChargedFlag : 0));
+  out.u8(crashCodes.indexOf(position.hasCrashed)).varint(position.unchargedCrashes).varint(position.place);
+  if (position.lease) out.u8(termsOf(position.lease));
 }
 export function readPosition(from: ByteReader): Position {
   const group = from.varint();
@@ -228,7 +242,8 @@ export function readPosition(from: ByteReader): Position {
   const backoff = flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null;
   const letter = flags & positionFlags.hasLetter ? readPoint(from) : null;
   const hasMore = (flags & positionFlags.hasFormat7Fields) > 0;
-  const hasCrashed = hasMore ? from.bool() : isCrashBeforeFormat7(error);
+  const hasCrashed = hasMore ? crashCodes[from.u8()] : isCrashBeforeFormat7(error);
+  if (hasCrashed === undefined) from.fail();
   const unchargedCrashes = hasMore ? from.varint() : 0;
   const place = hasMore ? from.varint() : 0;
   const terms = hasMore && lease ? from.u8() : 0;
@@ -246,7 +261,7 @@ export function readPosition(from: ByteReader): Position {
     isPaused: (flags & positionFlags.isPaused) > 0,
     isDead: (flags & positionFlags.isDead) > 0,
     letter,
-    hasCrashed,
+    hasCrashed: hasCrashed ?? false,
     unchargedCrashes,
     place,
   };
@@ -254,10 +269,13 @@ export function readPosition(from: ByteReader): Position {
   return position;
 }
 function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'sharing'>, terms: number): Lease {
-  const sharing = sharings[terms & ~isChargedFlag];
-  if (!sharing) from.fail();
-  const lease = { number, size, worker, sharing: sharing ?? 'unstated' };
-  return terms & isChargedFlag ? { ...lease, isCharged: true } : lease;
+  if (terms >= 2 * leaseFlags.isRevoked) from.fail();
+  const sharing = sharings[terms % sharings.length] as Lease['sharing'];
+  const lease: { -readonly [Name in keyof Lease]: Lease[Name] } = { number, size, worker, sharing };
+  if (terms & leaseFlags.isSupervised) lease.isSupervised = true;
+  if (terms & leaseFlags.isCharged) lease.isCharged = true;
+  if (terms & leaseFlags.isRevoked) lease.isRevoked = true;
+  return lease;
 }
 
 export function writeReceipt(out: ByteWriter, { stream, lease, offset, count }: Receipt): void {

@@ -94,14 +94,16 @@ export class GroupTable {
     return positions;
   }
 
-  /** Call this before a stream becomes the finished `row`. Its leases and back-offs end, so it returns only the pauses (R86). */
+  /** Call this before a stream becomes the finished `row`. It returns the positions that remain: pauses and revoked leases (R86, R88). */
   finish(stream: Stream, row: StreamRow, clock: number): Position[] {
-    const pauses: Position[] = [];
+    const remaining: Position[] = [];
     for (const group of this.covering(row.name)) {
       group.withdrawLease(row.id, clock);
-      if (group.positionOf(stream)?.isPaused) pauses.push({ ...atTailOf(group.row.id, row), isPaused: true });
+      const lease = group.revokedLeaseIn(stream.row);
+      const isPaused = group.positionOf(stream)?.isPaused ?? false;
+      if (isPaused || lease) remaining.push({ ...atTailOf(group.row.id, row), isPaused, lease });
     }
-    return pauses;
+    return remaining;
   }
 
   /** Adds a group or updates its settings. With `isFromNow`, a new group starts after the messages that its streams have. */

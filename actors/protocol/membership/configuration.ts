@@ -29,9 +29,9 @@ export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
 /**
  * The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, 5 streams and archives,
- * 6 timers and job control, and 7 shared leases.
+ * 6 timers and job control, 7 shared leases, and 8 supervised leases.
  */
-export const newestFormat = 7;
+export const newestFormat = 8;
 
 export interface Voter {
   readonly id: NodeId;

@@ -32,10 +32,12 @@ function isPinned({ timers, groups }: Obligations, { id, name }: StreamRow, form
   return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 
-/** Whether the stream is pinned, or a group has not handled all of it (R57). */
+/** Whether the stream is pinned, or a group has not handled all of it (R57) or still counts a revoked lease on it (R88). */
 export const isBusy = (table: Obligations, stream: Stream, format: number): boolean =>
   isPinned(table, stream.row, format) ||
-  table.groups.covering(stream.row.name).some((group) => group.lagOf(stream) > 0);
+  table.groups
+    .covering(stream.row.name)
+    .some((group) => group.lagOf(stream) > 0 || group.held.get(stream.row.id)?.lease?.isRevoked);
 
 /** One sweep over five million streams takes about this long. */
 const horizonMs = 300_000;

@@ -12,6 +12,8 @@ export const formatOfHeldClaims = 7;
 export const formatOfRestoredGroups = 7;
 /** The first log format that can hold tenants, priorities, limits, schedules and finished streams (R83 to R86). */
 export const formatOfLimits = 7;
+/** The first log format that can hold supervised leases (R87, R88), and a first back-off of more than ten minutes. */
+export const formatOfSupervision = 8;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

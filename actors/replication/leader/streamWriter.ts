@@ -18,8 +18,9 @@ import {
 import { Deadlines } from '../../protocol/groups/deadlines.ts';
 import { decideForGroup } from '../../protocol/groups/decide.ts';
 import { claimBytes, expectedBytesOf } from '../../protocol/groups/delivery.ts';
+import { afterDeadline } from '../../protocol/groups/failures.ts';
 import type { Group } from '../../protocol/groups/group.ts';
-import { afterDeadline, charged } from '../../protocol/groups/leases.ts';
+import { charged } from '../../protocol/groups/leases.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { GroupId, Position } from '../../protocol/groups/rows.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
@@ -227,8 +228,17 @@ export class StreamWriter {
     for (const { head } of steps) {
       const group = head.kind === 'position' && this.table.groups.get(head.position.group);
       if (group) this.#deadlines.replace(group.row, head.position, clock.now());
+      if (head.kind === 'append' && head.finish) this.#restartRevoked(head.id, head.name);
       this.#expiry.logged(head);
       if (head.kind === 'append' && head.producer) this.#produced.add(head.id);
+    }
+  }
+
+  /** A lease that a finish has revoked keeps its place for a whole lease time (R88). */
+  #restartRevoked(id: StreamId, name: string): void {
+    for (const { row, held } of this.table.groups.covering(name)) {
+      const position = held.get(id);
+      if (position?.lease) this.#deadlines.replace(row, position, this.#core.clock.now());
     }
   }
 }

@@ -32,8 +32,8 @@ const tunable = {
   ),
   backoff_ms: between(
     0,
-    maxWaitMs,
-    `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. A new group has ${defaultSettings.backoffMs}.`,
+    groupLimits.maxBackoffMs,
+    `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. More than ${maxWaitMs} needs log format 8. A new group has ${defaultSettings.backoffMs}.`,
   ),
   tries: between(
     0,
@@ -43,7 +43,7 @@ const tunable = {
   max_backoff_ms: between(
     0,
     groupLimits.maxBackoffMs,
-    `The limit for that wait. A new group has ${defaultSettings.maxBackoffMs}.`,
+    `The limit for that wait. Unless you set it, it is ${defaultSettings.maxBackoffMs}, or the maximum if \`backoff_ms\` is longer than that.`,
   ),
 };
 const flag = (description: string): Schema => ({ type: 'boolean', description });
@@ -259,6 +259,18 @@ export const groupSchemas = {
         description:
           'Its message may have killed earlier workers. Handle it while you hold no other lease. If it is shared, first confirm that in `renew`.',
       },
+      supervised: { const: true, description: 'The claim asked for this, and the cluster has log format 8.' },
+      tries: whole("The group's `tries`. Only a supervised lease has this."),
+      crashes: between(
+        1,
+        5,
+        'For a supervised lease whose last run ended in a crash: how many crashes its message has been through, or 5 once it has crashed alone. With 2 or 3, run few such messages at once, and confirm each with `suspect` in `renew`.',
+      ),
+      limited: {
+        const: true,
+        description:
+          'The supervised lease counts against a limit on concurrency. If you get `LEASE_LOST`, give it back with `keep_place` once its handler has ended.',
+      },
       replayed: { const: true, description: 'Its message is a dead letter that an operator has replayed.' },
       tenant: listedRouting.tenant,
       rate_ms: whole(
@@ -288,6 +300,9 @@ export const groupSchemas = {
         'Confirms that your process holds no other lease, and begins this one. If it then runs out, it costs a try, and so do the shared leases that ran out before it. ' +
           'If its work has been paused or removed, the answer is `LEASE_LOST`, and you should give the lease back. It needs log format 7.',
       ),
+      suspect: flag(
+        'Confirms that you begin this shared lease beside others, so that a further crash raises its `crashes`. It can be refused like `alone`, and needs log format 8.',
+      ),
       started_ms_ago: startedMsAgo,
     },
   ),
@@ -298,6 +313,14 @@ export const groupSchemas = {
       appends,
       keep_place: flag(
         "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
+      ),
+      rest_ms: between(
+        1,
+        maxWaitMs,
+        "Gives the lease back, and lets the stream wait this long without using a try. It needs the lease's own receipt, no `appends`, and log format 8.",
+      ),
+      linger: flag(
+        "Says that the next message's handler may still be running. The lease keeps its place for one more `lease_ms`, and then ends without counting as a crash. It needs log format 8.",
       ),
       started_ms_ago: startedMsAgo,
     },

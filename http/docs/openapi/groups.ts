@@ -112,6 +112,11 @@ const claim: Operation = {
       { type: 'boolean' },
       'Says that the worker may hold these leases beside others, or may not begin them at once. A shared lease that runs out costs no try. Before log format 7, this has no effect, and older nodes refuse it: see `Log-Format`.',
     ),
+    query(
+      'supervised',
+      { type: 'boolean' },
+      'Like `shared`, but the worker also heeds `crashes` and `limited` in its leases, so that a message runs alone only after four crashes. Before log format 8, this is the same as `shared`, and older nodes refuse it.',
+    ),
     lamportTime,
   ],
   body: jsonContent(schema('Claim')),

@@ -68,7 +68,7 @@ An ACTION applies to the whole group, unless you choose a stream or a letter:
       streams,
       from: given.oneOf('from', ['start', 'now']),
       lease_ms: given.integer('lease-ms', { min: minLeaseMs, max: maxWaitMs }),
-      backoff_ms: given.integer('backoff-ms', { min: 0, max: maxWaitMs }),
+      backoff_ms: given.integer('backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
       max_backoff_ms: given.integer('max-backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
       tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
       limit: limitChangeIn(given, ''),

@@ -232,7 +232,10 @@ test('bad input is refused with its cause', async ([node]) => {
     [{ streams: 'a', leaseMs: 5_000 }, /"leaseMs" is not a field/],
     [{ streams: 'a', from: 'end' }, /"start" or "now"/],
     ...[999, 600_001, '1000'].map((lease_ms): [object, RegExp] => [{ streams: 'a', lease_ms }, /1000 to 600000/]),
-    ...[-1, 600_001, 0.5].map((backoff_ms): [object, RegExp] => [{ streams: 'a', backoff_ms }, /0 to 600000/]),
+    ...[-1, 2_592_000_001, 0.5].map((backoff_ms): [object, RegExp] => [
+      { streams: 'a', backoff_ms },
+      /0 to 2592000000/,
+    ]),
     ...[-1, 101].map((tries): [object, RegExp] => [{ streams: 'a', tries }, /0, for no limit, or .* 1 to 100/]),
   ];
   const assertRefused = (answer: HttpAnswer, cause: RegExp): void => {

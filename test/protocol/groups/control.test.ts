@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
-import { hasUsedAllTries } from '../../../actors/protocol/groups/leases.ts';
+import { hasUsedAllTries } from '../../../actors/protocol/groups/failures.ts';
 import type { ControlRequest } from '../../../actors/protocol/groups/requests.ts';
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';

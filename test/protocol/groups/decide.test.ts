@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
 import { Delivery } from '../../../actors/protocol/groups/delivery.ts';
-import { backoffMsOf } from '../../../actors/protocol/groups/leases.ts';
+import { backoffMsOf } from '../../../actors/protocol/groups/failures.ts';
 import { defaultSettings, type Point, startOf } from '../../../actors/protocol/groups/rows.ts';
 import { Expiry } from '../../../actors/protocol/streams/expiry.ts';
 import {

@@ -1,5 +1,5 @@
 import { Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
-import { afterDeadline } from '../../../actors/protocol/groups/leases.ts';
+import { afterDeadline } from '../../../actors/protocol/groups/failures.ts';
 import type { Receipt } from '../../../actors/protocol/groups/rows.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hasUsedAllTries, mustRunAlone } from '../../../actors/protocol/groups/leases.ts';
+import { hasUsedAllTries, mustRunAlone } from '../../../actors/protocol/groups/failures.ts';
 import type { ControlRequest, GroupRequest } from '../../../actors/protocol/groups/requests.ts';
 import type { Receipt } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';

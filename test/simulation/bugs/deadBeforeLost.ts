@@ -4,7 +4,7 @@
  */
 
 import * as real from '../../../actors/protocol/groups/delivery.ts';
-import { hasUsedAllTries } from '../../../actors/protocol/groups/leases.ts';
+import { hasUsedAllTries } from '../../../actors/protocol/groups/failures.ts';
 import type { GroupSettings, Position } from '../../../actors/protocol/groups/rows.ts';
 import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
 
