@@ -7,11 +7,16 @@ import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
 import { listings } from './streams/listings.ts';
-import { consumeAs, drainWorkers } from './workers/consumer.ts';
+import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
 import { groupOf } from './workers/group.ts';
+import type { StartWorkers } from './workers/plan.ts';
 
-/** `workerName` gives the default name of this process in consumer groups. */
-export const connectIn = (runtime: Runtime, workerName: () => string): Connect =>
+/** `workerName` gives the default name of this process in consumer groups. The test kit passes `watching`, to follow the workers. */
+export const connectIn = (
+  runtime: Runtime,
+  workerName: () => string,
+  watching = (start: StartWorkers): StartWorkers => start,
+): Connect =>
   connectBy({
     runtime,
     transport: serverTransport,
@@ -22,6 +27,7 @@ export const connectIn = (runtime: Runtime, workerName: () => string): Connect =
       group: groupOf,
       workOnQueue,
       drain: drainWorkers,
-      consume: consumeAs(workerName),
+      consume,
+      startWorkers: watching(startWorkersAs(workerName)),
     },
   });

@@ -79,6 +79,8 @@ export const repeatWindow = 10_000;
 export const sliceMs = 1_000;
 /** From this log format on, a crash costs no try unless the message ran alone (R70). */
 export const formatOfSharedLeases = 7;
+/** From this one on, suspects are narrowed down before one runs alone (R87), and a lease can outlast its work (R88). */
+export const formatOfSupervision = 8;
 
 // ---------------------------------------------------------------------------------------------------------- sockets
 

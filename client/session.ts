@@ -15,7 +15,7 @@ import { type Runtime, sourceKey } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
-import { appendAll, cancelTimer, deleteStream, type StreamSource, tracked, truncateStream } from './streams/calls.ts';
+import { appendAll, cancelTimer, deleteStream, tracked, truncateStream } from './streams/calls.ts';
 import { appendIfNew, isConditional } from './streams/conditional.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
@@ -52,8 +52,9 @@ import type {
   Tally,
   WorkerOptions,
 } from './types.ts';
-import type { Consume, drainWorkers } from './workers/consumer.ts';
+import type { consume, drainWorkers } from './workers/consumers.ts';
 import type { groupOf } from './workers/group.ts';
+import type { StartWorkers, WorkerSource } from './workers/plan.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
 export interface Platform {
@@ -64,7 +65,8 @@ export interface Platform {
   /** The calls that the entry point for browsers leaves out. */
   readonly full?: typeof listings &
     typeof lifetime & {
-      readonly consume: Consume;
+      readonly consume: typeof consume;
+      readonly startWorkers: StartWorkers;
       readonly drain: typeof drainWorkers;
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
@@ -85,17 +87,22 @@ export interface Shared<T> extends Platform {
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
   readonly #memory: SessionPosition;
-  readonly #parts: Source<T> & StreamSource & StreamParts<T>;
+  readonly #parts: Source<T> & WorkerSource & StreamParts<T>;
   /** There is only one, except in a Cloudflare Worker, where each request needs its own. */
   #writers: Writer[] = [];
 
   constructor(shared: Shared<T>, bookmark: string | undefined) {
     this.#shared = shared;
     this.#memory = new SessionPosition(bookmark);
-    this.#parts = { ...shared, memory: this.#memory, closing: shared.closing.signal };
+    this.#parts = {
+      ...shared,
+      memory: this.#memory,
+      closing: shared.closing.signal,
+      startWorkers: (plan) => this.#full().startWorkers(this.#source(), plan),
+    };
   }
 
-  get [sourceKey](): StreamSource {
+  get [sourceKey](): WorkerSource {
     return this.#parts;
   }
   get bookmark(): string {
@@ -132,7 +139,7 @@ class ClientSession<T> implements Session<T> {
     name: string,
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
-    const work: Work = (...work) => this.#full().workOnQueue(this, ...work);
+    const work: Work = (...work) => this.#full().workOnQueue(...work);
     return queueOf(() => this.#source(), work, name, options);
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
@@ -237,7 +244,7 @@ class ClientSession<T> implements Session<T> {
   }
 
   /** What a call needs from its session. Throws if the client is closed. */
-  #source(): Source<T> & StreamSource & StreamParts<T> {
+  #source(): Source<T> & WorkerSource & StreamParts<T> {
     if (this.#parts.closing.aborted) throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
     return this.#parts;
   }
@@ -268,7 +275,7 @@ export class Client<T> extends ClientSession<T> implements Log<T> {
     if (draining) await draining;
     closing.abort();
     await within(runtime, until - runtime.now(), Promise.allSettled([...busy].map(({ idle }) => idle)), signal);
-    for (const each of busy) each.abandon(new Error('the client was closed'));
+    await Promise.all([...busy].map((each) => each.abandon(new Error('the client was closed'))));
     nodes.close();
   }
 }

@@ -23,7 +23,10 @@ export interface Options {
   readonly bufferBytes?: number;
   /** A replacement for `fetch`, for example to use a custom agent, a proxy or a test double. It turns the WebSocket off. */
   readonly fetch?: typeof fetch;
-  /** Called whenever the client retries or switches nodes, with a line of text for your logs and the error that caused it. */
+  /**
+   * Called whenever the client retries or switches nodes, and for each problem of a worker, with a line of text for your logs and the
+   * error that caused it. Without it, workers print their problems to stderr.
+   */
   readonly notice?: (text: string, error?: unknown) => void;
 }
 
@@ -114,7 +117,8 @@ export interface Log<T = string> extends Session<T> {
   /**
    * Closes the client and all its sessions. Waits up to `timeoutMs` for pending calls, and rejects those that take longer.
    * `follow()` ends; an unfinished `read()` fails with CLOSED. Consumers are stopped first, and the client stays
-   * open for as long as their handlers run, within the same timeout.
+   * open for as long as their handlers run, within the same timeout. Then their signals abort, and giving their work back takes up
+   * to one more second.
    */
   close(options?: CallOptions): Promise<void>;
 }

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util';
 import { InstanceFailed, isRetryLater } from '../client/errors.ts';
-import type { Handler } from '../client/types.ts';
+import { type GroupWork, isValidResult } from '../client/workers/plan.ts';
 import { reasonOf } from '../client/workers/reasons.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';
 
@@ -28,8 +28,8 @@ export class HandlerErrors {
   }
 
   /** Wraps a handler, so that its errors are added. The worker sees the same results and errors as without the wrapper. */
-  watching<V>(group: string, handle: Handler<V>): Handler<V> {
-    return async (message) => {
+  watching({ group, handle }: GroupWork): GroupWork['handle'] {
+    return async (message, lease) => {
       const { stream, signal } = message;
       const add = (error: unknown): void => this.add({ group, stream, error });
       const addTimeout = (): void => {
@@ -37,8 +37,8 @@ export class HandlerErrors {
       };
       signal.addEventListener('abort', addTimeout);
       try {
-        const results = await handle(message);
-        if (!Array.isArray(results ?? []))
+        const results = await handle(message, lease);
+        if (!isValidResult(results))
           add(new TypeError(`a handler must return a list of appends, or nothing, not ${inspect(results)}`));
         return results;
       } catch (error) {
@@ -51,6 +51,11 @@ export class HandlerErrors {
       }
     };
   }
+
+  /** Takes what a worker would print to stderr, besides the errors of its handlers. */
+  readonly printWarning = (text: string): void => {
+    if (this.#mode !== 'ignore' && !this.isClosing) process.stderr.write(`${text}\n`);
+  };
 
   add(entry: HandlerError): void {
     const { code } = Object(entry.error);

@@ -38,29 +38,30 @@ export async function testLog({ handlerWaitMs, onHandlerError, ...options }: Tes
       fakes.shareDate();
       return realRuntime.now();
     },
+    warn: errors.printWarning,
     workflowThrew: (failure) => errors.add(failure),
   };
   const time = new TimeTravel(nodeId, errors);
-  const watched = (session: Session<string>): Session<string> =>
-    Object.assign(session, { consume: time.watching(session.consume.bind(session)) });
   try {
-    const log = connectIn(runtime, () => `${hostname()}:${process.pid}`)(url, options);
-    const session = log.session.bind(log);
+    const log = connectIn(
+      runtime,
+      () => `${hostname()}:${process.pid}`,
+      (start) => time.watching(start),
+    )(url, options);
     const close = log.close.bind(log);
-    return Object.assign(watched(log), {
+    return Object.assign(log, {
       url,
       handlerErrors: errors.list,
       advance: (ms, options) => {
         fakes.shareDate();
         return time.advance(ms, options?.handlerWaitMs ?? handlerWaitMs);
       },
-      session: (bookmark) => watched(session(bookmark)),
       close: async (options) => {
         errors.isClosing = true;
         await close({ timeoutMs: closeTimeoutMs, ...options }).finally(stop);
         errors.throwIfRejecting();
       },
-    } satisfies Omit<TestLog, keyof Session<string>>);
+    } satisfies Omit<TestLog, keyof Session<string> | 'session'>);
   } catch (error) {
     await stop();
     throw error;

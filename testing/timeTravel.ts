@@ -6,7 +6,7 @@
  */
 import { LogError } from '../client/errors.ts';
 import { sleep } from '../client/runtime/waiting.ts';
-import type { Session } from '../client/types.ts';
+import type { GroupWork, LeaseControl, StartWorkers } from '../client/workers/plan.ts';
 import { type HandlerErrors, warn } from './handlerErrors.ts';
 import type { Work } from './kitNode.ts';
 import { realRuntime } from './realRuntime.ts';
@@ -15,13 +15,19 @@ import { callThread } from './thread.ts';
 /** With these two, a test can call `advance` twice past a handler that hangs, within Vitest's default timeout of five seconds. */
 const defaultWaitMs = 3_500;
 const repeatedWaitMs = 500;
+/** The wait for a handler whose signal has aborted. It is shorter than the others, so that its failure arrives before they end. */
+const abortedWaitMs = 250;
 /** Claims and acknowledgements take time too. A short wait for handlers must not make us skip work that is only on its way. */
 const minWaitWithoutHandlerMs = 2_000;
 /** The same holds beside a running handler, but there it is more likely that the handler has taken the consumer's last slot. */
 const minWaitBesideHandlerMs = 500;
 const maxAdvanceMs = 100 * 365 * 86_400_000;
 
-type Consume = Session<unknown>['consume'];
+interface Handling {
+  readonly group: string;
+  readonly signal: AbortSignal;
+  readonly lease: LeaseControl;
+}
 /** Identifies work: a lease by its number, or a group by its name. */
 type WorkKey = number | string;
 const keyOf = ({ lease, group }: Work): WorkKey => lease ?? group;
@@ -35,8 +41,8 @@ export class TimeTravel {
   readonly #nodeId: number;
   readonly #errors: HandlerErrors;
   readonly #consumers = new Set<{ readonly group: string }>();
-  /** The group of each lease whose handler is running. */
-  readonly #running = new Map<number, string>();
+  /** The handlers that are running, by the number of their lease. */
+  readonly #running = new Map<number, Handling>();
   /** The work that the current call of `advance` has stopped waiting for. It is removed when its handler returns. */
   readonly #skipped = new Set<WorkKey>();
   /** The same for all calls so far. */
@@ -48,28 +54,34 @@ export class TimeTravel {
     this.#errors = errors;
   }
 
-  /** Wraps `consume`, so that `advance` waits for its consumers, and their errors are shown. */
-  watching(consume: Consume): Consume {
-    return (group, options, handle) => {
-      const checked = this.#errors.watching(group, handle);
-      const watched: typeof handle = async (message) => {
-        this.#running.set(message.lease, group);
-        try {
-          return await checked(message);
-        } finally {
-          this.#running.delete(message.lease);
-          for (const key of [message.lease, group]) {
-            this.#skipped.delete(key);
-            this.#everSkipped.delete(key);
-          }
-          this.#handled++;
-        }
-      };
-      const consumer = consume(group, options, typeof handle === 'function' ? watched : handle);
-      const entry = { group };
-      this.#consumers.add(entry);
-      consumer.done.catch(() => {}).then(() => this.#consumers.delete(entry));
+  /** Wraps the start of workers, so that `advance` waits for them, and their errors are shown. */
+  watching(start: StartWorkers): StartWorkers {
+    return (source, plan) => {
+      const groups = plan.groups.map((work) => ({ ...work, handle: this.#watched(work) }));
+      const consumer = start(source, { ...plan, groups, isInTestKit: true });
+      for (const work of groups) {
+        this.#consumers.add(work);
+        consumer.done.catch(() => {}).then(() => this.#consumers.delete(work));
+      }
       return consumer;
+    };
+  }
+
+  #watched(work: GroupWork): GroupWork['handle'] {
+    const { group } = work;
+    const checked = this.#errors.watching(work);
+    return async (message, lease) => {
+      this.#running.set(message.lease, { group, signal: message.signal, lease });
+      try {
+        return await checked(message, lease);
+      } finally {
+        this.#running.delete(message.lease);
+        for (const key of [message.lease, group]) {
+          this.#skipped.delete(key);
+          this.#everSkipped.delete(key);
+        }
+        this.#handled++;
+      }
     };
   }
 
@@ -107,6 +119,9 @@ export class TimeTravel {
         continue;
       }
       const waitedMs = now - progressAt;
+      // A handler that has timed out keeps its place for a while (R88), but a test should not have to wait for that in real time.
+      for (const { signal, lease } of this.#running.values())
+        if (signal.aborted && waitedMs >= Math.min(abortedWaitMs, handlerWaitMs ?? Infinity)) lease.leaveHandler();
       if (result.work.every((work) => waitedMs >= this.#waitMsFor(work, handlerWaitMs)))
         for (const work of result.work) this.#skip(work, waitedMs);
     }
@@ -116,7 +131,7 @@ export class TimeTravel {
     const isRepeated = this.#everSkipped.has(keyOf(work));
     const waitMs = handlerWaitMs ?? (isRepeated ? repeatedWaitMs : defaultWaitMs);
     if (this.#isRunning(work)) return waitMs;
-    const isBesideHandler = [...this.#running.values()].includes(work.group);
+    const isBesideHandler = [...this.#running.values()].some(({ group }) => group === work.group);
     return Math.max(waitMs, isBesideHandler ? minWaitBesideHandlerMs : minWaitWithoutHandlerMs);
   }
 

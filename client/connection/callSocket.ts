@@ -17,13 +17,13 @@ export class CallSocket {
   takesCalls = true;
   /** The number of frames that have arrived. */
   frames = 0;
+  /** When the last frame arrived. It uses the wall clock, so that time during which the machine was suspended counts too. */
+  heardAt: number;
   hasOpened = false;
   /** Called once, when it closes. */
   onClose: (() => void) | undefined;
   readonly #runtime: Runtime;
   readonly #madeAt: number;
-  /** When the last frame arrived. It uses the wall clock, so that time during which the machine was suspended counts too. */
-  #heardAt: number;
   readonly #socket: Socket | undefined;
   /** A long-lived Map with this turnover would keep finished calls alive through garbage collections, so it is often replaced. */
   #calls = new Map<number, SocketRecord>();
@@ -38,7 +38,7 @@ export class CallSocket {
   constructor(url: string, runtime: Runtime) {
     this.#runtime = runtime;
     this.#madeAt = runtime.monotonicNow();
-    this.#heardAt = runtime.now();
+    this.heardAt = runtime.now();
     this.#cancelTimer = runtime.setTimer(handshakeWaitMs, () => this.close());
     try {
       this.#socket = runtime.openSocket(`${url.replace(/^http/, 'ws')}/v1/socket`, {}, true);
@@ -62,7 +62,7 @@ export class CallSocket {
     return this.#runtime.monotonicNow() - this.#madeAt;
   }
   get isStale(): boolean {
-    return this.#runtime.now() - this.#heardAt >= socketIdleMs;
+    return this.#runtime.now() - this.heardAt >= socketIdleMs;
   }
 
   /** Returns the function that cancels the call without settling it. */
@@ -144,7 +144,7 @@ export class CallSocket {
 
   #take(frame: string): void {
     this.frames++;
-    this.#heardAt = this.#runtime.now();
+    this.heardAt = this.#runtime.now();
     try {
       for (const record of frame.split(separator)) {
         const headEnd = record.indexOf('\n');

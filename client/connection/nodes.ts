@@ -119,6 +119,11 @@ export class Nodes {
     this.#sockets?.close();
   }
 
+  /** Call it while the event loop is blocked. The sockets may seem silent then, only because nobody reads them. */
+  excuseSilence(): void {
+    this.#sockets?.excuseSilence();
+  }
+
   /** With `maySocket`, the call goes over the node's socket if it has one. */
   ask<R>(question: RetriedCall<R>): Promise<R>;
   ask<R>(question: RetriedCall<R, Reply>, maySocket: boolean): Promise<R>;
@@ -205,6 +210,9 @@ export class Nodes {
   failed(url: string, why: Error): void {
     this.#nodes.find((node) => node.url === url)?.failedAt.push(this.runtime.now());
     this.notice(`${url}: ${why.message}`, why);
+  }
+  get hasNotice(): boolean {
+    return this.#options.notice !== undefined;
   }
   notice(text: string, error: unknown): void {
     this.#options.notice?.(text, error);

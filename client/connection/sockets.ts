@@ -101,6 +101,10 @@ export class Sockets {
     for (const socket of this.#open) socket.close();
   }
 
+  excuseSilence(): void {
+    for (const socket of this.#open) socket.heardAt = this.#runtime.now();
+  }
+
   #socketTo(url: string, tryMs: number): CallSocket | undefined {
     if (this.#isClosed) return undefined;
     const fallback = this.#fallbacks.get(url);

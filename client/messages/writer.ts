@@ -34,8 +34,8 @@ interface Item {
 export interface Busy {
   /** Resolves when nothing is left to do. */
   readonly idle: Promise<unknown>;
-  /** Rejects all pending work now. */
-  abandon(reason: unknown): void;
+  /** Rejects all pending work. If it returns a promise, it needs the connections until then. */
+  abandon(reason: unknown): unknown;
 }
 
 export interface WriterLimits {

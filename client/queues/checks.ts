@@ -57,8 +57,11 @@ export type Schema = StandardSchema<unknown, unknown>;
 /** Returns the schema's output, as a promise only if the schema is asynchronous. */
 export function validated(schema: Schema, value: unknown): unknown {
   const validation = schema['~standard'].validate(value);
-  return validation instanceof Promise ? validation.then(outputOf) : outputOf(validation);
+  return isThenable(validation) ? Promise.resolve(validation).then(outputOf) : outputOf(validation);
 }
+
+/** A program may have replaced the global `Promise`, and a schema may use the promises of another library. */
+const isThenable = (value: unknown): value is PromiseLike<unknown> => typeof Object(value).then === 'function';
 
 function outputOf(validation: Validation<unknown>): unknown {
   if (!validation.issues) return validation.value;
@@ -77,5 +80,5 @@ export function checkValue(value: unknown, schema: Schema | undefined): Promise<
   if (value === undefined) throw new TypeError('a job needs a value; use null if it has none');
   checkJson(value, 'value');
   const output = schema && validated(schema, JSON.parse(JSON.stringify(value)));
-  return output instanceof Promise ? output : undefined;
+  return isThenable(output) ? Promise.resolve(output) : undefined;
 }

@@ -6,6 +6,7 @@
 import { isMissing, lacksRight } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
+import type { Handled, LeaseControl } from '../workers/plan.ts';
 import type { QueueContext } from './context.ts';
 import { isOutcome, isWake, lastAppend, type Outcome, placeOf } from './layout.ts';
 import { isRecordOf, readRecord } from './records.ts';
@@ -13,18 +14,25 @@ import { resultsOf } from './results.ts';
 import { boundsOf, endOfRun } from './runner.ts';
 import { endOfSequence } from './tidying.ts';
 
+/** The nodes begin the error of a crash with this. */
+const crashError = 'the lease ran out';
+
 export async function noteDeath(
   context: QueueContext,
   group: Group,
-  message: Delivery<Omit<DeadLetter<unknown>, 'letter'>>,
-): Promise<readonly Append[]> {
+  message: Delivery<unknown>,
+  lease: LeaseControl,
+): Promise<Handled> {
   const { layout, source } = context;
-  const { stream, offset, value, error, failures = 0 } = Object(message.value) as typeof message.value;
+  const { stream, offset, value, error, failures = 0 } = Object(message.value) as Omit<DeadLetter<unknown>, 'letter'>;
   if (typeof stream !== 'string' || typeof offset !== 'string' || !stream.startsWith(layout.prefix)) return [];
   const bounds = boundsOf(message);
   const letter = message.offset;
   const dead: Outcome = { state: 'dead', error: error ?? 'no reason was given', failures, letter };
   const { folder, key } = placeOf(layout, stream);
+  // The worker of any other dead job has reported its failure. This one's worker could not.
+  if (error?.startsWith(crashError) && !isWake(value))
+    lease.warn(`has got the job in ${stream}, which is dead because it has crashed its workers`);
   if (folder === 'schedules') return resultsOf(await endOfDeadRun(context, stream, offset, dead, bounds), stream);
 
   const end = folder === 'sequences' ? await endOfSequence(source(), stream, offset, bounds) : undefined;

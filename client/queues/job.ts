@@ -11,6 +11,7 @@ import { isOutcome, type Outcome } from './layout.ts';
 import { JobLookup } from './lookup.ts';
 import { type JobRecord, messagesOf, readRecord } from './records.ts';
 import type { Job, JobStatus, Stored } from './types.ts';
+import { waitWatchers } from './waits.ts';
 
 export class JobHandle<Result> implements Job<Result> {
   readonly id: string;
@@ -28,7 +29,12 @@ export class JobHandle<Result> implements Job<Result> {
   async result(options: CallOptions = {}): Promise<Stored<Result>> {
     const { stream } = this.#lookup;
     const { runtime } = this.#context.source();
-    const outcome = await waitUntilFinished(runtime, stream, options, (bounds) => this.#waitForOutcome(bounds));
+    const ends = [...(waitWatchers.get(runtime) ?? [])].map((watcher) => watcher(this.#context.layout.name, this));
+    const outcome = await waitUntilFinished(runtime, stream, options, (bounds) => this.#waitForOutcome(bounds)).finally(
+      () => {
+        for (const end of ends) end?.();
+      },
+    );
     if (outcome.state === 'done') return outcome.result as Stored<Result>;
     if (outcome.state === 'dead') throw new LogError('JOB_DEAD', `${stream} has failed: ${outcome.error}`, { stream });
     throw new LogError('JOB_CANCELLED', `${stream} has been cancelled`, { stream });

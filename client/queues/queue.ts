@@ -1,6 +1,6 @@
 /** Implements `queue()`. It is built on streams, timers and two consumer groups; layout.ts shows how. */
 import { randomName } from '../runtime/runtime.ts';
-import { appendAll, cancelTimer, type StreamSource, withOneDeadline } from '../streams/calls.ts';
+import { appendAll, cancelTimer, withOneDeadline } from '../streams/calls.ts';
 import type { Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
@@ -30,7 +30,7 @@ export interface WorkerContext extends QueueContext {
 export type Work = (
   context: WorkerContext,
   handle: JobHandler<never, unknown>,
-  options: QueueWorkerOptions,
+  options: QueueWorkerOptions<never, never>,
 ) => Consumer;
 
 function layoutOf(name: string, keepFinished: QueueOptions<unknown, unknown>['keepFinished'] = {}): Layout {
@@ -46,7 +46,7 @@ function layoutOf(name: string, keepFinished: QueueOptions<unknown, unknown>['ke
 }
 
 export function queueOf<Value, Result, Delivered>(
-  source: () => StreamSource,
+  source: QueueContext['source'],
   work: Work,
   name: string,
   options: QueueOptions<Value, Delivered>,

@@ -5,6 +5,7 @@ import { whenAborted } from '../runtime/waiting.ts';
 import { appendAll } from '../streams/calls.ts';
 import { readStream } from '../streams/reader.ts';
 import type { Append, Delivery } from '../types.ts';
+import type { LeaseControl } from '../workers/plan.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { isOutcome, type JobMessage, lastAppend, placeOf } from './layout.ts';
@@ -19,6 +20,7 @@ export class Run {
   isCancelled = false;
   readonly #context: QueueContext;
   readonly #delivery: Delivery<unknown>;
+  readonly #lease: LeaseControl;
   readonly #id: string;
   /** The runs of a schedule have no record. */
   readonly #record: string | undefined;
@@ -30,14 +32,21 @@ export class Run {
   #nextReport: Promise<void> | undefined;
   #lastReport: Promise<unknown> | undefined;
 
-  constructor(context: QueueContext, delivery: Delivery<unknown>, id: string, record: string | undefined) {
+  constructor(
+    context: QueueContext,
+    delivery: Delivery<unknown>,
+    lease: LeaseControl,
+    id: string,
+    record: string | undefined,
+  ) {
     this.#context = context;
     this.#delivery = delivery;
+    this.#lease = lease;
     this.#id = id;
     this.#record = record;
   }
 
-  jobWith({ headers = noHeaders }: JobMessage, value: unknown): RunningJob<never> {
+  jobWith({ value, headers = noHeaders }: JobMessage, addedAt: Date): RunningJob<never> {
     const { stream, tenant, failures, replayed, time } = this.#delivery;
     // A dead letter keeps only the time at which its schedule fired.
     const isReplayedRun = replayed && placeOf(this.#context.layout, stream).folder === 'schedules';
@@ -48,6 +57,7 @@ export class Run {
       headers,
       tenant,
       failures,
+      addedAt,
       due,
       progress: (progress: unknown) => this.#report(progress),
       attach: (...appends: Append[]) => this.#attach(appends),
@@ -66,19 +76,30 @@ export class Run {
       throw new TypeError('attach was called after the handler had returned; await the work that calls it');
     if (!appends.every((append) => typeof append?.stream === 'string'))
       throw new TypeError("attach takes appends, such as what a queue's prepare returns");
-    // The job itself is known, so adding it again adds nothing.
-    this.attached.push(...appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record)));
+    const others = appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record));
+    if (others.length < appends.length)
+      this.#lease.warn(
+        'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id',
+      );
+    this.attached.push(...others);
   }
 
-  #report(progress: unknown): Promise<void> {
+  /** It never throws or rejects. Progress is often reported from a callback, where that would end the process. */
+  async #report(progress: unknown): Promise<void> {
     const { layout, source } = this.#context;
-    checkJson(progress, 'progress');
+    const warn = (error: unknown): void => this.#lease.warn('goes on, but its progress was not stored', error);
+    try {
+      checkJson(progress, 'progress');
+    } catch (error) {
+      return warn(error);
+    }
     this.#newestProgress = progress ?? null;
-    this.#nextReport ??= Promise.resolve(this.#lastReport).then(async () => {
+    const write = async (): Promise<void> => {
       this.#nextReport = undefined;
       await appendAll(source(), [lastAppend(layout, layout.streamOf(this.#id, 'progress'), this.#newestProgress)], {});
-    });
-    this.#lastReport = this.#nextReport.catch(() => {});
+    };
+    this.#nextReport ??= Promise.resolve(this.#lastReport).then(write).catch(warn);
+    this.#lastReport = this.#nextReport;
     return this.#nextReport;
   }
 

@@ -75,7 +75,7 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   /** Returns a handle for the job with this id, without contacting a node. */
   job(id: string): Job<Result>;
   /** Runs jobs until it is stopped. Any number of processes may do that. */
-  work(handle: JobHandler<Delivered, Result>, options?: QueueWorkerOptions): Consumer;
+  work(handle: JobHandler<Delivered, Result>, options?: QueueWorkerOptions<Delivered, Result>): Consumer;
 }
 
 export interface PreparedJob extends Append {
@@ -114,9 +114,19 @@ export type JobStatus<Result = unknown> =
   | { readonly state: 'dead'; readonly failures: number; readonly error: string };
 
 /** Options for `work()`. If you omit a setting of the queue's consumer group, that keeps its value. */
-export interface QueueWorkerOptions extends Omit<WorkerOptions, 'streams' | 'from' | 'max' | 'concurrency'> {
+export interface QueueWorkerOptions<Delivered = unknown, Result = unknown>
+  extends Omit<WorkerOptions, 'streams' | 'from' | 'max' | 'concurrency'> {
   /** How many jobs this worker runs at once. Default: 10. */
   readonly concurrency?: number | undefined;
+  /** Called in this worker once a job's result is stored, with what the handler has returned. What it throws is only reported. */
+  readonly onDone?: ((job: RunningJob<Delivered>, result: Result) => unknown) | undefined;
+  /**
+   * Called in this worker after each try that has failed or timed out, instead of printing the error. `isLast` says that the job is now
+   * dead. If the schema has refused the job, its `value` is the stored one. What this throws is only reported.
+   */
+  readonly onFailed?:
+    | ((job: RunningJob<Delivered>, error: Error, details: { readonly isLast: boolean }) => unknown)
+    | undefined;
 }
 
 /** Runs one job, and returns its result. If it throws, the job is tried again, unless it throws `PermanentFailure`. */
@@ -131,11 +141,16 @@ export interface RunningJob<Delivered> {
   readonly tenant: string | undefined;
   /** How many tries have failed before this one. */
   readonly failures: number;
+  /** When the job was added, by the leader's clock. For a run of a schedule, when the schedule fired. */
+  readonly addedAt: Date;
   /** For a run of a schedule, the time for which it was planned. In the replay of a dead run, the time at which the schedule fired. */
   readonly due: Date | undefined;
-  /** Aborts if the job is cancelled, has timed out, or has gone to another worker. */
+  /** Aborts if the job is cancelled, has timed out or has gone to another worker, or if `close()` stops waiting for it. */
   readonly signal: AbortSignal;
-  /** Publishes any JSON value as the job's progress. You need not await it: while one is being written, only the newest waits. */
+  /**
+   * Publishes any JSON value as the job's progress. You need not await it: while one is being written, only the newest waits. If it
+   * cannot be stored, the worker reports that, and the job goes on.
+   */
   readonly progress: (progress: unknown) => Promise<void>;
   /** Adds appends, such as prepared jobs, to the write that stores the result. So they happen exactly once, and only if the job is done. */
   readonly attach: (...appends: Append[]) => void;

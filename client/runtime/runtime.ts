@@ -16,6 +16,8 @@ export interface Runtime {
   random(): number;
   readonly fetch: typeof fetch;
   readonly openSocket: OpenSocket;
+  /** Prints a problem for the application's author, on stderr where there is one. */
+  warn(text: string): void;
   /** Is told what a workflow's code throws. The test kit needs this, because such an error becomes an event and fails no handler. */
   workflowThrew?(failure: { readonly group: string; readonly stream: string; readonly error: unknown }): void;
 }
@@ -39,6 +41,8 @@ export const standardRuntime: Runtime = {
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,
+  // biome-ignore lint/suspicious/noConsole: every runtime has a console, and not every one has stderr
+  warn: (text) => console.error('%s', text),
 };
 
 /** Returns 32 random bits for each of `words`, as letters and digits. */

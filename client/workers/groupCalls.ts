@@ -3,7 +3,7 @@
 import { Attempts } from '../connection/attempts.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
-import { firstTryMs, formatOfSharedLeases, readerCheckMs } from '../limits.ts';
+import { firstTryMs, formatOfSharedLeases, formatOfSupervision, readerCheckMs } from '../limits.ts';
 import { type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import {
   appendsJson,
@@ -15,12 +15,20 @@ import {
   type StreamSource,
   tooOld,
 } from '../streams/calls.ts';
-import type { Limit, WorkerOptions } from '../types.ts';
+import type { GroupSummary, Limit, WorkerOptions } from '../types.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
 /** A younger claim is probably being granted. To abort it could lose the answer, and leave the lease to run out. */
 const claimGraceMs = 1_000;
+/** A worker says so if its calls have failed for this long. A failover takes much less. */
+const outageMs = 5_000;
+
+export interface LeasedMessage {
+  readonly stream: string;
+  readonly offset: string;
+  readonly receipt: string;
+}
 
 export interface Lease {
   readonly lease: number;
@@ -32,13 +40,20 @@ export interface Lease {
   readonly alone?: true;
   /** If the lease runs out, that costs no try until the worker has confirmed that it runs alone. It needs log format 7. */
   readonly shared?: true;
+  /** The worker follows R87 and R88. It needs log format 8, and only such a lease has the next three fields. */
+  readonly supervised?: true;
+  readonly tries?: number;
+  /** If the message's last run ended in a crash, how many it has been through. */
+  readonly crashes?: number;
+  /** The lease counts against a limit on concurrency. */
+  readonly limited?: true;
   readonly replayed?: true;
   readonly tenant?: string;
   /** The shortest window of the group's rates. The node then needs to hear when the lease's last message began. */
   readonly rate_ms?: number;
   /** The other leases of the same claim. */
   readonly more?: readonly Lease[];
-  readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
+  readonly messages: readonly LeasedMessage[];
 }
 
 /** The fields of `fail`. */
@@ -58,9 +73,12 @@ export interface ClaimOptions {
   readonly leases?: number;
 }
 
-interface Settings {
-  readonly lease_ms: number;
-  readonly tries: number;
+type Settings = Pick<GroupSummary, 'lease_ms' | 'tries' | 'backoff_ms' | 'max_backoff_ms' | 'limit' | 'tenant_limit'>;
+
+/** Hears when a worker cannot put its group or claim, and when it can again. */
+export interface OutageWatcher {
+  outage(error: LogError): void;
+  noteAnswer(): void;
 }
 
 interface CallOptions {
@@ -69,6 +87,8 @@ interface CallOptions {
   /** Default: the timeout of the attempt. */
   readonly query?: string;
   readonly firstTryMs?: number;
+  /** Like an acknowledgement, it gets the client's timeout after the consumer has stopped. */
+  readonly outlastsStop?: boolean;
 }
 
 /** How nodes of 0.8.0 and 0.9.0 refuse the fields of groups and failures that came later. */
@@ -80,7 +100,6 @@ export function groupPathOf(group: string): string {
   return `/v1/groups/${encodeURIComponent(group)}`;
 }
 
-/** Fields that we do not know are passed on, so that the node refuses them instead of setting no limit. */
 function limitJsonOf(limit: Limit | undefined): unknown {
   if (typeof limit?.rate !== 'object' || limit.rate === null) return limit;
   const { perMs, ...rate } = limit.rate;
@@ -88,6 +107,7 @@ function limitJsonOf(limit: Limit | undefined): unknown {
 }
 
 export class GroupCalls {
+  outages: OutageWatcher | undefined;
   readonly #source: StreamSource;
   readonly #path: string;
   readonly #stopping: Signal;
@@ -110,7 +130,7 @@ export class GroupCalls {
     this.#waits = waits;
   }
 
-  /** Creates or updates the group. Resolves with false if the consumer stops first. */
+  /** Creates or updates the group. Resolves with its settings, or with undefined if the consumer stops first. */
   async put({
     streams,
     from,
@@ -120,7 +140,7 @@ export class GroupCalls {
     tries,
     limit,
     tenantLimit,
-  }: WorkerOptions): Promise<boolean> {
+  }: WorkerOptions): Promise<Settings | undefined> {
     const body = JSON.stringify({
       streams,
       from,
@@ -132,12 +152,17 @@ export class GroupCalls {
       tenant_limit: limitJsonOf(tenantLimit),
     });
     this.#settings = await this.#call<Settings>('', body, 'lease_ms');
-    return this.#settings !== undefined;
+    return this.#settings;
   }
 
-  /** Whether the group ever gives up on a message by itself. */
-  get limitsTries(): boolean {
-    return this.#settings?.tries !== 0;
+  /** A lease that is not supervised says neither of these, so the group's settings at the worker's start stand in. */
+  triesOf({ tries }: Lease): number {
+    return tries ?? this.#settings?.tries ?? 0;
+  }
+  isLimited({ supervised, limited, tenant }: Lease): boolean {
+    const { limit, tenant_limit: tenantLimit } = this.#settings ?? {};
+    if (supervised) return limited === true;
+    return !!(limit?.concurrency || (tenant !== undefined && tenantLimit?.concurrency));
   }
 
   get sharesLeases(): boolean {
@@ -147,8 +172,9 @@ export class GroupCalls {
   /** Resolves with undefined if no message came in time, or `leave` aborts first. */
   claim({ worker, max, leases }: ClaimOptions, leave?: Signal): Promise<Lease | undefined> {
     const isShared = leases !== undefined && this.sharesLeases;
+    const sharing = this.#format >= formatOfSupervision ? '&supervised=true' : '&shared=true';
     // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
-    const query = `leases=${leases ?? 1}${isShared ? '&shared=true' : ''}${this.#waits ? '' : '&timeout=0'}`;
+    const query = `leases=${leases ?? 1}${isShared ? sharing : ''}${this.#waits ? '' : '&timeout=0'}`;
     return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', { leave, query, firstTryMs: claimTryMs });
   }
 
@@ -156,8 +182,11 @@ export class GroupCalls {
     return granted?.lease_ms ?? otherwise;
   }
 
-  /** Renews the lease now, and again after each third of its time, until the signal aborts. Rejects if a renewal is refused. */
-  async keepRenewing(lease: Lease, leave: Signal, leaseMs?: number): Promise<void> {
+  /**
+   * Renews the lease now, and again after each third of its time, until the signal aborts. Rejects if a renewal is refused.
+   * `renewed` gets the time at which each renewal was sent, once it has succeeded.
+   */
+  async keepRenewing(lease: Lease, leave: Signal, leaseMs?: number, renewed?: (sentAt: number) => void): Promise<void> {
     const { runtime } = this.#source;
     const body = JSON.stringify({ receipt: lease.receipt });
     for (let everyMs = this.leaseMsOf(lease, leaseMs) / 3; !leave.aborted; ) {
@@ -167,24 +196,26 @@ export class GroupCalls {
         leave,
         firstTryMs: Math.min(everyMs, firstTryMs),
       });
+      if (granted) renewed?.(sentAt);
       everyMs = this.leaseMsOf(granted, leaseMs) / 3;
       await sleep(runtime, sentAt + everyMs - runtime.monotonicNow(), leave);
     }
   }
 
   /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the work has been withdrawn since the claim. */
-  async confirmAlone({ receipt }: Lease): Promise<boolean> {
-    return (await this.#call('/renew', JSON.stringify({ receipt, alone: true }), 'offsets')) !== undefined;
+  async confirmSuspect({ receipt, alone }: Lease): Promise<boolean> {
+    const body = JSON.stringify(alone ? { receipt, alone } : { receipt, suspect: true });
+    return (await this.#call('/renew', body, 'offsets')) !== undefined;
   }
 
   /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the lease has ended. */
-  async renew({ receipt }: Lease): Promise<boolean> {
-    return (await this.#call('/renew', JSON.stringify({ receipt }), 'offsets')) !== undefined;
+  async renew({ receipt }: Lease, leave?: Signal): Promise<boolean> {
+    return (await this.#call('/renew', JSON.stringify({ receipt }), 'offsets', { leave })) !== undefined;
   }
 
   /** Says that the lease's last message has begun, so that the group's rate does not wait for its end. */
   reportStart({ receipt }: Lease, msAgo: number): Promise<unknown> {
-    return this.#call('/renew', JSON.stringify({ receipt, started_ms_ago: msAgo }), 'offsets');
+    return this.#call('/renew', JSON.stringify({ receipt, started_ms_ago: msAgo }), 'offsets', { outlastsStop: true });
   }
 
   /** Sends `ack`, or with a failure, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
@@ -208,10 +239,15 @@ export class GroupCalls {
     );
   }
 
-  /** Ends a lease that has not begun. Only a shared one can keep its place in the queue. */
-  giveBack({ receipt, shared }: Lease, keepsPlace: boolean): Promise<unknown> {
-    const body = JSON.stringify({ receipt, appends: [], keep_place: keepsPlace ? shared : undefined });
-    return this.#call('/ack', body, 'offsets');
+  /** Ends a lease without handling a message. Only a shared one can keep its place, and only a supervised one can rest. */
+  giveBack({ receipt, shared }: Lease, to: 'place' | 'back' | number): Promise<unknown> {
+    const fields = typeof to === 'number' ? { rest_ms: to } : { keep_place: to === 'place' ? shared : undefined };
+    return this.#call('/ack', JSON.stringify({ receipt, appends: [], ...fields }), 'offsets');
+  }
+
+  /** Acknowledges up to this receipt, and revokes the lease, because the next message's handler is still running (R88). */
+  linger(receipt: string, results: readonly EncodedAppend[]): Promise<unknown> {
+    return this.#call('/ack', `{"receipt":"${receipt}","linger":true,${appendsJson(results)}}`, 'offsets');
   }
 
   async #call<R>(
@@ -231,6 +267,8 @@ export class GroupCalls {
     const tries = new Attempts('write');
     let activeAt = 0;
     let isShortTry = false;
+    let failingSince: number | undefined;
+    const outages = isClaim || action === '' ? this.outages : undefined;
     const answer = ask(source, {
       until: this.#waits || action === '/renew' ? Infinity : runtime.now() + source.timeoutMs,
       signal: cancel,
@@ -241,6 +279,8 @@ export class GroupCalls {
       watch: (url, ready) => isShortTry || watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => {
         activeAt = runtime.now();
+        if (tries.areMade) failingSince ??= activeAt;
+        if (activeAt >= (failingSince ?? Infinity) + outageMs) outages?.outage(tries.late);
         isShortTry = tryMs <= readerCheckMs;
         return {
           path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
@@ -252,6 +292,7 @@ export class GroupCalls {
       },
       read: async ({ response }) => {
         activeAt = runtime.now();
+        outages?.noteAnswer();
         this.#format = Math.max(this.#format, Number(response.headers.get('log-format')) || 0);
         if (isClaim && response.status === 204) return undefined;
         const json = Object(await response.json());
@@ -264,7 +305,8 @@ export class GroupCalls {
     });
     let result = await within(runtime, Infinity, answer, leave);
     if (leave.aborted && !result) {
-      const graceMs = isSettling ? source.timeoutMs : isClaim ? activeAt + claimGraceMs - runtime.now() : 0;
+      const graceMs =
+        isSettling || options.outlastsStop ? source.timeoutMs : isClaim ? activeAt + claimGraceMs - runtime.now() : 0;
       result = await within(runtime, graceMs, answer, this.#abandoned);
       cancel.abort();
     }

@@ -1,18 +1,19 @@
 /**
  * Decides how much a worker claims. Pure.
  *
- * Claiming ahead hides the round trip to the leader, but it keeps jobs from other workers. So a worker claims ahead only what it can
- * start within `aheadMs`, judging by its latest jobs, and gives back what has to wait much longer.
+ * Claiming ahead hides the round trip to the leader, but it keeps work from other workers. So a worker claims ahead only what it can
+ * start within `aheadMs`, judging by its latest runs, and gives back what has to wait much longer.
  */
 
 import { sliceMs } from '../limits.ts';
 import type { Lease } from './groupCalls.ts';
+import { needsShare } from './shares.ts';
 
 const aheadMs = 100;
-/** A job that has waited this long for a slot is given back. */
+/** A lease that has waited this long for a slot is given back. */
 export const maxWaitingMs = 2 * aheadMs;
 const maxAhead = 256;
-const averagedJobs = 16;
+const averagedRuns = 16;
 const maxLeasesInClaim = 128;
 const defaultLeaseMessages = 100;
 
@@ -30,12 +31,13 @@ export class LookAhead {
   readonly #slots: number;
   readonly #max: number | undefined;
   #leasesInClaim = maxLeasesInClaim;
-  /** The moving averages of the time for which a job takes up its slot, and of the messages that it handles. */
-  #jobMs = 0;
-  #jobMessages = 0;
-  /** The number of jobs that the averages are based on. */
+  /** The moving averages of the time for which a lease takes up its slot, and of the messages that it handles. */
+  #runMs = 0;
+  #runMessages = 0;
+  /** The number of runs that the averages are based on. */
   #samples = 0;
   #hadSuspect = false;
+  #hasLostSuspect = false;
 
   /** `max` is the worker's limit for the messages in one lease. */
   constructor(slots: number, max: number | undefined) {
@@ -45,22 +47,31 @@ export class LookAhead {
 
   /** The most messages to ask for in one lease. Those that do not fit into its time slice would be downloaded again and again. */
   get leaseMessages(): number | undefined {
-    const fitting = Math.ceil((2 * sliceMs * this.#jobMessages) / this.#jobMs);
+    const fitting = Math.ceil((2 * sliceMs * this.#runMessages) / this.#runMs);
     return fitting < (this.#max ?? defaultLeaseMessages) ? fitting : this.#max;
   }
 
-  noteJob(ms: number, messages: number): void {
-    const weight = 1 / Math.min(++this.#samples, averagedJobs);
-    this.#jobMs += weight * (ms - this.#jobMs);
-    this.#jobMessages += weight * (Math.max(messages, 1) - this.#jobMessages);
+  noteRun(ms: number, messages: number): void {
+    const weight = 1 / Math.min(++this.#samples, averagedRuns);
+    this.#runMs += weight * (ms - this.#runMs);
+    this.#runMessages += weight * (Math.max(messages, 1) - this.#runMessages);
   }
   /** Call it with the answer to each claim. Nodes of 0.8.0 grant only one lease, and say nothing of `more`. */
-  noteAnswer({ alone, more }: Lease): void {
+  noteAnswer(first: Lease): void {
+    const { more } = first;
+    const isSuspect = (lease: Lease): boolean => lease.alone === true || (this.#hasLostSuspect && needsShare(lease));
     this.#leasesInClaim = more ? maxLeasesInClaim : 1;
-    this.#hadSuspect = alone === true || (more?.some((lease) => lease.alone) ?? false);
+    this.#hadSuspect = isSuspect(first) || (more?.some(isSuspect) ?? false);
     if (this.#hadSuspect) this.reset();
+    else this.#hasLostSuspect = false;
   }
-  /** Claims nothing ahead until further jobs have shown that it pays. */
+  /** Call it when a lease is lost. The worker may have claimed more than its link can bring in time. */
+  noteLoss(lease: Lease | undefined): void {
+    this.#hasLostSuspect ||= lease !== undefined && needsShare(lease);
+    this.#hadSuspect ||= this.#hasLostSuspect;
+    this.reset();
+  }
+  /** Claims nothing ahead until further runs have shown that it pays. */
   reset(): void {
     this.#samples = 0;
   }
@@ -69,8 +80,8 @@ export class LookAhead {
   claimsFor({ unfinished, held, asked }: Load): number[] {
     // Suspects come in a row and run one by one. And if one is too large to arrive within its lease, it must not delay the others.
     if (this.#hadSuspect) return asked === 0 && unfinished < this.#slots ? [1] : [];
-    // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the jobs that it is based on.
-    const fitting = this.#max === 1 ? 0 : Math.floor((this.#slots * aheadMs) / (this.#jobMs || 0.01));
+    // With `max: 1`, handlers rely on the results before theirs. Otherwise the look-ahead grows with the runs that it is based on.
+    const fitting = this.#max === 1 ? 0 : Math.floor((this.#slots * aheadMs) / (this.#runMs || 0.01));
     const ahead = Math.min(fitting, this.#samples, maxAhead);
     const room = this.#slots + ahead;
     // Acknowledgements that cannot be written hold the worker back too.

@@ -1,8 +1,9 @@
-/** Turns what a handler threw into the text that is stored with the failure. Pure. */
+/** Turns what a handler threw into the text that is stored with the failure, and the one that is printed. Pure. */
 
 /** Nodes store at most 255 bytes, and mark where they cut a text. They need a little more than that to see that it is too long. */
 const maxLength = 256;
 const maxCauses = 5;
+const maxStackLength = 4_000;
 
 /** The message, followed by those of its causes. `fetch` says only "fetch failed", and leaves the rest to its cause. */
 export function reasonOf(thrown: unknown, depth = 0): string {
@@ -11,6 +12,26 @@ export function reasonOf(thrown: unknown, depth = 0): string {
   const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
   const more = inner === undefined || depth === maxCauses ? '' : reasonOf(inner, depth + 1);
   return (text.includes(more) ? text : `${text}: ${more}`).slice(0, maxLength);
+}
+
+/** The stack, followed by those of its causes. Other fields are left out, because those of an HTTP error can hold credentials. */
+export function stackOf(thrown: unknown, depth = 0): string {
+  const { stack, message, cause, errors } = Object(thrown);
+  if (typeof stack !== 'string') return reasonOf(thrown);
+  // A message that was changed after the error was made is not in its stack.
+  const own = (stack.includes(message ?? '') ? stack : `${message}\n${stack}`).replace(
+    /^.{1000,}$/gm,
+    (line) => `${line.slice(0, 1_000)}…`,
+  );
+  const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+  const more = inner === undefined || depth === maxCauses ? '' : `\nCaused by: ${stackOf(inner, depth + 1)}`;
+  return `${own.slice(0, maxStackLength)}${more}`;
+}
+
+/** Errors that were thrown in the same place are of one kind, even if their messages name different things. */
+export function originOf(thrown: unknown): string {
+  const frames = `${Object(thrown).stack}`.match(/^\s+at .*/gm);
+  return frames?.slice(0, 2).join() ?? reasonOf(thrown).replace(/\d+/g, '');
 }
 
 function textOf(value: unknown): string {

@@ -1,6 +1,7 @@
 /**
- * A *suspect* is a job that may have crashed its earlier workers. A crash ends all workers of a process, so a suspect can be
- * convicted only if it runs alone in its process (R70). This file coordinates the workers of one process for that.
+ * A *suspect* is a message that may have crashed its earlier workers. A crash ends all workers of a process, so a suspect can be
+ * convicted only if it runs alone in its process (R70). That is the last step after shares.ts, and this file coordinates the workers of
+ * one process for it.
  *
  * - A process holds one suspect at a time. Its own worker first settles all other leases.
  * - Then the other workers are held back: they finish the handlers that are running, and begin no more.
@@ -14,10 +15,12 @@ const maxHoldMs = 10_000;
 
 /** A worker, as the others in its process see it. */
 export interface Neighbour {
-  /** Each job that is running: when it began, and the promise of its handlers. */
+  /** Each lease that is running: when it began, and the promise of its handlers. */
   runs(): Iterable<{ readonly beganAt: number; readonly handling: Promise<void> }>;
   /** Called when a hold begins or ends, and when the process can take the next suspect. */
   wake(): void;
+  /** Called between handlers that block the event loop. */
+  hurryRenewals(now: number): void;
 }
 
 const ofProcess = new WeakMap<Runtime, Suspects>();

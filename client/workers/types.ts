@@ -9,9 +9,9 @@ export interface WorkerOptions {
   readonly from?: 'start' | 'now' | undefined;
   /** The group's setting for how long a silent worker keeps its messages, from 1,000 to 600,000 ms. Default: 30,000 ms. */
   readonly leaseMs?: number | undefined;
-  /** The group's setting for how long a stream waits after a failure. It doubles with each further one. Default: 1,000 ms. */
+  /** The group's setting for how long a stream waits after a failure. It doubles with each further one. Up to 30 days. Default: 1,000 ms. */
   readonly backoffMs?: number | undefined;
-  /** The group's limit for that wait, up to 30 days. Default: 600,000 ms. */
+  /** The group's limit for that wait, up to 30 days. Default: 600,000 ms, or 30 days if `backoffMs` is longer than that. */
   readonly maxBackoffMs?: number | undefined;
   /** The group's setting for how often a message may fail before it goes to `dead/GROUP`: 1 to 100, or 0 for no limit. Default: 10. */
   readonly tries?: number | undefined;
@@ -52,14 +52,17 @@ export interface Delivery<V> extends Envelope<V> {
   readonly replayed: boolean;
   /** The stream's tenant, if it has one. */
   readonly tenant?: string;
-  /** Aborts if the lease is lost, `handlerMs` passes, or `close()` stops waiting. The worker then goes on without the handler. */
+  /**
+   * Aborts if the lease is lost, `handlerMs` passes, or `close()` stops waiting. What the handler returns is then dropped. If it goes on
+   * after a timeout, its stream waits for it for up to `leaseMs`.
+   */
   readonly signal: AbortSignal;
 }
 /** A running consumer, as returned by `consume()`. */
 export interface Consumer {
   /**
    * Resolves when the consumer has stopped. Rejects if it cannot go on, for example because a right or the group is missing; that
-   * error also goes to `notice`. Outages do not end a consumer.
+   * error also goes to `notice`, or else to stderr. Outages do not end a consumer.
    */
   readonly done: Promise<void>;
   /**

@@ -9,6 +9,8 @@
 
 import { InstanceFailed } from '../errors.ts';
 import type { Append, Delivery, Session } from '../types.ts';
+import type { LeaseControl } from '../workers/plan.ts';
+import { reasonOf } from '../workers/reasons.ts';
 import type { Bounds } from './calls.ts';
 import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
 import type { MachineOf } from './fold.ts';
@@ -35,7 +37,7 @@ export class Recorder {
     this.#workflow = workflow;
   }
 
-  async handle(delivery: Delivery<unknown>): Promise<Append[]> {
+  async handle(delivery: Delivery<unknown>, lease: LeaseControl): Promise<Append[]> {
     const { log, instances } = this.#workflow;
     const { stream, offset } = delivery;
     const message: Message = Object(delivery.value);
@@ -46,7 +48,8 @@ export class Recorder {
     // Only the history can tell whether a patch is well formed.
     const isRecorded = !(isEvent(message) || isSetback(message)) || instanceIn(record ?? {}, null) !== undefined;
     const hasDeferred = record?.deferredAfter !== undefined;
-    const starts = isRecorded && !hasDeferred ? [] : await this.#startEffects(delivery, await this.#recorded(delivery));
+    const starts =
+      isRecorded && !hasDeferred ? [] : await this.#startEffects(delivery, await this.#recorded(delivery, lease));
     if (!Array.isArray(record?.tasks)) return starts;
     const { state, status, tasks, error } = record;
     const reported: StateRecord = { offset, state, status, tasks, ...(error !== undefined && { error }) };
@@ -54,12 +57,12 @@ export class Recorder {
   }
 
   /** Resolves with a history in which the message has a record. */
-  async #recorded({ stream, offset, signal }: Delivery<unknown>): Promise<History> {
+  async #recorded({ stream, offset, signal }: Delivery<unknown>, lease: LeaseControl): Promise<History> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf({ signal });
     const history = await instances.readRecent(stream, bounds, offset);
     const instance = await instances.record(stream, history, bounds);
-    if (instance) reportThrow(this.#workflow, stream, instance);
+    if (instance) reportThrow(this.#workflow, stream, instance, lease);
     return history.hasUnrecorded ? instances.readRecent(stream, bounds) : history;
   }
 
@@ -146,9 +149,26 @@ function endedTimers(instance: Instance, set: ReadonlySet<string>): string[] {
   );
 }
 
-/** The test kit shows what a machine throws, which would otherwise fail no handler. */
-export function reportThrow({ instances }: Workflow, stream: string, { failure }: Instance): void {
-  if (!failure || !thrownIn.has(failure)) return;
-  instances.source.runtime.workflowThrew?.({ group: instances.name, stream, error: thrownIn.get(failure) });
+/**
+ * Reports what has made an instance fail. That fails no handler, and the instance stores no stack. `original` is what a task has
+ * thrown, if its outcome is the event of this step.
+ */
+export function reportThrow(
+  { instances }: Workflow,
+  stream: string,
+  { failure }: Instance,
+  lease: LeaseControl,
+  original?: unknown,
+): void {
+  if (!failure) return;
+  const { workflowThrew } = instances.source.runtime;
+  const isNew = thrownIn.has(failure);
+  const thrown = thrownIn.get(failure);
   thrownIn.delete(failure);
+  if (workflowThrew) {
+    if (isNew) workflowThrew({ group: instances.name, stream, error: thrown });
+  } else if (isNew || original !== undefined) {
+    const isOriginal = original !== undefined && (!isNew || reasonOf(thrown) === reasonOf(original));
+    lease.warn('has thrown, so its instance has failed', isOriginal ? original : thrown);
+  }
 }

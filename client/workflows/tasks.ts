@@ -10,7 +10,7 @@ import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { repeat } from '../runtime/waiting.ts';
 import type { Append, Delivery } from '../types.ts';
-import { isFirstOfLease, isSuspect, withSettling } from '../workers/internals.ts';
+import { type Handled, type LeaseControl, Settling } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import { Actors } from './actors.ts';
 import type { History } from './history.ts';
@@ -42,6 +42,12 @@ interface Wanted extends Found<TaskEffect> {
   readonly instance: Instance;
 }
 
+/** What a run leaves besides its messages. */
+interface Ending {
+  readonly more?: readonly Append[];
+  readonly thrown?: unknown;
+}
+
 function wantedIn(instance: Instance | null, key: string): Wanted | undefined {
   const prefix = `${instance?.run.replace(runMark, '')}.`;
   const found = instance && key.startsWith(prefix) ? find(instance, key.slice(prefix.length)) : undefined;
@@ -65,9 +71,9 @@ export class Tasks {
     this.#maxCrashes = maxCrashes;
   }
 
-  async handle(delivery: Delivery<unknown>): Promise<readonly Append[]> {
+  async handle(delivery: Delivery<unknown>, lease: LeaseControl): Promise<Handled> {
     // A task may be queued twice, and the second message would not see the outcome of the first.
-    if (!isFirstOfLease(delivery)) return [];
+    if (!lease.isFirst(delivery)) return [];
     const { instances } = this.#workflow;
     const { stream: own, offset, failures, signal } = delivery;
     const stream = own.slice('tasks/'.length, own.lastIndexOf('/'));
@@ -80,29 +86,32 @@ export class Tasks {
     // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
     if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
     // The lease's own count of failures includes those of workers that lack the machine, so crashes are counted in the instance.
-    if (isSuspect(delivery)) {
+    if (lease.provenCrashes > 0) {
       this.#workflow.machineOf((history.latest as Instance).version);
-      await this.#noteSetback(stream, key, 'crash', 'the task has crashed its worker');
+      await this.#noteSetback(stream, key, 'crash', 'the task has crashed its worker', lease.provenCrashes);
       history = await instances.readRecent(stream, bounds);
     }
     const wanted = wantedIn(history.current, key);
     if (!wanted || signal.aborted) return [];
 
     const { crashes = 0, timeouts = 0 } = wanted.effect.setbacks ?? {};
-    if (crashes + timeouts < this.#maxCrashes) return this.#perform(delivery, stream, key, history, wanted);
+    if (crashes + timeouts < this.#maxCrashes) return this.#perform(delivery, lease, stream, key, history, wanted);
     const error = new Error(
       `the task ${wanted.effect.name} has crashed its worker or timed out ${crashes + timeouts} times`,
     );
-    return this.#stepOf(stream, history, [outcomeOf(wanted, 'error', Object.assign(error, { name: 'TaskCrashed' }))]);
+    return this.#stepOf(stream, history, lease, [
+      outcomeOf(wanted, 'error', Object.assign(error, { name: 'TaskCrashed' })),
+    ]);
   }
 
   async #perform(
     delivery: Delivery<unknown>,
+    lease: LeaseControl,
     stream: string,
     key: string,
     history: History,
     wanted: Wanted,
-  ): Promise<readonly Append[]> {
+  ): Promise<Handled> {
     const { instances, machineOf } = this.#workflow;
     const { runtime } = instances.source;
     const { stream: own, signal } = delivery;
@@ -133,10 +142,10 @@ export class Tasks {
         // The next check may succeed.
       }
     });
-    const endWith = async (message: Message, ...more: Append[]): Promise<readonly Append[]> => {
+    const endWith = async (message: Message, ending?: Ending): Promise<Handled> => {
       stopWatching();
       const sent = await outbox.close();
-      return this.#stepOf(stream, latest, [...sent, message], ...more);
+      return this.#stepOf(stream, latest, lease, [...sent, message], ending);
     };
     try {
       const output = await run();
@@ -145,7 +154,7 @@ export class Tasks {
       if (cancel.signal.aborted) return [];
       if (!isRetryLater(error)) {
         runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
-        return await endWith(outcomeOf(wanted, 'error', error, actors));
+        return await endWith(outcomeOf(wanted, 'error', error, actors), { thrown: error });
       }
       const $setback: Setback = {
         cause: causeOf(wanted.instance, wanted.effect),
@@ -153,7 +162,7 @@ export class Tasks {
         error: reasonOf(error),
       };
       const again = { stream: own, timers: { retry: { afterMs: acceptedWait(error.afterMs), value: null } } };
-      return await endWith({ $setback }, again);
+      return await endWith({ $setback }, { more: [again] });
     } finally {
       stopWatching();
       signal.removeEventListener('abort', interrupt);
@@ -161,16 +170,22 @@ export class Tasks {
   }
 
   /** The results of the lease: these messages with their step, or else alone. */
-  #stepOf(stream: string, history: History, messages: readonly Message[], ...more: Append[]): readonly Append[] {
+  #stepOf(
+    stream: string,
+    history: History,
+    lease: LeaseControl,
+    messages: readonly Message[],
+    { more = [], thrown }: Ending = {},
+  ): Handled {
     const { instances } = this.#workflow;
     const unrecorded = [{ stream, values: messages, keep: true }, ...more];
     try {
       if (hasManyTasks(history.latest)) return unrecorded;
       const decision = instances.decide(history, messages);
       if (!decision.instance) return [];
-      reportThrow(this.#workflow, stream, decision.instance);
+      reportThrow(this.#workflow, stream, decision.instance, lease, thrown);
       const appends = [...instances.appendsOf(stream, history, decision), ...more];
-      return withSettling(appends, {
+      return new Settling(appends, {
         written: instances.recent.writing(history, appends),
         refused: ({ code }) => (code === 'STREAM_NOT_FOUND' ? [] : unrecorded),
       });
@@ -180,14 +195,18 @@ export class Tasks {
     }
   }
 
-  async #noteSetback(stream: string, key: string, kind: Setback['kind'], error: string): Promise<void> {
+  /** Each crash that is noted adds one to the count, except that the first adds two. So reaching `minCrashes` can take several notes. */
+  async #noteSetback(stream: string, key: string, kind: Setback['kind'], error: string, minCrashes = 0): Promise<void> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf();
     await instances.update(stream, await instances.readRecent(stream, bounds), bounds, (history) => {
       const wanted = wantedIn(history.latest, key);
-      return (
-        wanted &&
-        instances.decide(history, [{ $setback: { cause: causeOf(wanted.instance, wanted.effect), kind, error } }])
+      if (!wanted) return undefined;
+      const length = Math.max(1, minCrashes - (wanted.effect.setbacks?.crashes || 1));
+      const $setback = { cause: causeOf(wanted.instance, wanted.effect), kind, error };
+      return instances.decide(
+        history,
+        Array.from({ length }, () => ({ $setback })),
       );
     });
   }

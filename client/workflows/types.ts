@@ -18,7 +18,10 @@ export interface WorkOptions extends Pick<WorkerOptions, 'leaseMs' | 'worker'> {
   readonly concurrency?: number;
   /** Timeout for one run of a task. Default: 300,000 ms. */
   readonly taskMs?: number;
-  /** After this many crashes and timeouts, at least 3, a task fails with an error named `TaskCrashed`. Default: 5. */
+  /**
+   * After this many crashes and timeouts, at least 3, a task fails with an error named `TaskCrashed`. Crashes count only once the task
+   * has crashed while it ran alone, which is in its fifth run. Default: 5.
+   */
   readonly crashes?: number;
 }
 

@@ -6,8 +6,10 @@
  */
 
 import { RetryLater } from '../errors.ts';
-import type { Append, Consumer, Delivery } from '../types.ts';
-import { together } from '../workers/together.ts';
+import { sourceOf } from '../runtime/runtime.ts';
+import type { Consumer } from '../types.ts';
+import { unknownOptionsIn } from '../workers/options.ts';
+import type { GroupWork, WorkerSource } from '../workers/plan.ts';
 import { isMismatch } from './mismatch.ts';
 import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
@@ -20,6 +22,7 @@ const backoffMs = 25;
  */
 const maxBackoffMs = 1_000;
 const maxHandOverMs = 5_000;
+const workOptions = ['concurrency', 'crashes', 'taskMs', 'leaseMs', 'worker'];
 
 /**
  * A worker that lacks an instance's code fails the message. Many such workers may get it before one that has the code, so the wait
@@ -27,10 +30,8 @@ const maxHandOverMs = 5_000;
  */
 const handOverMsAfter = (failures: number): number => Math.min(10 * 1.15 ** failures, maxHandOverMs);
 
-export function work(
-  workflow: Workflow,
-  { concurrency = 8, crashes = 5, taskMs, leaseMs, worker }: WorkOptions,
-): Consumer {
+export function work(workflow: Workflow, options: WorkOptions): Consumer {
+  const { concurrency = 8, crashes = 5, taskMs, leaseMs, worker } = options;
   if (!Number.isInteger(crashes) || crashes < 3) throw new TypeError('crashes must be a whole number, at least 3');
   const { log, instances } = workflow;
   const { name } = instances;
@@ -39,21 +40,20 @@ export function work(
   const tasks = new Tasks(workflow, crashes);
   // Neither group gives up on a message by itself, because its instance would hang.
   const shared = { concurrency, leaseMs, worker, tries: 0, backoffMs, maxBackoffMs };
-  const handlerOf =
-    (group: string, handler: Recorder | Tasks) =>
-    (delivery: Delivery<unknown>): Promise<readonly Append[]> =>
-      handler.handle(delivery).catch((error) => {
+  const workOf = (group: string, handler: Recorder | Tasks, streams: string, handlerMs?: number): GroupWork => ({
+    group,
+    options: { ...shared, streams, handlerMs },
+    handle: (delivery, lease) =>
+      handler.handle(delivery, lease).catch((error) => {
         if (!isMismatch(error)) throw error;
         instances.source.runtime.workflowThrew?.({ group, stream: delivery.stream, error });
         const later = new RetryLater({ afterMs: handOverMsAfter(delivery.failures), reason: error.message });
         throw Object.assign(later, { cause: error });
-      });
-  return together([
-    log.consume(name, { ...shared, streams: `${name}/*` }, handlerOf(name, recorder)),
-    log.consume(
-      `${name}.tasks`,
-      { ...shared, streams: `tasks/${name}/*`, handlerMs: taskMs },
-      handlerOf(`${name}.tasks`, tasks),
-    ),
-  ]);
+      }),
+  });
+  return sourceOf<WorkerSource>(log).startWorkers({
+    title: `workflow ${name}`,
+    groups: [workOf(name, recorder, `${name}/*`), workOf(`${name}.tasks`, tasks, `tasks/${name}/*`, taskMs)],
+    warnings: unknownOptionsIn(options, workOptions),
+  });
 }

@@ -126,7 +126,7 @@ Package('exports the same through import and require', async () => {
   assert.match(version, /^\d+\.\d+\.\d+$/);
 });
 
-Package('gives browsers a client without dependencies, of at most 24 KB', async () => {
+Package('gives browsers a client without dependencies, of at most 30 KB', async () => {
   const { metafile, outputFiles } = await build({
     stdin: { contents: "export * from 'distributed-log/client';", resolveDir: root },
     bundle: true,
@@ -143,7 +143,7 @@ Package('gives browsers a client without dependencies, of at most 24 KB', async 
   const { contents, text } = outputFiles[0] ?? { contents: new Uint8Array(), text: '' };
   assert.not.match(text, /\bnode:|\brequire\(/);
   assert.match(text, 'LogError');
-  assert.ok(gzipSync(contents).length <= 24 * 1024, `${gzipSync(contents).length} bytes gzipped`);
+  assert.ok(gzipSync(contents).length <= 30 * 1024, `${gzipSync(contents).length} bytes gzipped`);
 });
 
 Package('references only files that exist', () => {

@@ -51,9 +51,9 @@ test('bad input gets an error that names it, and changes nothing', async (log) =
     [schedule({ cron: '* * * * *', timeZone: 'Europe/Bonn' }), /unknown time zone "Europe\/Bonn"/],
     [schedule({ everyMs: 0 }), /"every_ms" an integer from 100/],
     [schedule({ everyMs: 1_000, timeZone: 'UTC' }), /"time_zone" needs "cron"/],
-    [consume({ limit: { rate: { max: 0, perMs: 1_000 } } }), /in "limit.rate", "max" must be an integer from 1/],
+    [consume({ limit: { rate: { max: 0, perMs: 1_000 } } }), /limit.rate.max must be an integer from 1/],
     [consume({ limit: { rate: { max: 10, duration: 1_000 } } }), /"duration" is not a field/],
-    [consume({ tenantLimit: { concurrency: Number.NaN } }), /in "tenant_limit", "concurrency" cannot be null/],
+    [consume({ tenantLimit: { concurrency: Number.NaN } }), /tenantLimit.concurrency must be an integer .* it is NaN/],
     [append({ priority: 0 }), /"priority" must be an integer from 1/],
     [append({ tenant: '' }), /"tenant" must be a string/],
   ] as const;

@@ -64,15 +64,17 @@ test('with max 1, or with a condition in its results, a handler sees the results
   assert.equal(world.notices, []);
 });
 
-for (const tries of [2, 4])
+for (const tries of [2, 6])
   test(
     `a message that kills its worker is the only dead letter, with ${tries} tries`,
     async ({ log, client, cluster, values }) => {
       await fill(log, 'orders', 8);
       let crashes = 0;
       const start = (): void => {
-        const { log: own } = client();
         let isDead = false;
+        const { log: own } = client({
+          fetch: (url, init) => (isDead ? Promise.reject(new Error('dead')) : fetch(url, init)),
+        });
         const options = { streams: 'orders/*', concurrency: 8, tries, leaseMs: 60_000, backoffMs: 0 };
         const pool = own.consume<number>('billing', options, async ({ value }) => {
           if (value === 3) isDead = true;
@@ -92,7 +94,7 @@ for (const tries of [2, 4])
       const letters = await values<{ value: number }>('dead/billing');
       assert.equal(
         [letters.map(({ value }) => value), (await values('invoices')).sort(), crashes],
-        [[3], [0, 1, 2, 4, 5, 6, 7], tries],
+        [[3], [0, 1, 2, 4, 5, 6, 7], Math.max(tries, 5)],
       );
     },
     { nodes: 1 },

@@ -53,7 +53,7 @@ test('a handler that takes too long fails, and what it returns later is dropped'
   await log.stream('stuck').append([1, 2, 3]);
   const late = aGate<Append[]>();
   const signals: AbortSignal[] = [];
-  log.consume('stuck', { streams: 'stuck', handlerMs: 200, backoffMs: 0 }, (message) => {
+  log.consume('stuck', { streams: 'stuck', handlerMs: 200, leaseMs: 1_000, backoffMs: 0 }, (message) => {
     if (message.value === 2 && signals.push(message.signal) === 1) return late.opened;
     if (message.value === 3) late.open([{ stream: 'stuckOut', values: ['late'] }]);
     return copyTo('stuckOut')(message);

@@ -269,7 +269,7 @@ Chaos('a task that keeps crashing its worker fails with TaskCrashed, and those t
         const [log, kill] = aMortal(world);
         const begun = new Set<string>();
         let hasCrashed = false;
-        // The first two crashes take all tasks with them. After that, each is a suspect, and must run alone.
+        // The first two crashes take all tasks with them. After that, only the guilty one crashes, in the end alone.
         const machine = machineWith(async (id) => {
           begun.add(id);
           if (crashes >= 2 && id !== 'guilty') return;
@@ -280,10 +280,10 @@ Chaos('a task that keeps crashing its worker fails with TaskCrashed, and those t
         workflows(log, 'jobs', machine, options).work({ leaseMs: 20_000, crashes: 3 });
         await until('a crash or the end', () => outcomes ?? (hasCrashed || undefined));
         if (!hasCrashed) break;
-        assert.ok(++crashes <= 3, 'the task ran too often');
+        assert.ok(++crashes <= 5, 'the task ran too often');
         await cluster.advance(26_000); // The leases run out, and the back-offs end.
       }
-      assert.equal([outcomes, crashes], [['TaskCrashed', 'finished', 'finished', 'finished'], 3]);
+      assert.equal([outcomes, crashes], [['TaskCrashed', 'finished', 'finished', 'finished'], 5]);
     }),
   ),
 );

@@ -83,6 +83,7 @@ export class AppProcess {
       monotonicNow: this.host.monotonicNow,
       setTimer: this.host.setTimer,
       random: () => dice.next(),
+      warn: (text) => journal.tell(`${name} prints: ${text}`),
       fetch: (url, init) => this.#fetch(`${url}`, init),
       openSocket: socketOpener({ createConnection: this.#connect as never }),
     };

@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
-import type { Log } from '../../../client/types.ts';
+import type { Log, WorkerOptions } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
 import { runLibrary } from './run.ts';
-import { play } from './scenario.ts';
+import { play, type Scenario } from './scenario.ts';
 
 const Scenarios = suite('the library in virtual time');
 
@@ -232,7 +232,7 @@ Scenarios('a healthy job survives two different jobs that each crash its worker 
         { streams: 'mixed/*', tries: 2, concurrency: 4, leaseMs: 1000, backoffMs: 0 },
         async ({ value }) => {
           if (value === 'healthy') healthyRuns++;
-          // The second crash comes when the healthy job is back, and waits to run alone.
+          // The second crash comes when the healthy job is back.
           await process.host.sleep(value === 'first' ? 200 : 2000);
           if (value === 'healthy' || crashed.has(value)) return;
           crashed.add(value);
@@ -252,7 +252,7 @@ Scenarios('a healthy job survives two different jobs that each crash its worker 
     start(main);
     await until('both crashes', () => crashed.size === 2);
     await until('all jobs', isDone(log, 'mixed'));
-    assert.equal([healthyRuns, await lettersOf(log, 'mixed')], [2, []]);
+    assert.equal([healthyRuns, await lettersOf(log, 'mixed')], [3, []]);
   }),
 );
 
@@ -276,16 +276,27 @@ Scenarios('a suspect runs while no other worker of its process does, so only the
     };
     start(main);
     for (const group of ['mail', 'images']) await until(group, isDone(own.log, group));
-    assert.equal([await lettersOf(own.log, 'mail'), await lettersOf(own.log, 'images'), crashes], [[], ['deadly'], 2]);
+    assert.equal([await lettersOf(own.log, 'mail'), await lettersOf(own.log, 'images'), crashes], [[], ['deadly'], 5]);
   }),
 );
+
+/** Crashes four workers, so that the next message runs alone. */
+async function makeSuspect(
+  { start, until }: Pick<Scenario, 'start' | 'until'>,
+  group: string,
+  settings: WorkerOptions,
+): Promise<void> {
+  for (let crashes = 0; crashes < 4; crashes++) {
+    const worker = start((process) => process.log.consume(group, settings, () => process.kill()));
+    await until('a crash', () => !worker.isAlive);
+  }
+}
 
 Scenarios('a suspect that is still running when close() stops waiting is given back, and does not die', () =>
   play(async ({ own, start, until }) => {
     await own.log.stream('long').append([1]);
     const settings = { streams: 'long', tries: 1, leaseMs: 1000, backoffMs: 0 };
-    start((process) => process.log.consume('long', settings, () => process.kill()));
-    await own.host.sleep(3000);
+    await makeSuspect({ start, until }, 'long', settings);
     let signal: AbortSignal | undefined;
     start((process) =>
       process.log.consume('long', settings, (job) => {
@@ -305,8 +316,7 @@ Scenarios('a suspect that waits for another worker of its process is not kept wa
   play(async ({ own, start, until }) => {
     await own.log.stream('questions').append([1]);
     const settings = { streams: 'questions', tries: 1, leaseMs: 1000, backoffMs: 0 };
-    start((process) => process.log.consume('asking', settings, () => process.kill()));
-    await own.host.sleep(3000);
+    await makeSuspect({ start, until }, 'asking', settings);
     start(({ log }) => {
       let answer = (): void => {};
       const answered = new Promise<void>((resolve) => {

@@ -1,10 +1,10 @@
 /** A suspect counts as running alone as soon as it arrives. If another job crashes the worker while it waits, it loses its last try. */
 import type { Lease } from '../../../../client/workers/groupCalls.ts';
-import * as real from '../../../../client/workers/job.ts';
+import * as real from '../../../../client/workers/heldLease.ts';
 
-export class Job extends real.Job {
-  constructor(lease: Lease, context: real.JobContext) {
+export class HeldLease extends real.HeldLease {
+  constructor(lease: Lease, context: real.LeaseContext) {
     super(lease, context);
-    if (lease.alone) context.calls.confirmAlone(lease).catch(() => {});
+    if (lease.crashes) context.calls.confirmSuspect({ ...lease, alone: true }).catch(() => {});
   }
 }

@@ -5,6 +5,6 @@ export * from '../../../../client/workers/groupCalls.ts';
 
 export class GroupCalls extends real.GroupCalls {
   override giveBack(lease: real.Lease): Promise<unknown> {
-    return super.giveBack(lease, false);
+    return super.giveBack(lease, 'back');
   }
 }

@@ -44,7 +44,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a suspect loses its last try while it waits',
     file: 'confirmsEarly',
-    replaces: 'client/workers/job',
+    replaces: 'client/workers/heldLease',
     breaks: 'L2',
     measured: 2,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },
@@ -89,7 +89,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a suspect is never marked to run alone',
     file: 'neverAlone',
-    replaces: 'actors/protocol/groups/leases',
+    replaces: 'actors/protocol/groups/failures',
     breaks: 'L10',
     measured: 1,
     plan: { faults: ['crashingJobs'], arrivals: ['trickle'] },

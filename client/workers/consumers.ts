@@ -1,0 +1,83 @@
+/** Starts the workers of a plan as one consumer, and stops all workers of a client when it closes. */
+import { LogError } from '../errors.ts';
+import { within } from '../runtime/waiting.ts';
+import type { StreamSource } from '../streams/calls.ts';
+import type { Consumer, Handler, WorkerOptions } from '../types.ts';
+import { Callbacks } from './callbacks.ts';
+import { checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
+import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
+import { Reporter } from './reporter.ts';
+import { Worker } from './worker.ts';
+
+export function consume<V>(source: WorkerSource, group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
+  if (typeof handle !== 'function') throw new TypeError('consume needs a handler');
+  return source.startWorkers({
+    title: `group ${group}`,
+    groups: [{ group, options, handle: (delivery) => (handle as Handler<unknown>)(delivery) }],
+    warnings: unknownOptionsIn(options, workerOptions),
+  });
+}
+
+/** `nameOf` gives the default name of this process in consumer groups. */
+export const startWorkersAs =
+  (nameOf: () => string): StartWorkers =>
+  (source, plan) => {
+    for (const { options } of plan.groups) checkOwnOptions(options);
+    const reporter = new Reporter(source, plan);
+    const workers = plan.groups.map((work) => {
+      const options = { ...work.options, worker: work.options.worker ?? nameOf() };
+      return new Worker(source, { ...work, options }, reporter, plan.isInTestKit);
+    });
+    for (const warning of plan.warnings ?? []) reporter.warn(warning);
+    const drain = (): void => {
+      for (const worker of workers) worker.drain();
+    };
+    // When one of them ends, the others are stopped.
+    const done = Promise.allSettled(workers.map((worker) => worker.idle.finally(drain))).then((ends) => {
+      const failure = ends.find((end) => end.status === 'rejected');
+      const error = failure && explained(failure.reason, plan);
+      reporter.end(error);
+      if (error) throw error;
+    });
+    done.catch(() => {}); // The error has been reported.
+    return {
+      done,
+      stop: () => {
+        drain();
+        return done;
+      },
+    };
+  };
+
+/** The nodes know only groups, so their error says nothing of the queue or the workflow whose name is taken. */
+function explained(error: LogError, { title, groups }: WorkPlan): LogError {
+  if (error.code !== 'GROUP_DIFFERS' || groups.length === 1) return error;
+  const names = groups.map(({ group }) => JSON.stringify(group)).join(' and ');
+  return new LogError(error.code, `${error.message}, so the name of the ${title} clashes with another`, {
+    ...error,
+    hint: `It needs the groups ${names}. A queue NAME also uses NAME.dead, and a workflow NAME.tasks. Rename one of the two.`,
+  });
+}
+
+/**
+ * Stops a client's workers. If handlers or callbacks are running, it returns a promise that resolves when they have ended or the time
+ * is up. In that case, the signals of the handlers have aborted.
+ */
+export function drainWorkers(
+  source: Pick<StreamSource, 'runtime' | 'busy'>,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> | undefined {
+  const workers = [...source.busy].filter((each) => each instanceof Worker);
+  const callbacks = Callbacks.of(source);
+  const runs = workers.flatMap((worker) => worker.drain());
+  if (runs.length === 0 && callbacks.areDone) return undefined;
+  return (async () => {
+    const { runtime } = source;
+    const until = runtime.now() + timeoutMs;
+    await within(runtime, timeoutMs, Promise.allSettled(runs), signal);
+    // A handler that follows a stream is about to see that end, and must not take its work for done.
+    for (const worker of workers) worker.interrupt();
+    await callbacks.wait(until - runtime.now(), signal);
+  })();
+}

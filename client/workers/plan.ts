@@ -1,0 +1,86 @@
+/** The way into the workers. `consume()`, queues and workflows each describe their work with a `WorkPlan`. */
+import type { LogError } from '../errors.ts';
+import type { StreamSource } from '../streams/calls.ts';
+import type { Append, Consumer, Delivery, WorkerOptions } from '../types.ts';
+
+/** Workers for one or more groups, which start and stop together. */
+export interface WorkPlan {
+  /** What reports call them, such as `queue mails`. */
+  readonly title: string;
+  readonly groups: readonly GroupWork[];
+  /** Mistakes in the options that do not keep the workers from starting. */
+  readonly warnings?: readonly string[];
+  /** The test kit shows the errors of handlers itself. And its node ends with the client, so no lease needs to be given back. */
+  readonly isInTestKit?: boolean;
+}
+
+export interface GroupWork {
+  readonly group: string;
+  readonly options: WorkerOptions;
+  /** Each lease has one message. Unlike a worker with `max: 1`, this one claims ahead. It needs log format 7. */
+  readonly isSingle?: boolean;
+  /** Whether two handlers for this stream must not run at once (R88). Default: true. */
+  keepsOrder?(stream: string): boolean;
+  /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
+  handle(delivery: Delivery<unknown>, lease: LeaseControl): unknown;
+}
+
+export type Handled = readonly Append[] | Settling;
+export const isValidResult = (result: unknown): result is Handled | boolean | null | undefined =>
+  result == null || Array.isArray(result) || result instanceof Settling || typeof result === 'boolean';
+
+/** What a handler can learn about its lease, and do with it. */
+export interface LeaseControl {
+  /** If the last run crashed its worker and is to blame, the least number of crashes that the message has been through. Otherwise 0. */
+  readonly provenCrashes: number;
+  isFirst(delivery: Delivery<unknown>): boolean;
+  /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
+  delayStart(): () => void;
+  /** Resolves with whether the lease still holds. If not, the run has ended. */
+  confirm(): Promise<boolean>;
+  /** Ends the run without using a try. Whatever the handler returns is dropped. */
+  giveBack(): void;
+  /** Stops waiting for a handler that has ignored its signal. The test kit calls this instead of letting `leaseMs` pass. */
+  leaveHandler(): void;
+  /** This is for a lease with one message. */
+  observe(observer: Observer): void;
+  /** Tells the application's author about a problem with this message. */
+  warn(text: string, cause?: unknown): void;
+}
+
+/** Hears how a try has ended, once the nodes have stored that. A try that is given back, or holds its group, has no end. */
+export interface Observer {
+  readonly done?: (() => unknown) | undefined;
+  /** If this is given, the failure is not printed. */
+  readonly failed?: ((error: unknown, isLast: boolean) => unknown) | undefined;
+}
+
+export interface SettlingHooks {
+  /** Whether `refused` also hears of an append with `ifNew` whose stream exists. Otherwise the worker leaves that out itself. */
+  readonly handlesKnownStreams?: true;
+  /** Gets the new tail of each stream. */
+  written?(offsets: readonly string[]): void;
+  /**
+   * Returns other results, if the node refuses these. So the message does not fail, and the handler need not run again.
+   * Null gives the message back.
+   */
+  refused(refusal: LogError): Handled | null;
+}
+
+/** Results, with what happens when they are written. No other message of the lease may have results. */
+export class Settling {
+  readonly appends: readonly Append[];
+  readonly hooks: SettlingHooks;
+
+  constructor(appends: readonly Append[], hooks: SettlingHooks) {
+    this.appends = appends;
+    this.hooks = hooks;
+  }
+}
+
+export type StartWorkers = (source: StreamSource, plan: WorkPlan) => Consumer;
+
+export interface WorkerSource extends StreamSource {
+  /** Throws if the client is closed, or has no workers. */
+  startWorkers(plan: WorkPlan): Consumer;
+}

@@ -1,0 +1,116 @@
+/**
+ * Tells an application's author what goes wrong in a consumer. Reports go to the client's `notice`, or to stderr if there is none.
+ *
+ * An outage can fail thousands of jobs a second. So stderr gets only the first few reports of each kind, and then a count of the rest.
+ */
+import type { LogError } from '../errors.ts';
+import type { StreamSource } from '../streams/calls.ts';
+import type { WorkPlan } from './plan.ts';
+import { originOf, reasonOf, stackOf } from './reasons.ts';
+
+const summaryEveryMs = 10_000;
+const maxPrintedOfKind = 3;
+const maxKinds = 20;
+
+interface Kind {
+  printed: number;
+  /** The reports since the last summary that were not printed, and the newest of them. */
+  counted: number;
+  newest: string;
+}
+
+export class Reporter {
+  readonly #source: Pick<StreamSource, 'runtime' | 'nodes'>;
+  readonly #plan: WorkPlan;
+  readonly #kinds = new Map<string, Kind>();
+  #cancelSummary: (() => void) | undefined;
+  #isInOutage = false;
+  #hasEnded = false;
+
+  constructor(source: Pick<StreamSource, 'runtime' | 'nodes'>, plan: WorkPlan) {
+    this.#source = source;
+    this.#plan = plan;
+  }
+
+  /** This is for what is not worth printing, or is printed in other words. */
+  notice(group: string, error: Error): void {
+    this.#source.nodes.notice(`group ${group}: ${error.message}`, error);
+  }
+
+  /** `stream` is the one that the text is about. Texts that differ only in their numbers are of one kind. */
+  warn(text: string, stream?: string, cause?: unknown): void {
+    const whole = stream === undefined ? text : `${stream} ${text}`;
+    const { nodes } = this.#source;
+    if (!nodes.hasNotice) return this.print(text, stream, cause);
+    nodes.notice(
+      `${this.#plan.title}: ${whole}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
+      new Error(whole, { cause }),
+    );
+  }
+
+  printFailure(text: string, stream: string, cause: unknown): void {
+    if (!this.#plan.isInTestKit) this.print(text, stream, cause);
+  }
+
+  /** Like `warn`, for what `notice` hears in another way. */
+  print(text: string, stream?: string, cause?: unknown): void {
+    if (this.#source.nodes.hasNotice) return;
+    const whole = stream === undefined ? text : `${stream} ${text}`;
+    const kind = this.#kindOf(`${text.replace(/\d+/g, '')} ${cause === undefined ? '' : originOf(cause)}`);
+    if (kind.printed < maxPrintedOfKind || this.#hasEnded) {
+      kind.printed++;
+      this.#write(cause === undefined ? whole : `${whole}:\n${stackOf(cause)}`);
+    } else {
+      kind.counted++;
+      kind.newest = cause === undefined ? whole : `${whole}: ${reasonOf(cause)}`;
+    }
+    if (!this.#hasEnded) this.#summariseLater();
+  }
+
+  /** Call it while a call keeps failing. It is printed once for each outage. */
+  outage(error: LogError): void {
+    if (!this.#isInOutage) this.print(`the worker cannot get work, and keeps trying: ${error.message}`);
+    this.#isInOutage = true;
+  }
+  noteAnswer(): void {
+    if (this.#isInOutage) this.print('the nodes answer again');
+    this.#isInOutage = false;
+  }
+
+  /** Call it when the consumer has ended, with the error that has ended it. */
+  end(error: LogError | undefined): void {
+    this.#hasEnded = true;
+    this.#cancelSummary?.();
+    this.#summarise();
+    if (error) this.print(`the worker has stopped: ${error.message}${error.hint ? `\n${error.hint}` : ''}`);
+  }
+
+  /** Beyond the limit, all further kinds count as one. */
+  #kindOf(wanted: string): Kind {
+    const name = this.#kinds.size < maxKinds || this.#kinds.has(wanted) ? wanted : '';
+    const kind = this.#kinds.get(name) ?? { printed: 0, counted: 0, newest: '' };
+    this.#kinds.set(name, kind);
+    return kind;
+  }
+
+  #summariseLater(): void {
+    const summarise = (): void => {
+      this.#cancelSummary = undefined;
+      this.#summarise();
+      if (this.#kinds.size > 0) this.#summariseLater();
+    };
+    this.#cancelSummary ??= this.#source.runtime.setTimer(summaryEveryMs, summarise, true);
+  }
+  /** A kind is printed in full again once its flood is over. */
+  #summarise(): void {
+    for (const [name, kind] of this.#kinds) {
+      if (kind.counted === 0) this.#kinds.delete(name);
+      else this.#write(`${kind.counted} more like this: ${kind.newest}`);
+      kind.counted = 0;
+    }
+  }
+
+  #write(text: string): void {
+    this.#source.runtime.warn(`distributed-log: ${this.#plan.title}: ${text}`);
+  }
+}

@@ -1,0 +1,92 @@
+/** What a lease is to be settled with: the results of the messages that have succeeded, and the failure of the next one. Pure. */
+import { acceptedWait, isPermanentFailure, isRetryLater, type LogError } from '../errors.ts';
+import type { FailureFields } from './groupCalls.ts';
+import { isValidResult, Settling, type SettlingHooks } from './plan.ts';
+import { reasonOf } from './reasons.ts';
+import type { Refusal } from './refusals.ts';
+import { Results } from './results.ts';
+
+export interface Failure {
+  readonly fields: FailureFields;
+  /** What was thrown. */
+  readonly cause: unknown;
+  /** Whether the handler has returned, and only its results have failed. */
+  readonly hasRun: boolean;
+}
+
+export class Settlement {
+  results = new Results();
+  failure: Failure | undefined;
+  hooks: SettlingHooks | undefined;
+  /** Whether the group ever gives up on a message by itself. */
+  readonly #limitsTries: boolean;
+
+  constructor(limitsTries: boolean) {
+    this.#limitsTries = limitsTries;
+  }
+
+  /** Takes what a handler has returned. Returns false if the lease cannot take these results. */
+  keep(returned: unknown): boolean {
+    try {
+      if (!isValidResult(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
+      if (returned instanceof Settling) this.hooks ??= returned.hooks;
+      // A handler that ends with a call such as `cancel()` returns a boolean without meaning to.
+      const appends = returned instanceof Settling ? returned.appends : Array.isArray(returned) ? returned : [];
+      if (this.results.add(appends)) return true;
+      if (!new Results().add(appends)) throw new Error('the results do not fit in one write');
+    } catch (error) {
+      this.#failResults(error, true);
+    }
+    return false;
+  }
+
+  fail(cause: unknown): void {
+    const fields = {
+      error: reasonOf(cause),
+      retry_after_ms: isRetryLater(cause) ? acceptedWait(cause.afterMs) : undefined,
+      hold: isRetryLater(cause) ? cause.hold : undefined,
+      permanent: isPermanentFailure(cause) || undefined,
+      isUnwritable: false,
+    };
+    this.failure = { fields, cause, hasRun: false };
+  }
+  /** If its results can never be written, the message would only repeat its effects, so the worker gives up on it. */
+  #failResults(cause: unknown, isUnwritable: boolean): void {
+    const fields = { error: reasonOf(cause), isUnwritable: isUnwritable && this.#limitsTries };
+    this.failure = { fields, cause, hasRun: true };
+  }
+
+  /** Call it when a node has refused the results. It changes them, so that the next attempt may succeed. */
+  revise(refusal: Refusal, error: LogError): void {
+    const { hooks } = this;
+    const mayBeKnown = error.code === 'OFFSET_CONFLICT' && !hooks?.handlesKnownStreams;
+    const withoutKnown = mayBeKnown && this.results.without(error.stream ?? '');
+    if (withoutKnown) this.results = withoutKnown;
+    else if (!hooks) this.#dropRefused(refusal, error);
+    else {
+      this.hooks = undefined;
+      this.results = new Results();
+      const others = hooks.refused(error);
+      if (others) this.keep(others);
+    }
+  }
+
+  /**
+   * Finds the message whose results are refused, without running a handler again. The write is repeated with fewer and fewer
+   * results, and with a failure of the first message that it leaves out. It succeeds only once that is the culprit.
+   */
+  #dropRefused(refusal: Refusal, error: LogError): void {
+    const { results } = this;
+    const writers = results.writers();
+    const middle = writers[Math.ceil(writers.length / 2)];
+    if (refusal === 'tooLarge' && middle !== undefined) {
+      results.keepBefore(middle);
+      this.failure = undefined;
+      return;
+    }
+    // A node checks a stream against the first result for it.
+    const [inConflict] = refusal === 'conflict' ? results.writers(error.stream ?? '') : [];
+    results.keepBefore(inConflict ?? (writers.at(-1) as number));
+    this.#failResults(error, refusal !== 'conflict' && error.proxyStatus === undefined);
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * A worker of a consumer group, with its pool of slots.
+ *
+ *   claim --> waiting leases --a free slot--> running (heldLease.ts) --> settling: ack or fail, with all results
+ *
+ * Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
+ * of a message are in the log once, and the next lease need not wait for an acknowledgement.
+ *
+ * lookAhead.ts decides how much to claim, shares.ts and suspects.ts how a message runs after crashes, and yielding.ts when the event
+ * loop gets its turn.
+ */
+
+import { Attempts } from '../connection/attempts.ts';
+import type { LogError } from '../errors.ts';
+import type { Busy } from '../messages/writer.ts';
+import { TurnoverSet } from '../runtime/turnoverSet.ts';
+import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
+import { type StreamSource, tooOld } from '../streams/calls.ts';
+import { Callbacks } from './callbacks.ts';
+import { GroupCalls, type Lease } from './groupCalls.ts';
+import { HeldLease, type LeaseContext } from './heldLease.ts';
+import { LookAhead, maxWaitingMs } from './lookAhead.ts';
+import { checkGroupOptions } from './options.ts';
+import type { GroupWork } from './plan.ts';
+import type { Reporter } from './reporter.ts';
+import { needsShare, Shares } from './shares.ts';
+import { type Neighbour, Suspects } from './suspects.ts';
+import { Yielding } from './yielding.ts';
+
+/** One timer checks the deadlines of all leases. */
+const checkEveryMs = 25;
+/** If that timer is this late when a handler ends, the event loop is blocked. */
+const blockedAfterMs = 100;
+/** After a worker has left a suspect to others, it rests for at most this long. Its next claim might bring the same lease. */
+const restMs = 1_000;
+/** When the time of `close()` is up, a worker that holds leases gets this long to give them back, and its handlers a part of that. */
+const closeGraceMs = 1_000;
+const handlerGraceMs = 600;
+/** These concern one stream, so the worker goes on. A claim gets STREAM_… or BODY_TOO_LARGE if a dead letter is refused (R56). */
+const passingCodes = /^(LEASE_LOST|KEY_EXPIRED|STREAM_|TIMER_|BODY_TOO_LARGE)/;
+
+const closed = (): LogError => new Attempts('read').aborted(new Error('the client was closed'));
+
+export class Worker implements Busy, Neighbour {
+  readonly idle: Promise<void>;
+  readonly #source: StreamSource;
+  readonly #concurrency: number;
+  readonly #context: LeaseContext;
+  readonly #lookAhead: LookAhead;
+  readonly #shares: Shares;
+  readonly #suspects: Suspects;
+  readonly #skipsGrace: boolean;
+
+  readonly #stopping = new Stop(new TurnoverSet());
+  /** Aborts when `close()` has waited long enough. */
+  readonly #abandoned = new Stop(new TurnoverSet());
+  /** Ends the claims that are in flight. */
+  #claiming = new Stop(new TurnoverSet());
+  /** The number of leases that those ask for. */
+  #asked = 0;
+
+  /** All leases that have not been settled. */
+  readonly #held = new TurnoverSet<HeldLease>();
+  /** Those of them that wait for a slot. One that must run alone is not among them. */
+  readonly #waiting = new TurnoverSet<HeldLease>();
+  /** The runs of those that take up a slot. */
+  readonly #running = new TurnoverSet<{ readonly beganAt: number; readonly handling: Promise<void> }>();
+  /** For each lease that has begun, a promise that resolves when it is settled. */
+  readonly #begun = new TurnoverSet<Promise<void>>();
+  /** The leases whose hold has not reached the nodes yet. */
+  readonly #holders = new Set<HeldLease>();
+  /** A lease that must run alone first waits here until the others are settled. */
+  #nextAlone: HeldLease | undefined;
+  #endRest: (() => void) | undefined;
+
+  #isDue = false;
+  #checkedAt = 0;
+  #stopChecking: (() => void) | undefined;
+  #failure: Error | undefined;
+  #ended: (() => void) | undefined;
+
+  /** With `skipsGrace`, `close()` does not wait for leases to be given back. */
+  constructor(source: StreamSource, work: GroupWork, reporter: Reporter, skipsGrace = false) {
+    const { runtime, closing, busy } = source;
+    const { concurrency = 1, handlerMs = 300_000, max } = work.options;
+    const stopping = this.#stopping;
+    const calls = new GroupCalls(source, work.group, stopping, this.#abandoned);
+    calls.outages = reporter;
+    let pausing: Promise<void> | undefined;
+    // Each refusal is an entry in the log. So all leases share one pause, and together repeat at most 100 a second.
+    const pause = (): Promise<void> =>
+      (pausing ??= sleep(runtime, 500 + 10 * this.#held.size, stopping).then(() => {
+        pausing = undefined;
+      }));
+    const yielding = new Yielding(runtime);
+    const callbacks = Callbacks.of(source);
+    this.#context = { runtime, calls, work, handlerMs, stopping, closing, yielding, reporter, callbacks, pause };
+    this.#source = source;
+    this.#concurrency = concurrency;
+    this.#lookAhead = new LookAhead(concurrency, max);
+    this.#shares = new Shares(concurrency);
+    this.#suspects = Suspects.of(runtime);
+    this.#skipsGrace = skipsGrace;
+
+    const unsubscribe = onAbort(closing, () => this.drain());
+    busy.add(this);
+    this.#suspects.workers.add(this);
+    this.idle = this.#run().finally(() => {
+      busy.delete(this);
+      this.#suspects.workers.delete(this);
+      unsubscribe();
+    });
+    this.idle.catch((error) => reporter.notice(work.group, error)); // This also keeps the rejection from being unhandled.
+  }
+
+  /** Stops claiming. Returns a promise for each lease that has begun, and so may still need an open client. */
+  drain(): Promise<void>[] {
+    this.#stopping.abort();
+    this.#claiming.abort();
+    this.wake();
+    return [...this.#begun];
+  }
+  /** Aborts the signals of the handlers, so that their leases can be given back. */
+  interrupt(): void {
+    if (this.#held.size === 0) return;
+    const reason = closed();
+    for (const held of this.#held) held.close(reason, handlerGraceMs);
+  }
+  /** A lease that ran out would count as a crash, so the worker first gets a moment to give its leases back. */
+  async abandon(): Promise<void> {
+    if (this.#held.size > 0 && !this.#skipsGrace) {
+      this.interrupt();
+      await within(this.#context.runtime, closeGraceMs, Promise.allSettled([this.idle]));
+    }
+    this.#abandoned.abort(closed());
+    for (const held of this.#held) held.abandon(this.#abandoned.reason as Error);
+  }
+
+  runs(): ReturnType<Neighbour['runs']> {
+    return this.#running;
+  }
+  wake(): void {
+    this.#endRest?.();
+    this.#advanceSoon();
+  }
+  hurryRenewals(now: number): void {
+    this.#source.nodes.excuseSilence();
+    for (const { renewals } of this.#held) renewals.hurry(now);
+  }
+
+  async #run(): Promise<void> {
+    const { calls, work, reporter } = this.#context;
+    checkGroupOptions(work.options);
+    const settings = await calls.put(work.options);
+    if (!settings) return;
+    if (work.isSingle && !calls.sharesLeases) throw tooOld();
+    const { backoff_ms: backoffMs, max_backoff_ms: maxBackoffMs = Infinity } = settings;
+    if (work.options.backoffMs && backoffMs > maxBackoffMs)
+      reporter.warn(`backoffMs is ${backoffMs}, but no wait is longer than maxBackoffMs, which is ${maxBackoffMs}`);
+    await new Promise<void>((resolve) => {
+      this.#ended = resolve;
+      this.#advance();
+    });
+    if (this.#failure) throw this.#failure;
+  }
+
+  /** The first serious error stops the worker, and is thrown once it has settled its other leases. */
+  #failed(error: LogError, lease?: Lease): void {
+    const { reporter, work } = this.#context;
+    if (!passingCodes.test(error.code)) {
+      this.#failure ??= error;
+      this.drain();
+      return;
+    }
+    reporter.notice(work.group, error);
+    if (error.code === 'LEASE_LOST') this.#lookAhead.noteLoss(lease);
+    else reporter.print('a call has failed, but the worker goes on', undefined, error);
+  }
+
+  // ------------------------------------------------------------------------------------------------------- deciding
+
+  #advanceSoon(): void {
+    if (!this.#isDue) queueMicrotask(this.#advance);
+    this.#isDue = true;
+  }
+
+  /** Starts whatever may start now. It runs after every change. */
+  readonly #advance = (): void => {
+    this.#isDue = false;
+    if (!this.#ended) return;
+    const isStopping = this.#stopping.aborted;
+    const mayBegin = !isStopping && !this.#suspects.holdsBack(this);
+    for (const held of this.#waiting) {
+      if (!mayBegin) this.#giveBack(held);
+      else if (this.#holders.size > 0 && this.#isHeldBack(held)) this.#giveBack(held);
+      else if (this.#running.size < this.#concurrency) void this.#start(held);
+      else if (this.#holders.size === 0) break;
+    }
+    const held = this.#held.size;
+    if (this.#nextAlone && (isStopping || (held === 1 && this.#asked === 0))) {
+      void this.#startAlone(this.#nextAlone);
+      this.#nextAlone = undefined;
+    }
+    if (mayBegin && !this.#endRest) {
+      const load = { unfinished: this.#running.size + this.#waiting.size, held, asked: this.#asked };
+      for (const count of this.#lookAhead.claimsFor(load)) void this.#claim(count);
+    }
+    this.#keepChecking(held > 0);
+    if (isStopping && held + this.#asked === 0) this.#ended();
+  };
+
+  #keepChecking(isNeeded: boolean): void {
+    const { runtime } = this.#context;
+    if (isNeeded === (this.#stopChecking !== undefined)) return;
+    this.#stopChecking?.();
+    this.#stopChecking = isNeeded ? repeat(runtime, checkEveryMs, this.#check) : undefined;
+    this.#checkedAt = runtime.monotonicNow();
+  }
+
+  readonly #check = (): void => {
+    const now = this.#context.runtime.monotonicNow();
+    this.#checkedAt = now;
+    for (const held of this.#held) held.check(now);
+    for (const held of this.#waiting) {
+      if (now - held.receivedAt < maxWaitingMs) continue;
+      this.#lookAhead.reset(); // The handlers have become slower than we thought.
+      this.#giveBack(held);
+    }
+  };
+
+  // --------------------------------------------------------------------------------------------------------- acting
+
+  async #claim(leases: number): Promise<void> {
+    const { calls, yielding, work } = this.#context;
+    const { worker = '' } = work.options;
+    const max = work.isSingle ? 1 : this.#lookAhead.leaseMessages;
+    this.#asked += leases;
+    try {
+      const first = await calls.claim({ worker, max, leases }, this.#claiming);
+      if (!first) return;
+      yielding.noteLoopRan();
+      this.#lookAhead.noteAnswer(first);
+      for (const lease of [first, ...(first.more ?? [])]) this.#take(lease);
+    } catch (error) {
+      this.#failed(error as LogError);
+    } finally {
+      this.#asked -= leases;
+      this.#advanceSoon();
+    }
+  }
+
+  #take(lease: Lease): void {
+    const held = new HeldLease(lease, this.#context);
+    this.#held.add(held);
+    if (this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(held);
+    else if (needsShare(lease) && !this.#shares.admit(lease, held.receivedAt)) this.#leaveToOthers(held);
+    else if (!lease.alone) this.#waiting.add(held);
+    else if (this.#suspects.isTaken) this.#leaveToOthers(held);
+    else {
+      this.#nextAlone = held;
+      this.#suspects.take(this);
+      this.#claiming.abort();
+      this.#claiming = new Stop(new TurnoverSet());
+    }
+  }
+
+  /** Gives back a suspect that cannot run now, in such a way that it does not block this worker. */
+  #leaveToOthers(held: HeldLease): void {
+    const { runtime } = this.#context;
+    const { lease, receivedAt } = held;
+    held.returnsTo = lease.supervised ? this.#shares.restMsFor(lease, receivedAt, runtime.random()) : 'back';
+    this.#giveBack(held);
+    // Before log format 8 a stream cannot rest, so the worker does.
+    if (lease.supervised || this.#endRest) return;
+    const cancelTimer = runtime.setTimer(restMs, () => this.wake());
+    this.#endRest = () => {
+      this.#endRest = undefined;
+      cancelTimer();
+    };
+  }
+
+  async #startAlone(held: HeldLease): Promise<void> {
+    await this.#suspects.holdOthers(this.#stopping);
+    await ((await held.confirmSuspect()) ? this.#start(held) : this.#settle(held));
+    this.#suspects.release();
+  }
+
+  /** Resolves when the lease is settled. */
+  #start(held: HeldLease): Promise<void> {
+    const settled: Promise<void> = this.#runAndSettle(held).then(() => void this.#begun.delete(settled));
+    this.#begun.add(settled);
+    return settled;
+  }
+
+  async #runAndSettle(held: HeldLease): Promise<void> {
+    const { runtime, work } = this.#context;
+    const beganAt = runtime.monotonicNow();
+    const handling = held.run();
+    this.#waiting.delete(held);
+    const run = { beganAt, handling };
+    this.#running.add(run);
+    await handling;
+    const endedAt = runtime.monotonicNow();
+    // The next handler may block the event loop too, before any timer has had its turn.
+    if (endedAt > this.#checkedAt + blockedAfterMs)
+      for (const worker of this.#suspects.workers) worker.hurryRenewals(endedAt);
+    const settling = this.#settle(held);
+    // The next handler may read what this one has written, or must not begin because of its hold.
+    if (held.hold) await this.#holdBack(held, settling);
+    else if (work.options.max === 1 || held.hasConditions) await settling;
+    this.#lookAhead.noteRun(runtime.monotonicNow() - beganAt, held.handled);
+    this.#running.delete(run);
+    this.#advanceSoon();
+    await settling;
+  }
+
+  /** Until the nodes know of a hold, they may still grant what it covers. */
+  async #holdBack(holder: HeldLease, settling: Promise<void>): Promise<void> {
+    this.#holders.add(holder);
+    this.#advanceSoon();
+    await settling;
+    this.#holders.delete(holder);
+  }
+  #isHeldBack({ lease }: HeldLease): boolean {
+    for (const holder of this.#holders)
+      if (holder.hold === 'group' || holder.lease.tenant === lease.tenant) return true;
+    return false;
+  }
+
+  #giveBack(held: HeldLease): void {
+    this.#waiting.delete(held);
+    void this.#settle(held);
+  }
+
+  async #settle(held: HeldLease): Promise<void> {
+    await held.settle().catch((error) => this.#failed(error, held.lease));
+    this.#shares.release(held.lease);
+    this.#held.delete(held);
+    this.#advanceSoon();
+  }
+}
