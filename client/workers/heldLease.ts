@@ -246,7 +246,7 @@ export class HeldLease implements LeaseControl {
     const text = this.lease.alone
       ? 'runs alone, because it may be what crashes its workers. If this one crashes too, that uses up its tries'
       : 'runs again, because its last worker crashed, or was blocked or cut off for longer than leaseMs';
-    this.#context.reporter.print(text, this.#stream);
+    this.warn(text);
   }
 
   /** The try that has failed, counted from 1. */
