@@ -4,7 +4,7 @@ import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
-import { checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
+import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
 import { Worker } from './worker.ts';
@@ -24,11 +24,13 @@ export const startWorkersAs =
   (source, plan) => {
     for (const { options } of plan.groups) checkOwnOptions(options);
     const reporter = new Reporter(source, plan);
+    for (const warning of plan.warnings ?? []) reporter.warn(warning);
+    const refused = refusedIn(plan, reporter);
+    if (refused) return refused;
     const workers = plan.groups.map((work) => {
       const options = { ...work.options, worker: work.options.worker ?? nameOf() };
       return new Worker(source, { ...work, options }, reporter, plan.isInTestKit);
     });
-    for (const warning of plan.warnings ?? []) reporter.warn(warning);
     const drain = (): void => {
       for (const worker of workers) worker.drain();
     };
@@ -48,6 +50,21 @@ export const startWorkersAs =
       },
     };
   };
+
+/** If a group has a bad setting, no worker starts. The consumer has ended then, just as if a node had refused the setting. */
+function refusedIn({ groups }: WorkPlan, reporter: Reporter): Consumer | undefined {
+  for (const { group, options } of groups)
+    try {
+      checkGroupOptions(options);
+    } catch (error) {
+      reporter.notice(group, error as LogError);
+      reporter.end(error as LogError);
+      const done = Promise.reject(error);
+      done.catch(() => {}); // The error has been reported.
+      return { done, stop: () => done };
+    }
+  return undefined;
+}
 
 /** The nodes know only groups, so their error says nothing of the queue or the workflow whose name is taken. */
 function explained(error: LogError, { title, groups }: WorkPlan): LogError {

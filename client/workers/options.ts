@@ -40,7 +40,7 @@ export function checkGroupOptions(options: WorkerOptions): void {
   const { streams, from, worker, leaseMs, backoffMs, maxBackoffMs, tries, max } = options;
   if (typeof streams !== 'string') refuse('streams', 'the name of a stream, or a prefix such as "orders/*"', streams);
   if (from != null && from !== 'start' && from !== 'now') refuse('from', '"start" or "now"', from);
-  if (typeof worker !== 'string') refuse('worker', 'a string', worker);
+  if (worker != null && typeof worker !== 'string') refuse('worker', 'a string', worker);
   checkInteger('leaseMs', leaseMs ?? undefined, 1_000, 600_000);
   checkInteger('backoffMs', backoffMs ?? undefined, 0, 30 * dayMs);
   checkInteger('maxBackoffMs', maxBackoffMs ?? undefined, 0, 30 * dayMs);

@@ -20,7 +20,6 @@ import { Callbacks } from './callbacks.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
 import { HeldLease, type LeaseContext } from './heldLease.ts';
 import { LookAhead, maxWaitingMs } from './lookAhead.ts';
-import { checkGroupOptions } from './options.ts';
 import type { GroupWork } from './plan.ts';
 import type { Reporter } from './reporter.ts';
 import { needsShare, Shares } from './shares.ts';
@@ -150,7 +149,6 @@ export class Worker implements Busy, Neighbour {
 
   async #run(): Promise<void> {
     const { calls, work, reporter } = this.#context;
-    checkGroupOptions(work.options);
     const settings = await calls.put(work.options);
     if (!settings) return;
     if (work.isSingle && !calls.sharesLeases) throw tooOld();

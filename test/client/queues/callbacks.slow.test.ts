@@ -1,0 +1,135 @@
+/** `onDone`, `onFailed`, and the other things that a queue gives to the application's code. */
+import { runInNewContext } from 'node:vm';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { PermanentFailure, RetryLater } from '../../../client/node.ts';
+import { blockEventLoop, pause, untilTrue } from '../../support/waiting.ts';
+import { all, failureOf } from '../outcomes.ts';
+import { printingTests } from '../workers/printing.ts';
+import { aGate, numbers } from '../workers/workers.ts';
+
+const Callbacks = suite("a queue's callbacks");
+const test = printingTests(Callbacks);
+
+test('hear of each try once, after it is stored', async ({ log, printed }) => {
+  const queue = log.queue<string, string>('q');
+  const heard: Record<string, unknown[]> = {};
+  const note = (id: string, entry: unknown): void => {
+    heard[id] = [...(heard[id] ?? []), entry];
+  };
+  let holds = 0;
+  queue.work(
+    async ({ value, failures, attach }) => {
+      if (value === 'flaky' && failures === 0) await Promise.reject('only a string');
+      if (value === 'permanent') throw new PermanentFailure('no use');
+      if (value === 'held' && holds++ === 0) throw new RetryLater({ afterMs: 1, hold: 'group' });
+      if (value === 'slow') await new Promise(() => {});
+      if (value === 'conflict') attach({ stream: 'jobs/q/held', values: [1], expected: '-1' });
+      return value;
+    },
+    {
+      tries: 2,
+      backoffMs: 0,
+      handlerMs: 1_000,
+      onDone: async ({ id }, result) => note(id, [result, (await queue.job(id).status()).state]),
+      onFailed: ({ id, failures }, error, { isLast }) =>
+        note(id, [failures, Object(error).code ?? error.message, isLast]),
+    },
+  );
+  await queue.addAll(['flaky', 'permanent', 'held', 'slow', 'conflict'], (id) => ({ id }));
+  await untilTrue('all callbacks', () => Object.values(heard).flat().length === 8);
+  // biome-ignore format: one line for each job
+  assert.equal(heard, {
+    flaky: [[0, 'only a string', false], ['flaky', 'done']],
+    permanent: [[0, 'no use', true]],
+    held: [['held', 'done']],
+    slow: [[0, 'TIMEOUT', false], [1, 'TIMEOUT', true]],
+    conflict: [[0, 'OFFSET_CONFLICT', false], [1, 'OFFSET_CONFLICT', true]],
+  });
+  assert.equal(printed, []);
+});
+
+test('may throw, stop their worker, and use the client while it closes', async ({ log, connect, prints }) => {
+  const own = connect();
+  const started = aGate();
+  const gate = aGate();
+  const worker = own
+    .queue<string>('q')
+    .work(({ value }) => (value === 'last' ? [started.open(), gate.opened][1] : value), {
+      onDone: async ({ value }) => {
+        if (value === 'first') throw new Error('a bug in the callback');
+        await worker.stop();
+        await own.queue('next').add(1, { id: 'follow-up' });
+      },
+    });
+  const first = await log.queue('q').add('first');
+  await prints(/has a callback onDone that has thrown:\nError: a bug in the callback/);
+  assert.is(await first.result(), 'first');
+  await log.queue('q').add('last');
+  await started.opened;
+  const closing = own.close();
+  gate.open();
+  await closing;
+  assert.is((await log.queue('next').job('follow-up').status()).state, 'waiting');
+});
+
+test('a schema is awaited whatever its promises are, and onFailed gets what it has refused', async ({ log }) => {
+  const OtherPromise: PromiseConstructor = runInNewContext('Promise');
+  const validate = (value: unknown) =>
+    OtherPromise.resolve(value === 'good' ? { value } : { issues: [{ message: 'bad' }] });
+  const queue = log.queue('q', { schema: { '~standard': { validate } } });
+  assert.is((await failureOf(queue.add('bad'))).code, 'JOB_INVALID');
+  await log.queue('q').add('bad');
+  const failed = aGate<unknown>();
+  queue.work(() => {}, { onFailed: ({ value }, _, { isLast }) => failed.open([value, isLast]) });
+  assert.equal(await failed.opened, ['bad', true]);
+});
+
+test('addedAt is the time of the add, also after a delay and in a replay', async ({ log }) => {
+  const queue = log.queue<string, number>('q');
+  let isFixed = false;
+  queue.work(({ value, addedAt }) => {
+    if (value === 'replayed' && !isFixed) throw new PermanentFailure('not yet');
+    return +addedAt;
+  });
+  const options = {
+    plain: {},
+    delayed: { afterMs: 50 },
+    ordered: { afterMs: 50, sequence: 's' },
+    replayed: { afterMs: 50 },
+  };
+  for (const [id, own] of Object.entries(options)) await queue.add(id, { id, ...own });
+  await failureOf(queue.job('replayed').result());
+  isFixed = true;
+  await log.group('q').replay();
+  for (const id of Object.keys(options)) {
+    const [added] = await all(log.stream(`jobs/q/${id}`).read());
+    assert.is(await queue.job(id).result(), Number(added?.time), id);
+  }
+});
+
+test('leases are renewed between handlers that block the event loop', async ({ log }) => {
+  const queue = log.queue('q');
+  const jobs = await queue.addAll(numbers(10));
+  const together = aGate();
+  let runs = 0;
+  const handle = async (): Promise<void> => {
+    if (++runs === 10) together.open();
+    await together.opened;
+    // These timers are all due at once, so no other runs between them.
+    await pause(0);
+    blockEventLoop(600);
+  };
+  queue.work(handle, { leaseMs: 4_000 });
+  await Promise.all(jobs.map((job) => job.result()));
+  assert.is(runs, 10);
+});
+
+test('a handler of consume may return a boolean', async ({ log, printed }) => {
+  await log.stream('carts').append(['cart/1']);
+  log.consume<string>('paid', { streams: 'carts' }, ({ value }) => log.stream(value).cancel('reminder'));
+  await untilTrue('the message', async () => (await log.listGroups())[0]?.lag === 0);
+  assert.equal([(await log.describeGroup('paid')).dead, printed], [0, []]);
+});
+
+Callbacks.run();
