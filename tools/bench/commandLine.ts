@@ -33,6 +33,8 @@ export interface BenchOptions {
   readonly gb?: number;
   /** Overrides the duration of `application-steady`. */
   readonly minutes?: number;
+  /** Selects the small sizes and short leases of `bad-days`. */
+  readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
 }
@@ -71,7 +73,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
-                  and the aged log of application…, workflows and versus-release (200,000)
+                  and the aged log of application…, bad-days, workflows and versus-release (200,000)
   --instances N   number of waiting instances in workflows (default: the same as --streams if that is given, or else 100,000)
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
@@ -163,6 +165,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     ...(logMb !== undefined && { logMb }),
     ...(gb !== undefined && { gb }),
     ...(minutes !== undefined && { minutes }),
+    ...(quick && { isQuick: true }),
     ...foldersOf(given),
   };
 }

@@ -94,6 +94,13 @@ Pages('compare workflows with Restate, and the wake of a long instance with that
   assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
 });
 
+Pages('mark a time of a bad day that had not ended at its limit', () => {
+  const row = 'bad-days poison total 10';
+  const findings = { figures: { [row]: { ours: [800, 0, 0], bullmq: [960, 0, 0] } } } as const;
+  const page = pagesOf(changed('bad-days', { ...findings, loads: { [`${row}, bullmq`]: 'at least' } }), read);
+  assert.match(page['docs/speed.md']!, '| not measured | 800 s | not measured | ≥ 960 s |');
+});
+
 Pages('all say so if any figure is from a trial run', () => {
   for (const [file, text] of Object.entries(pagesOf(changed('tls', { isTrial: true }), read)))
     assert.match(text, /quick trial run|prueba rápida/, file);

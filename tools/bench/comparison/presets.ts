@@ -1,6 +1,7 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
+import { badDayContests } from '../badDays/index.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { rateLimitUse } from '../groups/rateLimit.ts';
 import { bareServers, diskAlone } from '../limits.ts';
@@ -77,14 +78,10 @@ const inShop = (side: Side): Side => ({ ...side, skipsWarmUp: true });
 const aged = inShop({ ...own, prepare: age });
 const newLog = inShop({ ...own, name: 'new-log' });
 const onRabbit = inShop({ name: 'rabbitmq', system: rabbitmq, way: 'none', openShop: rabbitShop });
+const onBull = inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop });
 /** Only this log is aged. The others begin empty. */
 const shops = (wanted: BenchOptions): Side[] =>
-  among(wanted, [
-    aged,
-    onRabbit,
-    inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }),
-    inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop }),
-  ]);
+  among(wanted, [aged, onRabbit, inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }), onBull]);
 const plainAppends = (clients: number) =>
   throughput(
     'versus-release',
@@ -180,6 +177,13 @@ export const presets: readonly Comparison[] = [
     isLong: true,
     sides: (wanted) => among(wanted, [{ ...aged, openShop: queueShop }, onRabbit]),
     contests: () => [warmUp, place(64), bill(10)],
+  },
+  {
+    name: 'bad-days',
+    words: 'what killed workers, deploys and a poisonous job cost a queue, on an aged log, beside BullMQ',
+    isLong: true,
+    sides: (wanted) => among(wanted, [aged, onBull]),
+    contests: () => badDayContests,
   },
   {
     name: 'application-conflicts',

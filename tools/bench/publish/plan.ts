@@ -28,6 +28,7 @@ export const steps: readonly Step[] = [
   { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
   { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 160, isOptional: true, needs: ['rabbitmq'] },
+  { scenario: 'bad-days', options: '--systems ours,redis', seconds: 930, isOptional: true, needs: ['redis'] },
   { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 170, isOptional: true },
   { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },

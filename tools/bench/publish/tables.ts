@@ -1,5 +1,8 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
+import { lowerBoundNote, rowIdOf } from '../badDays/badDay.ts';
+import { badDays } from '../badDays/index.ts';
+import { triesCompared } from '../badDays/sizes.ts';
 import {
   applicationRows,
   logRows,
@@ -214,6 +217,26 @@ function queue(sheet: Sheet): string {
   );
 }
 
+/** The units of the bad days that `Sheet` spells differently. */
+const badDayUnits: Readonly<Record<string, string>> = { '': 'count', '×': '', 'jobs/s': '/s' };
+
+function onBadDays(sheet: Sheet): string {
+  const columns = (['ours', 'bullmq'] as const).flatMap((system) => triesCompared.map((tries) => ({ system, tries })));
+  const cell = (row: string, unit: string, system: SystemName): string => {
+    const isLowerBound = sheet.saved.scenarios['bad-days']?.loads[`${row}, ${system}`] === lowerBoundNote;
+    return `${isLowerBound ? '≥ ' : ''}${sheet.figure('bad-days', row, badDayUnits[unit] ?? unit, system)}`;
+  };
+  return table(
+    ['', ...columns.map(({ system, tries }) => `${systemNames[system]}, ${tries} ${tries === 1 ? 'try' : 'tries'}`)],
+    badDays.flatMap((day) =>
+      Object.entries(day.rows).map(([id, { words, unit }]) => [
+        `${day.words}: ${words}`,
+        ...columns.map(({ system, tries }) => cell(rowIdOf(day, id, tries), unit, system)),
+      ]),
+    ),
+  );
+}
+
 function conditions(sheet: Sheet): string {
   const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
     pairOf(sheet, scenario, id, '/s', sides);
@@ -383,6 +406,7 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: application(sheet),
   queue: queue(sheet),
+  'bad-days': onBadDays(sheet),
   conditions: conditions(sheet),
   limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
