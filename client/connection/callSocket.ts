@@ -6,6 +6,7 @@
 import { InvalidAnswer } from '../errors.ts';
 import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { setPatientTimer } from '../runtime/waiting.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import { type Settle, SocketRecord, type SocketRequest } from './socketRecord.ts';
 
@@ -39,7 +40,7 @@ export class CallSocket {
     this.#runtime = runtime;
     this.#madeAt = runtime.monotonicNow();
     this.heardAt = runtime.now();
-    this.#cancelTimer = runtime.setTimer(handshakeWaitMs, () => this.close());
+    this.#cancelTimer = setPatientTimer(runtime, handshakeWaitMs, () => this.close());
     try {
       this.#socket = runtime.openSocket(`${url.replace(/^http/, 'ws')}/v1/socket`, {}, true);
     } catch {} // A page's security policy may forbid it.

@@ -18,7 +18,7 @@ import {
   shortestTryMs,
 } from '../limits.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
-import { onAbort, type Signal, Stop, sleep, whenAborted, within } from '../runtime/waiting.ts';
+import { onAbort, type Signal, Stop, setPatientTimer, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
@@ -280,10 +280,15 @@ export class Nodes {
     };
     const unsubscribe = onAbort(signal, end);
     const waitMs = Math.min(tryMs + networkAllowanceMs, question.until - this.runtime.now());
-    const cancelTimer = this.runtime.setTimer(waitMs, () => {
-      isLate = true;
-      end();
-    });
+    const cancelTimer = setPatientTimer(
+      this.runtime,
+      waitMs,
+      () => {
+        isLate = true;
+        end();
+      },
+      question.until,
+    );
     let isAccepted = false;
     try {
       if (this.#token === undefined && this.#options.auth !== undefined) {

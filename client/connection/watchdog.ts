@@ -6,7 +6,7 @@
  * node that has newer messages, or any healthy node if its own is not. Otherwise it stays, and reports an unhealthy node once.
  */
 import { askAllEvery, graceMs, maxSilenceMs, readerCheckMs } from '../limits.ts';
-import { within } from '../runtime/waiting.ts';
+import { blockedAfterMs, within } from '../runtime/waiting.ts';
 import type { Health, Nodes } from './nodes.ts';
 
 /** What a reader is waiting for: the next lines of a response, or the answer to a long poll. */
@@ -36,15 +36,28 @@ export class Watchdog {
   /** Resolves when `pending` is ready. A node whose Lamport time is above `lamport` has messages that should have come. */
   async wait(pending: Pending, lamport: number, timeoutMs = maxSilenceMs): Promise<void> {
     const { runtime } = this.#nodes;
-    const until = runtime.now() + Math.min(timeoutMs, maxSilenceMs);
+    const deadline = runtime.now() + timeoutMs;
+    let until = Math.min(deadline, runtime.now() + maxSilenceMs);
+    // The silence of a blocked event loop says nothing about the node.
+    const excuseBlock = (): void => {
+      until = Math.min(deadline, Math.max(until, runtime.now() + readerCheckMs));
+    };
     this.betterUrl = undefined;
-    while (!(await within(runtime, Math.min(readerCheckMs * 2 ** this.#moves, until - runtime.now()), pending.ready))) {
+    for (;;) {
+      const waitMs = Math.min(readerCheckMs * 2 ** this.#moves, until - runtime.now());
+      const dueAt = runtime.monotonicNow() + Math.max(waitMs, 0);
+      if (await within(runtime, waitMs, pending.ready)) return;
+      if (runtime.monotonicNow() > dueAt + blockedAfterMs && runtime.now() < deadline) {
+        excuseBlock();
+        continue;
+      }
       if (runtime.now() >= until) throw new Error('the node did not answer in time');
       const move = await within(
         runtime,
         until - runtime.now(),
         Promise.race([this.#check(pending, lamport), pending.ready]),
       );
+      if (runtime.now() > until + blockedAfterMs) excuseBlock();
       if (move === undefined || move === true || (await within(runtime, graceMs, pending.ready))) continue;
       this.#moves++;
       this.betterUrl = move.url;

@@ -18,6 +18,7 @@ const noHeaders = Object.freeze({});
 export class Run {
   readonly attached: Append[] = [];
   isCancelled = false;
+  hasFailed = false;
   readonly #context: QueueContext;
   readonly #delivery: Delivery<unknown>;
   readonly #lease: LeaseControl;
@@ -87,6 +88,8 @@ export class Run {
   /** It never throws or rejects. Progress is often reported from a callback, where that would end the process. */
   async #report(progress: unknown): Promise<void> {
     const { layout, source } = this.#context;
+    // Another try may be running by now, and its progress is the one that counts.
+    if (this.hasFailed || this.#delivery.signal.aborted) return;
     const warn = (error: unknown): void => this.#lease.warn('goes on, but its progress was not stored', error);
     try {
       checkJson(progress, 'progress');

@@ -200,11 +200,20 @@ export class Runner {
       if (onDone) lease.observe({ failed, done: () => onDone(job, result as never) });
       return { outcome: { state: 'done', result } satisfies Outcome, attached: run.attached };
     } catch (error) {
-      if (!run.isCancelled) throw error;
-      return undefined;
+      run.hasFailed = true;
+      // A cancellation ends the lease on a job's record, but not the one on its sequence.
+      const isElsewhere = record !== undefined && record !== message.stream && !message.signal.aborted;
+      if (run.isCancelled || (isElsewhere && (await this.#isCancelled(record, message)))) return undefined;
+      throw error;
     } finally {
       run.end();
     }
+  }
+
+  /** If the record cannot be read, the job's own error is the one to report. */
+  async #isCancelled(stream: string, { signal }: Message): Promise<boolean> {
+    const reading = (async () => readRecord(this.#context.source(), stream, { signal }))();
+    return (await reading.catch(() => undefined))?.outcome?.state === 'cancelled';
   }
 }
 

@@ -71,6 +71,26 @@ export function within<R>(runtime: Runtime, ms: number, promise: Promise<R>, sig
   });
 }
 
+/** A timer that is this late has been held up by the program itself. */
+export const blockedAfterMs = 250;
+
+/**
+ * A timer for giving up on an answer. After the event loop was blocked, timers fire before anything is read, although the answer may
+ * have arrived long ago. So this one then waits a little longer, but never beyond `until` on the wall clock.
+ */
+export function setPatientTimer(runtime: Runtime, ms: number, giveUp: () => void, until = Infinity): () => void {
+  let dueAt = runtime.monotonicNow() + ms;
+  const fire = (): void => {
+    const now = runtime.monotonicNow();
+    const moreMs = now > dueAt + blockedAfterMs ? Math.min(blockedAfterMs, until - runtime.now()) : 0;
+    if (moreMs <= 0) return giveUp();
+    dueAt = now + moreMs;
+    cancelTimer = runtime.setTimer(moreMs, fire);
+  };
+  let cancelTimer = runtime.setTimer(ms, fire);
+  return () => cancelTimer();
+}
+
 /** Calls back every `ms`. Returns the function that ends this. */
 export function repeat(runtime: Runtime, ms: number, callback: () => void): () => void {
   const tick = (): void => {

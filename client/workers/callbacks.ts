@@ -2,6 +2,7 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Signal, within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
+import { readable } from './reasons.ts';
 
 /** A callback may itself be waiting for `close()`, so that must not wait for it long. */
 const maxWaitMs = 2_000;
@@ -28,7 +29,10 @@ export class Callbacks {
 
   run(callback: () => unknown, report: (error: unknown) => void): void {
     const running: Promise<void> = (async () => callback())()
-      .then(() => {}, report)
+      .then(
+        () => {},
+        (error) => report(readable(error)),
+      )
       .finally(() => this.#pending.delete(running));
     this.#pending.add(running);
   }

@@ -3,11 +3,12 @@
 import { isRetryLater, LogError } from '../errors.ts';
 import { sliceMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { Signal } from '../runtime/waiting.ts';
+import { type Signal, within } from '../runtime/waiting.ts';
 import type { Callbacks } from './callbacks.ts';
 import { deliveryOf } from './delivery.ts';
 import type { FailureFields, GroupCalls, Lease, LeasedMessage } from './groupCalls.ts';
 import type { GroupWork, LeaseControl, Observer } from './plan.ts';
+import { readable } from './reasons.ts';
 import { refusalOf } from './refusals.ts';
 import { Renewals } from './renewals.ts';
 import type { Reporter } from './reporter.ts';
@@ -63,6 +64,9 @@ export class HeldLease implements LeaseControl {
   /** When to stop waiting for a handler that has been told to stop. */
   #leaveAt = Infinity;
   #endRun: (() => void) | undefined;
+  /** When the handler's slot is free at the latest, and what frees it before that. */
+  #slotEndsAt = Infinity;
+  #freeSlot: (() => void) | undefined;
 
   constructor(lease: Lease, context: LeaseContext) {
     const { runtime, calls } = context;
@@ -98,10 +102,13 @@ export class HeldLease implements LeaseControl {
   // --------------------------------------------------------------------------------------------- what handlers can do
 
   get provenCrashes(): number {
-    const { supervised, crashes, alone } = this.lease;
+    const { supervised, alone } = this.lease;
     // Without supervision, a message is marked after its second crash, and the lease does not say whether it ran alone (R70).
     if (!supervised) return alone ? 2 : 0;
-    return crashes === crashedAlone ? crashedAlone : 0;
+    return this.hasCrashedAlone ? crashedAlone : 0;
+  }
+  get hasCrashedAlone(): boolean {
+    return this.lease.crashes === crashedAlone;
   }
   isFirst({ offset }: { readonly offset: string }): boolean {
     return this.lease.messages[0]?.offset === offset;
@@ -120,7 +127,9 @@ export class HeldLease implements LeaseControl {
     this.#interrupt(new Error('the message was given back'), 0);
   }
   leaveHandler(): void {
+    this.#slotEndsAt = 0;
     this.#endRun?.();
+    this.#freeSlot?.();
   }
   observe(observer: Observer): void {
     this.#observer = observer;
@@ -140,7 +149,7 @@ export class HeldLease implements LeaseControl {
       this.#reportFailure();
       this.#interrupt(late, this.#mustRunByItself ? calls.leaseMsOf(this.lease) : 0);
     }
-    if (now >= this.#leaveAt) this.leaveHandler();
+    if (now >= this.#leaveAt) this.#endRun?.();
     if (now >= this.#reportStartAt) {
       this.#reportStartAt = Infinity;
       // Without this, the rate would only wait for the acknowledgement.
@@ -173,10 +182,24 @@ export class HeldLease implements LeaseControl {
 
   /** Ends the run. A handler that ignores its signal for `waitMs` is left behind. */
   #interrupt(reason: Error, waitMs: number): void {
+    const { runtime, calls } = this.#context;
+    const now = runtime.monotonicNow();
     this.#end ??= reason;
     this.#cancel?.abort(this.#end);
-    this.#leaveAt = Math.min(this.#leaveAt, this.#context.runtime.monotonicNow() + waitMs);
-    if (waitMs === 0) this.leaveHandler();
+    this.#leaveAt = Math.min(this.#leaveAt, now + waitMs);
+    this.#slotEndsAt = Math.min(this.#slotEndsAt, now + calls.leaseMsOf(this.lease));
+    if (waitMs === 0) this.#endRun?.();
+  }
+
+  /** If the handler was left behind, this returns a promise that resolves when it ends, or a lease time after it was told to. */
+  overrun(): Promise<void> | undefined {
+    const { runtime, stopping } = this.#context;
+    const leftMs = this.#isHandling ? this.#slotEndsAt - runtime.monotonicNow() : 0;
+    if (leftMs <= 0) return undefined;
+    const freed = new Promise<void>((resolve) => {
+      this.#freeSlot = resolve;
+    });
+    return within(runtime, leftMs, freed, stopping);
   }
 
   // ------------------------------------------------------------------------------------------------------- running
@@ -217,7 +240,8 @@ export class HeldLease implements LeaseControl {
         this.#noteEnd();
         if (this.#end || !this.#settlement.keep(returned)) break;
       }
-    } catch (error) {
+    } catch (thrown) {
+      const error = readable(thrown);
       this.#noteEnd();
       // Closing the client makes a handler's own calls fail, and that is not the message's fault.
       if (!this.#end && (!closing.aborted || Object(error).code !== 'CLOSED')) this.#settlement.fail(error);
@@ -235,6 +259,7 @@ export class HeldLease implements LeaseControl {
   #noteEnd(): void {
     this.#isHandling = false;
     this.#deadline = Infinity;
+    this.#freeSlot?.();
   }
   get #startedMsAgo(): number {
     return Math.max(0, Math.floor(this.#context.runtime.monotonicNow() - this.#startedAt));
@@ -244,7 +269,7 @@ export class HeldLease implements LeaseControl {
 
   #reportCrashes(): void {
     const text = this.lease.alone
-      ? 'runs alone, because it may be what crashes its workers. If this one crashes too, that uses up its tries'
+      ? 'runs alone, because it may be what crashes its workers. If this one crashes too, it gets the blame'
       : 'runs again, because its last worker crashed, or was blocked or cut off for longer than leaseMs';
     this.warn(text);
   }
@@ -290,6 +315,7 @@ export class HeldLease implements LeaseControl {
   /** Sends `ack` or `fail`. If the lease has not run, that gives its messages back. */
   async settle(): Promise<void> {
     let isStored = false;
+    let isWithdrawn = false;
     this.#reportStartAt = Infinity;
     try {
       this.#reportFailure();
@@ -299,11 +325,13 @@ export class HeldLease implements LeaseControl {
       isStored = true;
       this.#reportFailure();
     } catch (error) {
-      if ((error as LogError).code === 'LEASE_LOST') await this.#afterLoss();
+      const isLost = (error as LogError).code === 'LEASE_LOST';
+      isWithdrawn = isLost && !this.renewals.areOverdue(this.#context.runtime);
+      if (isLost) await this.#afterLoss(isWithdrawn);
       throw error;
     } finally {
       this.renewals.stop();
-      if (this.#observer) this.#tellObserver(this.#observer, isStored);
+      if (this.#observer && !isWithdrawn) this.#tellObserver(this.#observer, isStored);
     }
   }
 
@@ -324,9 +352,9 @@ export class HeldLease implements LeaseControl {
     );
   }
 
-  async #afterLoss(): Promise<void> {
-    const { runtime, calls, reporter } = this.#context;
-    if (this.renewals.areOverdue(runtime)) {
+  async #afterLoss(isWithdrawn: boolean): Promise<void> {
+    const { calls, reporter } = this.#context;
+    if (!isWithdrawn) {
       const advice = 'If a handler blocks the event loop that long, move its work to a thread, or raise leaseMs';
       const text = `may run again, because this worker could not renew its lease within ${calls.leaseMsOf(this.lease)} ms`;
       reporter.print(`${text}. ${advice}`, this.#stream);

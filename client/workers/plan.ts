@@ -33,6 +33,8 @@ export const isValidResult = (result: unknown): result is Handled | boolean | nu
 export interface LeaseControl {
   /** If the last run crashed its worker and is to blame, the least number of crashes that the message has been through. Otherwise 0. */
   readonly provenCrashes: number;
+  /** Whether the last run crashed its worker while nothing else ran. Before log format 8, that is not known. */
+  readonly hasCrashedAlone: boolean;
   isFirst(delivery: Delivery<unknown>): boolean;
   /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
   delayStart(): () => void;

@@ -5,6 +5,17 @@ const maxLength = 256;
 const maxCauses = 5;
 const maxStackLength = 4_000;
 
+/** What was thrown, unless looking at it throws too, as a getter or a revoked proxy may. */
+export function readable(thrown: unknown): unknown {
+  try {
+    const { code, name } = Object(thrown);
+    void [reasonOf(thrown), stackOf(thrown), code, name];
+    return thrown;
+  } catch {
+    return new Error('something was thrown that cannot be read, because one of its getters throws too');
+  }
+}
+
 /** The message, followed by those of its causes. `fetch` says only "fetch failed", and leaves the rest to its cause. */
 export function reasonOf(thrown: unknown, depth = 0): string {
   const { message, name, cause, errors } = Object(thrown);

@@ -16,6 +16,7 @@ import type { Busy } from '../messages/writer.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
 import { type StreamSource, tooOld } from '../streams/calls.ts';
+import { Blocking } from './blocking.ts';
 import { Callbacks } from './callbacks.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
 import { HeldLease, type LeaseContext } from './heldLease.ts';
@@ -28,8 +29,6 @@ import { Yielding } from './yielding.ts';
 
 /** One timer checks the deadlines of all leases. */
 const checkEveryMs = 25;
-/** If that timer is this late when a handler ends, the event loop is blocked. */
-const blockedAfterMs = 100;
 /** After a worker has left a suspect to others, it rests for at most this long. Its next claim might bring the same lease. */
 const restMs = 1_000;
 /** When the time of `close()` is up, a worker that holds leases gets this long to give them back, and its handlers a part of that. */
@@ -48,6 +47,7 @@ export class Worker implements Busy, Neighbour {
   readonly #lookAhead: LookAhead;
   readonly #shares: Shares;
   readonly #suspects: Suspects;
+  readonly #blocking = new Blocking();
   readonly #skipsGrace: boolean;
 
   readonly #stopping = new Stop(new TurnoverSet());
@@ -73,7 +73,8 @@ export class Worker implements Busy, Neighbour {
   #endRest: (() => void) | undefined;
 
   #isDue = false;
-  #checkedAt = 0;
+  /** Whether claims were put off because the event loop was blocked. */
+  #owesClaims = false;
   #stopChecking: (() => void) | undefined;
   #failure: Error | undefined;
   #ended: (() => void) | undefined;
@@ -199,7 +200,9 @@ export class Worker implements Busy, Neighbour {
       void this.#startAlone(this.#nextAlone);
       this.#nextAlone = undefined;
     }
-    if (mayBegin && !this.#endRest) {
+    // The leases of an answer that nobody reads would run out.
+    this.#owesClaims = held > 0 && this.#blocking.isBlocked(this.#context.runtime.monotonicNow());
+    if (mayBegin && !this.#endRest && !this.#owesClaims) {
       const load = { unfinished: this.#running.size + this.#waiting.size, held, asked: this.#asked };
       for (const count of this.#lookAhead.claimsFor(load)) void this.#claim(count);
     }
@@ -212,12 +215,14 @@ export class Worker implements Busy, Neighbour {
     if (isNeeded === (this.#stopChecking !== undefined)) return;
     this.#stopChecking?.();
     this.#stopChecking = isNeeded ? repeat(runtime, checkEveryMs, this.#check) : undefined;
-    this.#checkedAt = runtime.monotonicNow();
+    if (isNeeded) this.#blocking.tick(runtime.monotonicNow());
+    else this.#blocking.pause(runtime.monotonicNow());
   }
 
   readonly #check = (): void => {
     const now = this.#context.runtime.monotonicNow();
-    this.#checkedAt = now;
+    this.#blocking.tick(now);
+    if (this.#owesClaims) this.#advanceSoon();
     for (const held of this.#held) held.check(now);
     for (const held of this.#waiting) {
       if (now - held.receivedAt < maxWaitingMs) continue;
@@ -229,16 +234,19 @@ export class Worker implements Busy, Neighbour {
   // --------------------------------------------------------------------------------------------------------- acting
 
   async #claim(leases: number): Promise<void> {
-    const { calls, yielding, work } = this.#context;
+    const { runtime, calls, yielding, work } = this.#context;
     const { worker = '' } = work.options;
     const max = work.isSingle ? 1 : this.#lookAhead.leaseMessages;
+    const sentAt = runtime.monotonicNow();
     this.#asked += leases;
     try {
       const first = await calls.claim({ worker, max, leases }, this.#claiming);
       if (!first) return;
       yielding.noteLoopRan();
       this.#lookAhead.noteAnswer(first);
-      for (const lease of [first, ...(first.more ?? [])]) this.#take(lease);
+      const now = runtime.monotonicNow();
+      const isStale = Math.min(now - sentAt, this.#blocking.unreadMs(now)) > calls.leaseMsOf(first) / 3;
+      for (const lease of [first, ...(first.more ?? [])]) this.#take(lease, isStale);
     } catch (error) {
       this.#failed(error as LogError);
     } finally {
@@ -247,10 +255,12 @@ export class Worker implements Busy, Neighbour {
     }
   }
 
-  #take(lease: Lease): void {
+  /** A stale lease has waited so long to be read that it may have run out. */
+  #take(lease: Lease, isStale: boolean): void {
     const held = new HeldLease(lease, this.#context);
     this.#held.add(held);
-    if (this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(held);
+    if (isStale) this.#giveBack(held);
+    else if (this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(held);
     else if (needsShare(lease) && !this.#shares.admit(lease, held.receivedAt)) this.#leaveToOthers(held);
     else if (!lease.alone) this.#waiting.add(held);
     else if (this.#suspects.isTaken) this.#leaveToOthers(held);
@@ -300,12 +310,14 @@ export class Worker implements Busy, Neighbour {
     await handling;
     const endedAt = runtime.monotonicNow();
     // The next handler may block the event loop too, before any timer has had its turn.
-    if (endedAt > this.#checkedAt + blockedAfterMs)
-      for (const worker of this.#suspects.workers) worker.hurryRenewals(endedAt);
+    if (this.#blocking.isBlocked(endedAt)) for (const worker of this.#suspects.workers) worker.hurryRenewals(endedAt);
     const settling = this.#settle(held);
     // The next handler may read what this one has written, or must not begin because of its hold.
     if (held.hold) await this.#holdBack(held, settling);
     else if (work.options.max === 1 || held.hasConditions) await settling;
+    // `concurrency` is a limit too, so a handler that goes on keeps its slot, even if its job is retried elsewhere.
+    const overrun = held.overrun();
+    if (overrun) await overrun;
     this.#lookAhead.noteRun(runtime.monotonicNow() - beganAt, held.handled);
     this.#running.delete(run);
     this.#advanceSoon();

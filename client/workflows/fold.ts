@@ -172,6 +172,11 @@ function failureOf(count: number, error: unknown, messages: readonly Message[]):
   const isSmall = JSON.stringify(stored).length <= maxErrorLength;
   return { count, error: isSmall ? stored : store(new Error(reason)), reason, messages: messages.map(withoutRecord) };
 }
+/** The instance after these messages have crashed its workers. It takes them again when it is retried. */
+export function failedBy(error: Error, instance: Instance, messages: readonly Message[]): Instance {
+  const failure = failureOf(instance.count, error, [...((instance.failure?.messages ?? []) as Message[]), ...messages]);
+  return mapEffects({ ...instance, failure }, (effect) => (effect.kind === 'actor' ? held(effect) : effect));
+}
 const withoutRecord = ({ $step: _, ...message }: Message): Message => message;
 const held = (effect: Effect): Effect => ({ ...effect, since: undefined, isHeld: true }) as Effect;
 

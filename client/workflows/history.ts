@@ -174,6 +174,20 @@ export class History {
     return instance;
   }
 
+  /**
+   * The instance if it failed at the messages that have no record, without taking them. `fail` gets it with all their events counted.
+   * A cancellation among them still takes effect.
+   */
+  withoutFolding(fail: (instance: Instance, messages: readonly Message[]) => Instance): Instance | null {
+    const unrecorded = this.#later.slice(this.#later.length - this.unrecordedCount);
+    const messages = unrecorded.map(({ message }) => message);
+    const instance = skipped(this.recorded, unrecorded, null);
+    if (!instance) return null;
+    return messages.some(({ type }) => type === cancelType)
+      ? cancelled(instance)
+      : fail(instance, messages.filter(isEvent));
+  }
+
   /** Adds the record of `instance` to the messages that lead to it. */
   withRecord(messages: readonly Message[], instance: Instance, deferredAfter: number | undefined): Message[] {
     const wantsPatch = this.#wholeLength > smallLength && this.#lengthSinceWhole < this.#wholeLength;

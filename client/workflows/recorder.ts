@@ -13,7 +13,7 @@ import type { LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import type { Bounds } from './calls.ts';
 import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
-import type { MachineOf } from './fold.ts';
+import { failedBy, type MachineOf } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
 import type { Instances } from './instances.ts';
@@ -61,9 +61,20 @@ export class Recorder {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf({ signal });
     const history = await instances.readRecent(stream, bounds, offset);
-    const instance = await instances.record(stream, history, bounds);
+    const instance = lease.hasCrashedAlone
+      ? await this.#recordCrash(stream, history, bounds)
+      : await instances.record(stream, history, bounds);
     if (instance) reportThrow(this.#workflow, stream, instance, lease);
     return history.hasUnrecorded ? instances.readRecent(stream, bounds) : history;
+  }
+
+  /** A guard or an assignment has crashed its workers. It would do so for ever, so the instance fails without running it. */
+  #recordCrash(stream: string, history: History, bounds: Bounds): Promise<Instance | undefined> {
+    const error = Object.assign(new Error('a step of the machine has crashed its workers'), { name: 'StepCrashed' });
+    return this.#workflow.instances.update(stream, history, bounds, (now) => {
+      const instance = now.hasUnrecorded && now.withoutFolding((before, messages) => failedBy(error, before, messages));
+      return instance ? { messages: [], instance } : undefined;
+    });
   }
 
   /** Starts what is still wanted of the effects that this message has begun. Only the last write is the acknowledgement's. */

@@ -11,7 +11,7 @@ import { byteLength } from '../messages/write.ts';
 import { repeat } from '../runtime/waiting.ts';
 import type { Append, Delivery } from '../types.ts';
 import { type Handled, type LeaseControl, Settling } from '../workers/plan.ts';
-import { reasonOf } from '../workers/reasons.ts';
+import { readable, reasonOf } from '../workers/reasons.ts';
 import { Actors } from './actors.ts';
 import type { History } from './history.ts';
 import {
@@ -150,8 +150,9 @@ export class Tasks {
     try {
       const output = await run();
       return cancel.signal.aborted ? [] : await endWith(outcomeOf(wanted, 'done', output, actors));
-    } catch (error) {
+    } catch (thrown) {
       if (cancel.signal.aborted) return [];
+      const error = readable(thrown);
       if (!isRetryLater(error)) {
         runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
         return await endWith(outcomeOf(wanted, 'error', error, actors), { thrown: error });

@@ -3,13 +3,13 @@
 import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Group } from './group.ts';
-import { grant, type Moment, settle } from './leases.ts';
+import { grant, settle } from './leases.ts';
 import { noStream } from './letters.ts';
 import { isLimit } from './limits.ts';
 import type { GroupOperation, GroupRefusalReason } from './operations.ts';
 import { place } from './placement.ts';
 import type { ControlRequest, GroupRequest, LettersRequest, PutGroupRequest } from './requests.ts';
-import { covers, deadLettersOf, defaultSettings, groupLimits, noLimits } from './rows.ts';
+import { covers, deadLettersOf, defaultSettings, groupLimits, type Moment, noLimits } from './rows.ts';
 import type { GroupTable } from './table.ts';
 
 type Decision = GroupOperation | GroupRefusalReason;

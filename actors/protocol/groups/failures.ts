@@ -1,6 +1,5 @@
 /** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
 import { formatOfSharedLeases, formatOfSupervision, shortened } from '../streams/limits.ts';
-import type { Moment } from './leases.ts';
 import type { Failure } from './requests.ts';
 import {
   crashError,
@@ -8,6 +7,7 @@ import {
   type GroupSettings,
   isCrashBeforeFormat7,
   type Lease,
+  type Moment,
   type Position,
 } from './rows.ts';
 

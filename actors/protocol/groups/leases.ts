@@ -1,22 +1,11 @@
 /** How a lease begins and ends: granted, acknowledged, given back or failed (R52, R53, R88). failures.ts says what a failure costs. Pure. */
-import type { Lamport } from '../epoch.ts';
 import { defaultPriority, type StreamRow } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { afterFailure, givenBack, hasUsedAllTries } from './failures.ts';
 import type { Group } from './group.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
 import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from './requests.ts';
-import type { Lease, Point, Position } from './rows.ts';
-
-/** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
-export interface Moment {
-  readonly at: Lamport;
-  readonly now: number;
-  /** The log format in which the decision is written. */
-  readonly format: number;
-  /** The stream clock (R47). Like `now`, it is 0 before format 6. */
-  readonly clock: number;
-}
+import type { Lease, Moment, Point, Position } from './rows.ts';
 
 type Decision = PositionOperation | GroupRefusalReason;
 const placed = (position: Position): PositionOperation => ({ kind: 'position', position });

@@ -7,6 +7,16 @@ import { isLimit, type Limits, noLimit, readLimit, writeLimit } from './limits.t
 /** Like a stream's id, a group's id is the time of its creation. */
 export type GroupId = Lamport;
 
+/** When the leader decides. `now` is its wall time in milliseconds, or 0 while the log format cannot hold times. */
+export interface Moment {
+  readonly at: Lamport;
+  readonly now: number;
+  /** The log format in which the decision is written. */
+  readonly format: number;
+  /** The stream clock (R47). Like `now`, it is 0 before format 6. */
+  readonly clock: number;
+}
+
 export interface GroupSettings {
   readonly leaseMs: number;
   /** The wait after a first failure. It doubles with each further one (R55). */

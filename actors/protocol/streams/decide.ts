@@ -6,8 +6,8 @@
  */
 
 import { decideForGroup } from '../groups/decide.ts';
-import type { Moment } from '../groups/leases.ts';
 import { isGroupRequest } from '../groups/requests.ts';
+import type { Moment } from '../groups/rows.ts';
 import {
   changeOf,
   changesTenant,

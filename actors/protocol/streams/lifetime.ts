@@ -1,7 +1,7 @@
 /** Decides how long a stream's messages stay: changes of `keep` and the time to live, truncation and deletion (R77). */
 
 import type { Lamport } from '../epoch.ts';
-import type { Moment } from '../groups/leases.ts';
+import type { Moment } from '../groups/rows.ts';
 import { isBusy } from './expiry.ts';
 import { finishOf } from './finish.ts';
 import type { StreamLimits } from './limits.ts';

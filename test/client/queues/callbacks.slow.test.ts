@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PermanentFailure, RetryLater } from '../../../client/node.ts';
+import { connect, PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { blockEventLoop, pause, untilTrue } from '../../support/waiting.ts';
 import { all, failureOf } from '../outcomes.ts';
 import { printingTests } from '../workers/printing.ts';
@@ -123,6 +123,63 @@ test('leases are renewed between handlers that block the event loop', async ({ l
   queue.work(handle, { leaseMs: 4_000 });
   await Promise.all(jobs.map((job) => job.result()));
   assert.is(runs, 10);
+});
+
+test('a client whose event loop was blocked does not blame its node', async ({ log, url }) => {
+  const notices: string[] = [];
+  const own = connect(url, { notice: (text) => notices.push(text) });
+  await own.stream('s').append([1]);
+  // The block comes after the poll for answers, so the timeout fires before the next one.
+  await new Promise(setImmediate);
+  const appending = own.stream('s').append([2]);
+  await new Promise(process.nextTick);
+  blockEventLoop(3_500);
+  await appending;
+  await own.close();
+  assert.equal([notices, (await all(log.stream('s').read())).length], [[], 2]);
+});
+
+test('a try that has timed out keeps its slot, but cannot overwrite the progress of the next', async ({ log }) => {
+  const queue = log.queue<string>('q');
+  const late = aGate();
+  const events: string[] = [];
+  queue.work(
+    async ({ failures, progress, signal }) => {
+      events.push(`try ${failures}`);
+      if (failures > 0) return progress('second');
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+      await late.opened;
+      await progress('first');
+      events.push('end');
+    },
+    { concurrency: 1, handlerMs: 1_000, backoffMs: 0, onFailed: () => void pause(300).then(() => late.open()) },
+  );
+  const job = await queue.add('slow');
+  await job.result();
+  const reports = await all(log.stream(`jobs/q/progress/${job.id}`).read());
+  assert.equal([events, reports.map(({ value }) => value)], [['try 0', 'end', 'try 1'], ['second']]);
+});
+
+test('a cancelled job that throws has not failed, and an error that cannot be read has', async ({ log }) => {
+  const queue = log.queue<string>('q');
+  const failed: string[] = [];
+  const unreadable = {
+    get message(): string {
+      throw new Error('a bug in a getter');
+    },
+  };
+  const worker = queue.work(
+    async ({ id, value }) => {
+      if (value === 'unreadable') throw unreadable;
+      await queue.job(id).cancel();
+      throw new Error('too late');
+    },
+    { tries: 1, onFailed: ({ value }) => failed.push(value) },
+  );
+  const jobs = [await queue.add('plain'), await queue.add('ordered', { sequence: 's' }), await queue.add('unreadable')];
+  const codes = await Promise.all(jobs.map(async (job) => (await failureOf(job.result())).code));
+  await worker.stop();
+  assert.equal([codes, failed], [['JOB_CANCELLED', 'JOB_CANCELLED', 'JOB_DEAD'], ['unreadable']]);
 });
 
 test('a handler of consume may return a boolean', async ({ log, printed }) => {

@@ -8,6 +8,7 @@ import { until } from '../../support/waiting.ts';
 
 export interface Printing {
   readonly log: Log<string>;
+  readonly url: string;
   readonly printed: readonly string[];
   /** Waits until something like this is printed, and resolves with it. */
   prints(pattern: RegExp): Promise<string>;
@@ -29,7 +30,7 @@ export const printingTests =
       };
       const prints = (pattern: RegExp) => until(`${pattern}`, () => printed.find((text) => pattern.test(text)));
       try {
-        await run({ log: connect(), printed, prints, connect });
+        await run({ log: connect(), url: kit.url, printed, prints, connect });
       } finally {
         await Promise.all(logs.map((log) => log.close({ timeoutMs: 0 })));
         await kit.close();

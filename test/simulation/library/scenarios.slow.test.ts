@@ -1,8 +1,10 @@
 /** Corner cases of the library's connection and workers, on simulated links and in virtual time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { assign, createMachine } from 'xstate';
 import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
 import type { Log, WorkerOptions } from '../../../client/types.ts';
+import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
 import { runLibrary } from './run.ts';
@@ -332,6 +334,34 @@ Scenarios('a suspect that waits for another worker of its process is not kept wa
     });
     await until('the answer', isDone(own.log, 'asking'));
     assert.equal(await lettersOf(own.log, 'asking'), []);
+  }),
+);
+
+Scenarios('an assignment that always crashes its worker fails its instance, which can be retried', () =>
+  play(async ({ own, start, until }) => {
+    let crashes = 0;
+    const flowOf = (log: Log<string>, crash = (): void => {}) => {
+      const actions = assign(() => {
+        crash();
+        return {};
+      });
+      const states = { waiting: { after: { 10: { target: 'over', actions } } }, over: { type: 'final' as const } };
+      return workflows(log, 'risky', createMachine({ initial: 'waiting', states }), { version: '1' });
+    };
+    const main = (process: AppProcess): unknown =>
+      flowOf(process.log, () => {
+        if (!process.isAlive) return;
+        crashes++;
+        process.kill();
+        start(main);
+      }).work({ leaseMs: 1000 });
+    const flow = flowOf(own.log);
+    start(main);
+    await flow.start('1');
+    await until('the failure', async () => (await own.log.listGroups()).some(({ dead }) => dead > 0));
+    assert.equal([crashes, (await flow.describe('1')).error], [5, 'a step of the machine has crashed its workers']);
+    await flow.retry('1');
+    await flow.result('1');
   }),
 );
 
