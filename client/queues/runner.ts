@@ -76,6 +76,7 @@ export class Runner {
     const { stream, value, replayed } = message;
     const { layout } = this.#context;
     const turn = { message, lease, noteStart: lease.delayStart() };
+    lease.clearDeadline();
     const { folder, key } = placeOf(layout, stream);
     if (folder === 'progress' || isOutcome(value)) return [];
     if (folder === 'schedules') return this.#runOfSchedule(turn, key);
@@ -190,6 +191,7 @@ export class Runner {
     const { handle, onDone, onFailed } = this.#application;
     const failed = onFailed && ((error: unknown, isLast: boolean) => onFailed(job, asError(error), { isLast }));
     if (failed) lease.observe({ failed });
+    lease.restartDeadline();
     try {
       if (schema) Object.assign(job, { value: await permanentIfInvalid(async () => validated(schema, stored.value)) });
       const handling = this.#deadlocks.run(lease, stored.sequence, () => handle(job));
@@ -200,12 +202,14 @@ export class Runner {
       if (onDone) lease.observe({ failed, done: () => onDone(job, result as never) });
       return { outcome: { state: 'done', result } satisfies Outcome, attached: run.attached };
     } catch (error) {
+      lease.clearDeadline();
       run.hasFailed = true;
       // A cancellation ends the lease on a job's record, but not the one on its sequence.
       const isElsewhere = record !== undefined && record !== message.stream && !message.signal.aborted;
       if (run.isCancelled || (isElsewhere && (await this.#isCancelled(record, message)))) return undefined;
       throw error;
     } finally {
+      lease.clearDeadline();
       run.end();
     }
   }

@@ -117,6 +117,12 @@ export class HeldLease implements LeaseControl {
     this.#startsLater = true;
     return () => this.#noteStart(this.lease.messages[0] as LeasedMessage);
   }
+  clearDeadline(): void {
+    this.#deadline = Infinity;
+  }
+  restartDeadline(): void {
+    this.#deadline = this.#context.runtime.monotonicNow() + this.#context.handlerMs;
+  }
   async confirm(): Promise<boolean> {
     const holds = await this.#context.calls.renew(this.lease).catch(this.#lose);
     if (!holds) this.giveBack();
@@ -270,7 +276,7 @@ export class HeldLease implements LeaseControl {
   #reportCrashes(): void {
     const text = this.lease.alone
       ? 'runs alone, because it may be what crashes its workers. If this one crashes too, it gets the blame'
-      : 'runs again, because its last worker crashed, or was blocked or cut off for longer than leaseMs';
+      : 'runs again, because its last lease ran out: that worker crashed, was blocked or cut off, or never received the lease';
     this.warn(text);
   }
 

@@ -38,6 +38,9 @@ export interface LeaseControl {
   isFirst(delivery: Delivery<unknown>): boolean;
   /** Call this at once in a handler whose real work starts later. The group's rate counts the start from the call of the result (R84). */
   delayStart(): () => void;
+  /** `handlerMs` is for the application's code. The library clears the deadline while it reads from the log, so that an outage is no timeout. */
+  clearDeadline(): void;
+  restartDeadline(): void;
   /** Resolves with whether the lease still holds. If not, the run has ended. */
   confirm(): Promise<boolean>;
   /** Ends the run without using a try. Whatever the handler returns is dropped. */

@@ -182,6 +182,19 @@ test('a cancelled job that throws has not failed, and an error that cannot be re
   assert.equal([codes, failed], [['JOB_CANCELLED', 'JOB_CANCELLED', 'JOB_DEAD'], ['unreadable']]);
 });
 
+test("slow reads of the library itself do not count against a job's time limit", async ({ url }) => {
+  const slowly: typeof fetch = async (address, request) => {
+    if ((request?.method ?? 'GET') === 'GET' && String(address).includes('/streams/')) await pause(200);
+    return fetch(address, request);
+  };
+  const own = connect(url, { fetch: slowly });
+  const queue = own.queue<string, string>('q');
+  queue.work(({ value }) => value, { tries: 1, handlerMs: 50 });
+  const jobs = [await queue.add('ordered', { sequence: 's' }), await queue.add('delayed', { afterMs: 1 })];
+  const results = await Promise.all(jobs.map((job) => job.result())).finally(() => own.close());
+  assert.equal(results, ['ordered', 'delayed']);
+});
+
 test('a handler of consume may return a boolean', async ({ log, printed }) => {
   await log.stream('carts').append(['cart/1']);
   log.consume<string>('paid', { streams: 'carts' }, ({ value }) => log.stream(value).cancel('reminder'));
