@@ -45,16 +45,16 @@ const nodeFault =
     const id = random.chance(0.5) ? (cluster.leader ?? 1) : random.pick(cluster.nodes);
     const ms = lengthOf(random);
     if (!cluster.isUp(id) || cluster.isPaused(id)) return null;
-    journal.disturb('outage', null, ms + aftermathMs);
     const end = begin(target, id);
+    // If the node ends instead, the run notes how long it is down.
+    journal.disturb('outage', null, (end ? ms : 0) + aftermathMs);
     if (end) cluster.clock.setTimeout(end, ms);
     return `node ${id} ${words}${end ? ` for ${ms} ms` : ''}`;
   };
 
 export const strikes: Readonly<Record<StrikeName, (target: Target) => string | null>> = {
-  kill: ({ random, workers, journal }) => {
+  kill: ({ random, workers }) => {
     const worker = random.pick(workers);
-    journal.disturb('outage', worker.machine.name);
     worker.kill();
     return `the worker on ${worker.machine.name} is killed`;
   },
@@ -82,7 +82,7 @@ export const strikes: Readonly<Record<StrikeName, (target: Target) => string | n
   },
   forget: ({ random, machines, journal }) => {
     const { name, link } = random.pick(machines);
-    journal.disturb('outage', name);
+    journal.disturb('deadConnections', name);
     for (const connection of link.connections) connection.forget();
     return `a router forgets the connections of ${name}`;
   },

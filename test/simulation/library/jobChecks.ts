@@ -1,9 +1,10 @@
-/** Checks what became of the jobs (L1 to L3), the order in which they began (L5, L6), and that workers keep their leases (L9). */
+/** Checks what became of the jobs (L1 to L3, L31), and the order in which they began (L5, L6). */
 import type { DeadLetter } from '../../../client/types.ts';
 import type { Job, Jobs, JobValue, Result, Run } from './jobs.ts';
-import { recoveryMs } from './machine.ts';
-import type { LostLease } from './nodes.ts';
+import { isLostToFault } from './leaseChecks.ts';
+import { crashesBeforeAlone, type EndedLease, ranAlone } from './leases.ts';
 import type { Operator } from './operator.ts';
+import { keepsPlace } from './places.ts';
 import type { Plan } from './plan.ts';
 import type { Journal } from './promises.ts';
 
@@ -12,15 +13,13 @@ const overtakingMs = 4_000;
 /** After a longer gap between two of its jobs, a stream has waited for its turn too, or has had one long job. */
 const maxGapMs = 1_000;
 
-const machineOf = ({ worker }: LostLease): string => worker.slice(0, worker.indexOf('.'));
-
 export class JobChecks {
   readonly #plan: Plan;
   readonly #jobs: Jobs;
   readonly #journal: Journal;
   /** The streams that have lost a lease. */
   readonly #interrupted = new Set<string>();
-  /** The streams that have lost a lease to an outage, while their worker ran nothing else. */
+  /** The streams that have lost a lease to a fault, while they ran alone. */
   readonly #unlucky = new Set<string>();
 
   constructor(plan: Plan, jobs: Jobs, journal: Journal) {
@@ -33,30 +32,35 @@ export class JobChecks {
     return this.#unlucky.has(stream);
   }
 
-  ranOut(lease: LostLease): void {
+  ranOut(lease: EndedLease): void {
     const journal = this.#journal;
-    const { stream, worker, grantedAt, endedAt } = lease;
-    const isFirst = journal.counts.leasesRunOut++ === 0;
-    const hasCrashed = this.#jobs.crashed.has(worker);
-    journal.tell(`the lease of ${worker} on ${stream} runs out`);
+    const { stream, worker } = lease;
     this.#interrupted.add(stream);
-    const disturbances = journal.disturbances(machineOf(lease), grantedAt - recoveryMs);
-    const kinds = new Set(disturbances.map(({ kind }) => kind));
-    // A client that closes gives its suspect back, but has little time for that.
-    const hadOutage = kinds.has('outage') || (kinds.has('close') && kinds.size > 1);
-    const isBeside = (run: Run): boolean =>
-      run.process.name === worker && run.job.stream !== stream && !run.endedAt && !run.process.isAlive;
-    if (hadOutage && !hasCrashed && !this.#jobs.runs.some(isBeside)) this.#unlucky.add(stream);
-
-    // One lost lease can cause others, because a worker that gets a suspect ends its claims. So only the first needs a cause.
-    const { leaseMs } = this.#plan.settings;
-    const isCause = ({ kind, ms }: (typeof disturbances)[number]): boolean => kind !== 'delay' || ms > leaseMs / 2;
-    if (isFirst && !hasCrashed && !disturbances.some(isCause))
-      journal.report('L9', `${worker} has lost its lease on ${stream} after ${Math.round(endedAt - grantedAt)} ms`);
+    const isKilled = journal.lifeOf(worker).killedAt !== undefined && !this.#jobs.crashed.has(worker);
+    if (ranAlone(lease) && (isKilled || isLostToFault(journal, lease, this.#plan.settings.leaseMs)))
+      this.#unlucky.add(stream);
   }
 
-  /** L3. Call it when a run begins. */
-  checkTries({ job, delivery: { failures, replayed } }: Run): void {
+  /** Call it when a run begins. */
+  checkStart(run: Run): void {
+    this.#checkTries(run);
+    this.#checkCrashes(run);
+    const isRunning = (each: Run): boolean => keepsPlace(this.#journal, each, this.#plan.settings);
+    const rival = this.#jobs.runs.findLast((each) => each !== run && each.lease.stream === run.lease.stream);
+    if (rival && isRunning(rival) && isRunning(run) && rival.lease.end?.how !== 'withdrawn')
+      this.#journal.report('L1', `job ${run.job.id} has begun while job ${rival.job.id} of its stream was running`);
+  }
+
+  /** L31. The first crash may have been counted against an earlier message of its lease, which allows one more run. */
+  #checkCrashes({ job, delivery }: Run): void {
+    const crashes = job.runs.filter(({ hasCrashed, lease }) => hasCrashed && lease.end?.how === 'ranOut');
+    const spare = crashes.filter(({ lease }) => (lease.position.lease?.size ?? 1) > 1).length;
+    if (!delivery.replayed && crashes.length - spare >= Math.max(this.#plan.settings.tries, crashesBeforeAlone + 1))
+      this.#journal.report('L31', `job ${job.id} runs again after it has crashed ${crashes.length} workers`);
+  }
+
+  /** L3. */
+  #checkTries({ job, delivery: { failures, replayed } }: Run): void {
     if (replayed || this.#unlucky.has(job.stream) || this.#jobs.convicted.has(job)) return;
     const ownFailures = job.kind === 'flaky' || job.kind === 'failing' ? job.runs.length - 1 : 0;
     if (failures > ownFailures)
@@ -113,7 +117,7 @@ export class JobChecks {
     for (const [place, { job, beganAt }] of regular.entries()) {
       const { addedAt = beganAt } = job;
       if (!job.isFirst || job.runs.length > 1 || beganAt - addedAt < overtakingMs) continue;
-      if (this.#journal.disturbances('any', addedAt - recoveryMs, beganAt).length > 0) continue;
+      if (this.#journal.aftermaths('any', addedAt, beganAt).length > 0) continue;
       const meanwhile = regular.slice(0, place).filter((run) => run.beganAt > addedAt);
       if (this.#isKeptWaiting(job, meanwhile)) return;
     }

@@ -1,7 +1,9 @@
 /** The application's jobs: a producer that adds them, the handler that workers run, and the record of what happened to each. */
 import { LogError, PermanentFailure } from '../../../client/errors.ts';
 import type { Append, Delivery } from '../../../client/types.ts';
+import type { Lease } from './leases.ts';
 import type { AppProcess } from './machine.ts';
+import { leaseOf } from './places.ts';
 import type { Arrival, Plan } from './plan.ts';
 import type { Journal } from './promises.ts';
 
@@ -46,9 +48,11 @@ export interface Job {
 export interface Run {
   readonly job: Job;
   readonly process: AppProcess;
+  readonly lease: Lease;
   readonly delivery: Pick<Delivery<unknown>, 'offset' | 'failures' | 'replayed'>;
   readonly beganAt: number;
   endedAt?: number;
+  hasCrashed?: true;
 }
 
 type Order = Pick<Job, 'stream' | 'ms'> & { readonly bytes?: number };
@@ -161,7 +165,8 @@ export class Jobs {
     const job = this.all[value.id] as Job;
     // The promises of the step in which a process was killed still run.
     if (!process.isAlive) return new Promise(() => {});
-    const run: Run = { job, process, delivery: { offset, failures, replayed }, beganAt: journal.now };
+    const lease = leaseOf(process, group, replayed ? [job.stream, `dead/${group}`] : [job.stream]);
+    const run: Run = { job, process, lease, delivery: { offset, failures, replayed }, beganAt: journal.now };
     job.runs.push(run);
     this.runs.push(run);
     journal.counts.jobsRun++;
@@ -173,6 +178,7 @@ export class Jobs {
     if (ms > 0) await process.host.sleep(ms);
     if (kind === 'crashing' || (kind === 'crashesOnce' && job.runs.length === 1)) {
       journal.tell(`job ${job.id} crashes ${process.name}`);
+      run.hasCrashed = true;
       this.crashed.add(process.name);
       if (!this.runs.some((other) => other !== run && other.process === process && !other.endedAt))
         this.convicted.add(job);

@@ -4,8 +4,8 @@ import { RetryLater } from '../../../client/errors.ts';
 import type { Consumer, Limit } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
+import type { EndedLease } from './leases.ts';
 import { type AppProcess, ampleMs } from './machine.ts';
-import type { LostLease } from './nodes.ts';
 import type { Journal } from './promises.ts';
 
 export const limitedGroup = 'limited';
@@ -24,7 +24,7 @@ export class Limits {
   readonly #leaseMs: number;
   readonly #limits: Readonly<Record<'limit' | 'tenantLimit', Limit>>;
   readonly #starts: Start[] = [];
-  readonly #lost: LostLease[] = [];
+  readonly #lost: EndedLease[] = [];
   /** The streams of the tenant with the backlog, by id. */
   readonly #large = new Set<number>();
   /** The streams of new tenants that wait for their first lease, and how many the large tenant has had since. */
@@ -90,7 +90,7 @@ export class Limits {
   logged(head: Operation): void {
     const journal = this.#journal;
     if (head.kind === 'append' && head.settings?.tenant === 'large') this.#large.add(head.id);
-    else if (head.kind === 'append' && head.settings?.tenant)
+    else if (head.kind === 'append' && head.name.startsWith('limited/') && head.settings?.tenant)
       this.#waiting.set(head.id, {
         name: head.name,
         since: journal.now,
@@ -106,7 +106,7 @@ export class Limits {
         journal.report('L18', `the large tenant has overtaken ${waiting.name}`);
   }
 
-  ranOut(lease: LostLease): void {
+  ranOut(lease: EndedLease): void {
     this.#lost.push(lease);
   }
 
@@ -154,7 +154,7 @@ export class Limits {
 export function passedLimit(
   { concurrency = Infinity, rate }: Limit,
   all: readonly Start[],
-  lost: readonly LostLease[],
+  lost: readonly EndedLease[],
   leaseMs: number,
 ): string | undefined {
   const lostLeaseOf = ({ stream, worker, at }: Start) =>

@@ -152,8 +152,8 @@ export interface Connection {
 export interface LinkWatch {
   /** The application has read something that was this late. */
   delayed(ms: number): void;
-  /** The gateway has reset or swallowed a WebSocket. */
-  cutSocket(): void;
+  /** The gateway has reset a WebSocket, or has swallowed one of its messages. */
+  cutSocket(isSwallowed: boolean): void;
 }
 
 export class Link {
@@ -210,7 +210,7 @@ export class Link {
       }
       const isSwallowed = socketRefusal === 'swallows' && segment.toString('latin1', 0, 5) !== 'HTTP/';
       if (!isSwallowed && segment.length <= maxMessageBytes) return true;
-      this.#watch.cutSocket();
+      this.#watch.cutSocket(isSwallowed);
       if (!isSwallowed) for (const side of ['client', 'server'] as const) resetBy(side);
       return false;
     };

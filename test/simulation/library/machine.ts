@@ -24,8 +24,8 @@ const usualDelayMs = 150;
 const deadlineSlackMs = 20;
 /** With a timeout of this length, a small call has the time to find a way that works. */
 export const ampleMs = 20_000;
-/** For this long after an outage, clients may still be finding out that it is over, or that a connection is dead. */
-export const recoveryMs = 35_000;
+/** A `close()` may take this much longer than its timeout, to give leases back. */
+const giveBackMs = 1_000;
 
 export class Machine {
   readonly name: string;
@@ -41,9 +41,9 @@ export class Machine {
     this.#random = random;
     this.link = new Link(nodes.cluster.clock, shape, {
       delayed: (ms) => ms > usualDelayMs && journal.disturb('delay', name, ms),
-      cutSocket: () => {
+      cutSocket: (isSwallowed) => {
         journal.tell(`the gateway of ${name} cuts a socket`);
-        journal.disturb('cut', name);
+        journal.disturb(isSwallowed ? 'swallow' : 'cut', name);
       },
     });
     nodes.links.add(this.link);
@@ -76,6 +76,7 @@ export class AppProcess {
     this.machine = machine;
     this.random = random;
     this.#journal = journal;
+    journal.lives.set(name, { machine: machine.name, startedAt: journal.now });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
     const dice = random.fork('library');
     const runtime: Runtime = {
@@ -97,6 +98,8 @@ export class AppProcess {
 
   /** Ends the process as kill -9 does. */
   kill(): void {
+    const life = this.#journal.lifeOf(this.name);
+    if (life.closedAt === undefined) life.killedAt ??= this.#journal.now;
     this.host.process.kill();
     for (const connection of this.machine.link.connections) {
       if (!this.#ends.has(connection.client)) continue;
@@ -135,7 +138,9 @@ export class AppProcess {
         timeoutMs < ampleMs ||
         this.isClosing ||
         this.#pausedMs > pausedBefore ||
-        journal.disturbances(this.machine.name, beganAt - recoveryMs).some(({ kind }) => kind === 'outage');
+        journal
+          .aftermaths(this.machine.name, beganAt)
+          .some(({ kind }) => kind === 'outage' || kind === 'deadConnections');
       if (!isExcused && /^(TIMEOUT|UNREACHABLE)/.test(error.code))
         journal.report('L8', `${what} of ${this.name} has failed without an outage: ${error.message}`);
       return error;
@@ -157,18 +162,23 @@ export class AppProcess {
     return () => clock.clearTimeout(timer);
   }
 
-  /** Closes the client, checks that the process could end by itself, and ends it. */
-  async close(timeoutMs: number): Promise<void> {
+  /** Closes the client, and checks that the process could end by itself. Its handlers can go on for `lingerMs`, and then it ends. */
+  async close(timeoutMs: number, lingerMs = 0): Promise<void> {
     const journal = this.#journal;
+    const life = journal.lifeOf(this.name);
+    const hasWorked = this.machine.world.nodes.leases.of(this.name).length > 0;
     this.isClosing = true;
-    journal.tell(`${this.name} closes its client`);
-    journal.disturb('close', this.machine.name, timeoutMs);
-    await this.call('close()', timeoutMs, (options) => this.log.close(options));
+    life.abortsAt = journal.now + timeoutMs;
+    journal.tell(`${this.name} closes its client within ${timeoutMs} ms`);
+    await this.call('close()', timeoutMs + (hasWorked ? giveBackMs : 0), () => this.log.close({ timeoutMs }));
+    life.closedAt = journal.now;
+    journal.tell(`${this.name} has closed its client`);
     await this.host.sleep(deadlineSlackMs);
     journal.counts.closes++;
     const timers = [...this.host.timers].map(({ ms }) => `a timer of ${Math.round(ms)} ms`);
     const left = [...timers, ...[...this.#ends].map(() => 'a connection')];
     if (left.length > 0) journal.report('L11', `${this.name} still has ${left.join(', ')}`);
+    if (lingerMs > 0) await this.host.sleep(lingerMs);
     this.kill();
   }
 

@@ -2,33 +2,19 @@
 
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
+import { Leases, type LeaseWatch } from './leases.ts';
 import type { Link, Server } from './link.ts';
 import { Host } from './scheduler.ts';
 
-/** A lease that has run out, or has been withdrawn. */
-export interface LostLease {
-  readonly stream: string;
-  /** The name of the worker's process. */
-  readonly worker: string;
-  readonly grantedAt: number;
-  readonly endedAt: number;
-  readonly isWithdrawn?: true;
-}
-
-export interface NodesWatch {
-  granted(): void;
+export interface NodesWatch extends LeaseWatch {
   logged?(head: Operation): void;
   wrote?(steps: readonly Step<Operation>[]): void;
-  ranOut(lease: LostLease): void;
-  /** An append has finished the stream of this lease. */
-  withdrawn?(lease: LostLease): void;
   ended(id: NodeId, how: Ending): void;
 }
 
@@ -39,14 +25,14 @@ export class Nodes {
   readonly cluster: SimulatedCluster;
   readonly urls: readonly string[];
   readonly links = new Set<Link>();
+  readonly leases: Leases;
   readonly #watch: NodesWatch;
   readonly #running = new Map<NodeId, { readonly host: Host; http?: HttpServer; isLeaving?: true }>();
-  readonly #streamNames = new Map<number, string>();
-  readonly #leases = new Map<string, { readonly worker: string; readonly grantedAt: number }>();
   #commit = 0;
 
   constructor(options: ClusterOptions, watch: NodesWatch) {
     this.#watch = watch;
+    this.leases = new Leases(() => this.cluster.clock.now(), watch);
     this.cluster = new SimulatedCluster({
       ...options,
       watch: {
@@ -106,33 +92,8 @@ export class Nodes {
     this.#commit = batch.endIndex;
     for (const { tag, steps } of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
       this.#watch.wrote?.(steps);
-      for (const { head } of steps) {
-        this.#watch.logged?.(head);
-        if (head.kind === 'append') this.#streamNames.set(head.id, head.name);
-        if (head.kind === 'position') this.#placed(head.position, tag.origin === 0);
-      }
-      for (const { head } of steps) if (head.kind === 'append' && head.finish) this.#finished(head.id, head.name);
+      for (const { head } of steps) this.#watch.logged?.(head);
+      this.leases.wrote(steps, tag.origin === 0);
     }
-  }
-
-  #finished(id: number, stream: string): void {
-    for (const [key, lease] of this.#leases) {
-      if (!key.endsWith(` ${id}`)) continue;
-      this.#leases.delete(key);
-      this.#watch.withdrawn?.({ ...lease, stream, endedAt: this.cluster.clock.now(), isWithdrawn: true });
-    }
-  }
-
-  #placed({ group, stream, lease }: Position, isByLeader: boolean): void {
-    const key = `${group} ${stream}`;
-    const known = this.#leases.get(key);
-    const now = this.cluster.clock.now();
-    if (!lease) this.#leases.delete(key);
-    else if (!known) {
-      this.#leases.set(key, { worker: lease.worker, grantedAt: now });
-      this.#watch.granted();
-    }
-    if (known && !lease && isByLeader)
-      this.#watch.ranOut({ ...known, stream: this.#streamNames.get(stream) ?? '', endedAt: now });
   }
 }

@@ -1,6 +1,7 @@
 /** What a seed decides before its run begins. Each run has only some kinds of faults, so that one kind does not hide the others. */
 import type { WorkerOptions } from '../../../client/types.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
+import type { QueuePlan } from './queues/model.ts';
 
 /** These strike again and again. */
 export const strikeNames = [
@@ -51,6 +52,8 @@ export interface Plan {
   readonly hasGeneratedWorkflows: boolean;
   /** Whether a job queue takes the place of the jobs of `arrivals`. */
   readonly hasQueue: boolean;
+  /** Overrides parts of what the seed chooses for that queue. */
+  readonly queue?: Partial<QueuePlan>;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
 }
@@ -58,7 +61,7 @@ export interface Plan {
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
   const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
   const drawn = random.shuffle(libraryFaultNames).slice(0, count);
-  return {
+  const plan: Plan = {
     faults: wanted ?? drawn,
     faultEveryMs: random.pick([1500, 4000]),
     faultyMs: random.pick([10_000, 20_000]),
@@ -81,6 +84,10 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasLimits: random.chance(0.3),
     hasQueue: random.chance(0.3),
   };
+  if (wanted || !plan.hasQueue) return plan;
+  // Most of a queue's promises are about workers that end, so it meets those more often.
+  const endings = (['deploy', 'kill'] as const).filter(() => random.chance(0.35));
+  return { ...plan, faults: [...new Set([...drawn, ...endings])] };
 }
 
 /** A queue's streams are below `jobs/` too, so the plain group must look elsewhere. */

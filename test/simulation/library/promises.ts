@@ -5,7 +5,7 @@ import { EventTrace } from '../spaceTime.ts';
 
 export const promises = {
   L1: 'each job has one outcome: its result is written once and in order, or it is a dead letter, or it was withdrawn',
-  L2: 'a healthy job never dies, unless a fault hits it in a run of its own',
+  L2: 'a healthy job never dies, unless a fault hits it in a run of its own or makes it time out',
   L3: 'a job uses a try only by its own failure, and one that can never succeed dies at once',
   L4: 'work that an operator has withdrawn does not begin more than about a second later',
   L5: 'no stream keeps a worker from the others for much more than a second',
@@ -20,7 +20,7 @@ export const promises = {
   L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
   L15: 'each part of a joint write ends as it would have alone, and is in the log at most once, where its answer says',
   L16: "a workflow's states are XState's for the same events, no recorded step changes, and no task begins after its outcome",
-  L17: 'no limit on concurrency or rate is ever passed',
+  L17: 'no limit on concurrency or rate is passed, unless a handler ignores its signal for a whole lease time',
   L18: "a tenant's backlog delays another tenant by one lease at most, and a better priority not at all",
   L19: 'a schedule fires at most once for each planned time, does not drift, and never stops by itself',
   L20: "a queue's job has exactly one outcome, also if a cancellation races with it; only the replay of a dead job gives it another",
@@ -31,6 +31,11 @@ export const promises = {
   L25: 'no delayed job starts early',
   L26: 'no unfinished job is deleted, and finished jobs, sequences and progress are cleaned up',
   L27: "the runs of a queue's schedule neither overlap, nor repeat, nor stop",
+  L28: 'no slot of a worker stays empty for long while a job may run',
+  L29: 'a job that keeps asking for a hold does not starve the others',
+  L30: 'an orderly stop costs no try and counts as no crash, and a job that heeds its signal is ready again at once',
+  L31: 'a job that always crashes its worker is dead after its tries or five runs, and costs no other job a try',
+  L32: 'onDone and onFailed are called once for a try, after its commit, and isLast says whether the job is dead',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -39,12 +44,13 @@ export const noCounts = {
   jobsRun: 0,
   results: 0,
   deadLetters: 0,
-  /** Healthy jobs that a fault killed in a run of their own. */
+  /** Healthy jobs that a fault killed in a run of their own, or by making them time out. */
   unluckyJobs: 0,
   lettersReplayed: 0,
   withdrawals: 0,
   leases: 0,
   leasesRunOut: 0,
+  leasesRevoked: 0,
   calls: 0,
   jointParts: 0,
   replicaEvents: 0,
@@ -63,6 +69,11 @@ export const noCounts = {
   queueLetters: 0,
   queueReplays: 0,
   queueCleanups: 0,
+  queueHolds: 0,
+  queuePauses: 0,
+  queueCallbacks: 0,
+  /** The handlers that have heeded their signal when their client closed. */
+  queueStops: 0,
   /** The answers of `result()`, `status()` and `cancel()` that were compared with the log. */
   queueAnswers: 0,
   queueCancels: 0,
@@ -74,22 +85,48 @@ export const noCounts = {
 };
 export type Counts = typeof noCounts;
 
+/** After a fault has ended, a client may still be in a pause between two attempts. */
+const retryMs = 2_500;
+/** A connection that has died without a reset looks like a quiet one. A client may take this long to give up on it. */
+export const deadConnectionMs = 35_000;
+
 /**
  * Something that may excuse a delay or a lost lease:
  *
  * - `outage`: a process, its link or a node was down, paused or cut off;
+ * - `deadConnections`: connections have died without a reset;
  * - `delay`: the link delivered something late;
- * - `cut`: a gateway cut a socket;
- * - `close`: the process closed its client.
+ * - `cut`: a gateway reset a socket;
+ * - `swallow`: a gateway dropped a socket's message, so that socket is dead without a reset too.
  */
 interface Disturbance {
-  readonly kind: 'outage' | 'delay' | 'cut' | 'close';
+  readonly kind: keyof typeof recoveryMs;
   /** The application's machine, or null for the nodes, which concern everyone. */
   readonly machine: string | null;
   readonly from: number;
   readonly to: number;
   /** For a delay, how long it was. */
   readonly ms: number;
+}
+
+/** For how long after its end each kind of disturbance can still have effects. */
+const recoveryMs = {
+  outage: retryMs,
+  deadConnections: deadConnectionMs,
+  delay: 0,
+  cut: retryMs,
+  swallow: deadConnectionMs,
+};
+
+/** What has happened to one of the application's processes. Its end explains what becomes of its own leases, and nothing else. */
+export interface Life {
+  readonly machine: string;
+  readonly startedAt: number;
+  /** When its `close()` stops waiting for handlers. It is set when that call begins. */
+  abortsAt?: number;
+  closedAt?: number;
+  /** When a fault or a job killed it, if that was before its client had closed. */
+  killedAt?: number;
 }
 
 /** The record of one run. */
@@ -99,6 +136,8 @@ export class Journal {
   readonly story: EventTrace;
   /** A hash of all events and their times. */
   hash = 0;
+  /** By the name of the process. */
+  readonly lives = new Map<string, Life>();
   readonly #clock: VirtualClock;
   readonly #disturbances: Disturbance[] = [];
 
@@ -109,6 +148,12 @@ export class Journal {
 
   get now(): number {
     return this.#clock.now();
+  }
+
+  lifeOf(process: string): Life {
+    const life = this.lives.get(process);
+    if (!life) throw new Error(`there is no process ${process}`);
+    return life;
   }
 
   tell(words: string): void {
@@ -127,8 +172,13 @@ export class Journal {
   }
   /** The disturbances of the nodes and of this machine, or of all machines, that overlap a span of time. */
   disturbances(machine: string | 'any', from: number, to = this.now): Disturbance[] {
+    return this.aftermaths(machine, from, to).filter((each) => each.to >= from);
+  }
+  /** Like `disturbances`, but also those from which a client may not have recovered yet. */
+  aftermaths(machine: string | 'any', from: number, to = this.now): Disturbance[] {
+    const concerns = (each: Disturbance): boolean => machine === 'any' || (each.machine ?? machine) === machine;
     return this.#disturbances.filter(
-      (each) => each.to >= from && each.from <= to && (machine === 'any' || (each.machine ?? machine) === machine),
+      (each) => each.to + recoveryMs[each.kind] >= from && each.from <= to && concerns(each),
     );
   }
 }

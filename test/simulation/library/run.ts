@@ -20,12 +20,14 @@ import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
 import { group, Jobs, type JobValue, type Result, resultsStream } from './jobs.ts';
 import { JointWrites } from './jointWrites.ts';
+import { checkLostLease, checkRevokedLease } from './leaseChecks.ts';
+import type { EndedLease } from './leases.ts';
 import { Limits, limitedGroup } from './limits.ts';
-import { type AppProcess, Machine, recoveryMs } from './machine.ts';
+import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { Operator } from './operator.ts';
 import { drawPlan, type LibraryFaultName, type Plan, strikeNames, withRoomForQueue } from './plan.ts';
-import { type Counts, Journal } from './promises.ts';
+import { type Counts, deadConnectionMs, Journal } from './promises.ts';
 import { Queues } from './queues/queues.ts';
 import { Replicas } from './replicas.ts';
 import { Host, runSteps } from './scheduler.ts';
@@ -58,7 +60,7 @@ export interface LibraryResult {
 
 const startMs = 3_000;
 /** After healing, the group's lag must fall within this time. A call may still wait on a dead connection, and a lease after that. */
-const stallMs = 3 * recoveryMs;
+const stallMs = 3 * deadConnectionMs;
 const newestVersion = 2;
 /** With these, a short run has backlogs, checkpoints and images. */
 const smallStreamSizes = {
@@ -110,20 +112,19 @@ class Run implements Application, Target {
         latencyMs: this.plan.peerLatencyMs,
       },
       {
-        granted: () => this.journal.counts.leases++,
+        granted: (lease) => {
+          this.journal.counts.leases++;
+          this.queues.granted(lease);
+        },
         logged: (head) => this.limits.logged(head),
         wrote: (steps) => this.plan.hasQueue && this.queues.wrote(steps),
-        withdrawn: (lease) => this.queues.lost(lease),
-        ranOut: (lease) => {
-          this.queues.lost(lease);
-          this.limits.ranOut(lease);
-          this.#checks.ranOut(lease);
-        },
+        leaseEnded: (lease) => this.#leaseEnded(lease),
         ended: (id, how) => {
           const { cluster } = this.nodes;
           const downMs = this.random.between(100, 3000);
           if (how === 'failure') cluster.invariants.failed(id, cluster.failures.at(-1)?.reason ?? '', false);
           this.journal.disturb('outage', null, downMs + startMs);
+          if (how === 'power') this.journal.disturb('deadConnections', null);
           this.#supervisor.setTimer(downMs, () => cluster.start(id));
         },
       },
@@ -135,7 +136,7 @@ class Run implements Application, Target {
     this.workflows = new Workflows(this.journal);
     this.generated = new GeneratedWorkflows(this.journal, this.#root.fork('machine'));
     this.limits = new Limits(this.journal, this.plan.settings.leaseMs, this.#root.fork('limits'));
-    this.queues = new Queues(this.plan, this.journal, this.#root.fork('queue'));
+    this.queues = new Queues(this.plan, this.journal, this.nodes.leases, this.#root.fork('queue'));
     if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
     this.#jointWrites = new JointWrites(this.journal);
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
@@ -170,6 +171,17 @@ class Run implements Application, Target {
     };
   }
 
+  #leaseEnded(lease: EndedLease): void {
+    const { how } = lease.end;
+    if (how === 'revoked') checkRevokedLease(this.journal, lease);
+    if (how === 'ranOut') {
+      checkLostLease(this.journal, lease, this.plan.settings.leaseMs);
+      this.limits.ranOut(lease);
+      this.#checks.ranOut(lease);
+    }
+    this.queues.leaseEnded(lease);
+  }
+
   #machine(name: string, shapeOf = healthyLink): Machine {
     const random = this.#root.fork(name);
     return new Machine(name, this, shapeOf(random), random);
@@ -184,7 +196,7 @@ class Run implements Application, Target {
     const operator = new Operator(observer, jobs, journal);
     jobs.began = (run) => {
       operator.check(run);
-      this.#checks.checkTries(run);
+      this.#checks.checkStart(run);
     };
     for (let i = 1; i <= plan.workers; i++) {
       const machine = this.#machine(`worker${i}`, (random) => workerLink(random, plan));
@@ -209,6 +221,8 @@ class Run implements Application, Target {
       isProducing = false;
     });
     const operating = plan.faults.includes('operator') && operator.work(goesOn);
+    const pausing = plan.hasQueue && this.queues.pauseNowAndThen(observer, goesOn);
+    if (plan.hasQueue) void this.queues.watch(observer);
     if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
     const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
     const clerk = plan.hasQueue ? this.#startClerk(goesOn) : undefined;
@@ -219,6 +233,7 @@ class Run implements Application, Target {
     // The gateways stay. But on a slow link, a large message may take longer to arrive than its lease lasts.
     for (const { link } of this.machines) link.shape = { ...link.shape, bytesPerSecond: fastBytesPerSecond };
     await operating;
+    await pausing;
     await restoring;
     while (
       isProducing ||

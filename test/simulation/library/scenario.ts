@@ -23,7 +23,11 @@ export async function play(script: (scenario: Scenario) => Promise<void>): Promi
   const random = new SeededRandom('scenario');
   const nodes = new Nodes(
     { segmentBytes: 8 * 1024 * 1024 },
-    { granted: () => journal.counts.leases++, ranOut: () => journal.counts.leasesRunOut++, ended: () => {} },
+    {
+      granted: () => journal.counts.leases++,
+      leaseEnded: ({ end }) => end.how === 'ranOut' && journal.counts.leasesRunOut++,
+      ended: () => {},
+    },
   );
   const journal: Journal = new Journal(nodes.cluster.clock, 0);
   let machines = 0;

@@ -30,8 +30,8 @@ export class LibraryTotals {
       `simulated    ${(simulatedMs / 3.6e6).toFixed(2)} hours, ${steps.toLocaleString('en')} steps, ${seeds} seeds, ` +
         `in ${(coreMs / 60_000).toFixed(1)} minutes of CPU time`,
       `jobs         ${n('jobsAdded')} added, ${n('jobsRun')} runs, ${n('results')} results, ` +
-        `${n('deadLetters')} dead letters (${n('unluckyJobs')} healthy jobs that a fault hit in a run of their own)`,
-      `leases       ${n('leases')}, of which ${n('leasesRunOut')} ran out`,
+        `${n('deadLetters')} dead letters (${n('unluckyJobs')} healthy jobs that a fault hit while they ran alone, or made time out)`,
+      `leases       ${n('leases')}, of which ${n('leasesRunOut')} ran out, and ${n('leasesRevoked')} more after their worker had revoked them`,
       `operator     ${n('withdrawals')} pauses, truncations and deletions, ${n('lettersReplayed')} letters replayed`,
       `calls        ${n('calls')} with a deadline, ${n('jointParts')} of them made side by side, ${n('closes')} clients closed`,
       `state        ${n('replicaEvents')} events of replicas, ${n('workflows')} workflows`,
@@ -39,6 +39,7 @@ export class LibraryTotals {
       `pacing       ${n('limitedStarts')} starts under limits, ${n('scheduledRuns')} runs of schedules`,
       `queues       ${n('queueJobs')} jobs (${n('queuePrepared')} prepared), ${n('queueCollisions')} known ids, ${n('queueRuns')} runs ` +
         `(${n('queueScheduledRuns')} scheduled), ${n('queueLetters')} deaths, ${n('queueReplays')} replays, ${n('queueCleanups')} cleaned up`,
+      `workers      ${n('queueHolds')} holds and ${n('queuePauses')} pauses of queues, ${n('queueStops')} handlers that stopped for close(), ${n('queueCallbacks')} callbacks`,
       `cancels      ${n('queueCancels')} won (${n('queueStartsAfterCancel')} just before the start, ${n('queueCancelsWhileRunning')} during the run), ` +
         `${n('queueCancelsTooLate')} lost; ${n('queueAnswers')} answers about jobs compared with the log`,
       `faults       ${faults.join(', ') || 'none'}`,

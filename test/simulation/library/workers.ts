@@ -28,6 +28,9 @@ export interface Application {
 /** A stream of 600 short messages. A page of them is larger than some gateways allow. */
 export const catalogue = { stream: 'catalogue', values: Array.from({ length: 600 }, (_, i) => `article ${i}`) };
 
+/** This outlasts every handler. */
+const lingerMs = 10_000;
+
 export class WorkerMachine {
   readonly machine: Machine;
   process: AppProcess;
@@ -47,12 +50,12 @@ export class WorkerMachine {
     if (!process.isClosing) this.#startLater();
   }
 
-  /** The new process may start while the old one is still closing. */
+  /** The new process may start while the old one is still closing. Some exit after that, and others let their handlers end. */
   replace(closeTimeoutMs: number): void {
     const { process } = this;
     if (!process.isAlive || process.isClosing) return;
     process.isClosing = true;
-    process.host.soon(() => void process.close(closeTimeoutMs));
+    process.host.soon(() => void process.close(closeTimeoutMs, process.random.pick([0, lingerMs])));
     this.#startLater();
   }
 

@@ -22,6 +22,20 @@ export interface LibraryBug {
 /** The most seeds to try. */
 export const maxSeeds = 30;
 
+/** A queue in which nothing keeps a job waiting. */
+const plainQueue: Plan['queue'] = {
+  concurrency: 10,
+  rate: undefined,
+  groupLimit: undefined,
+  tenantLimit: undefined,
+  handlerMs: undefined,
+  hasLanes: false,
+  hasPauses: false,
+  isSlow: false,
+  longJobs: 0,
+  holdingJobs: 0,
+};
+
 export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a timeout closes the shared socket',
@@ -120,6 +134,57 @@ export const libraryBugs: readonly LibraryBug[] = [
     breaks: 'L20',
     measured: 1,
     plan: { faults: [], hasQueue: true },
+    settings: {},
+  },
+  {
+    name: 'a deploy counts as a crash',
+    file: 'closeKeepsLeases',
+    replaces: 'client/workers/heldLease',
+    breaks: 'L30',
+    measured: 1,
+    plan: { faults: ['deploy'], faultEveryMs: 1500, hasQueue: true, queue: { ...plainQueue, isSlow: true } },
+    settings: { leaseMs: 1000 },
+  },
+  {
+    name: 'after one kill, jobs run one by one',
+    file: 'aloneAtOnce',
+    replaces: 'actors/protocol/groups/failures',
+    breaks: 'L28',
+    measured: 1,
+    plan: {
+      faults: ['kill'],
+      faultEveryMs: 4000,
+      faultyMs: 3000,
+      hasQueue: true,
+      queue: { ...plainQueue, isSlow: true, concurrency: 30 },
+    },
+    settings: { leaseMs: 1000, tries: 1 },
+  },
+  {
+    name: 'a job that times out lets the next of its sequence begin',
+    file: 'timeoutBreaksOrder',
+    replaces: 'client/workers/heldLease',
+    breaks: 'L24',
+    measured: 2,
+    plan: { faults: [], hasQueue: true, queue: { ...plainQueue, handlerMs: 3500, longJobs: 4 } },
+    settings: { leaseMs: 3000 },
+  },
+  {
+    name: 'a cancelled job makes room under a limit while it still runs',
+    file: 'cancelFreesPlace',
+    replaces: 'actors/protocol/groups/rows',
+    breaks: 'L17',
+    measured: 1,
+    plan: { faults: [], hasQueue: true, queue: { ...plainQueue, groupLimit: 1 } },
+    settings: {},
+  },
+  {
+    name: 'a job that always holds starves the others',
+    file: 'holderKeepsPlace',
+    replaces: 'actors/protocol/groups/leases',
+    breaks: 'L29',
+    measured: 4,
+    plan: { faults: [], hasQueue: true, queue: { ...plainQueue, concurrency: 1, holdingJobs: 1 } },
     settings: {},
   },
 ];

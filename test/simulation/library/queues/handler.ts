@@ -1,28 +1,19 @@
-/** The queue's handler. It checks what must hold when a job starts (L20, L24, L25), and remembers its runs. */
-import { PermanentFailure } from '../../../../client/errors.ts';
+/** The queue's handler. It acts as each job's draft says, and records its runs. */
+import { PermanentFailure, RetryLater } from '../../../../client/errors.ts';
 import type { RunningJob } from '../../../../client/types.ts';
-import type { Start } from '../limits.ts';
 import type { AppProcess } from '../machine.ts';
-import { type Entry, isOver } from './ledger.ts';
-import { type Draft, effectsStream, prefix, type RunId, type Value } from './model.ts';
+import { leaseOf } from '../places.ts';
+import type { Entry } from './ledger.ts';
+import { type Draft, deadStream, effectsStream, prefix, queueName, type RunId, type Value } from './model.ts';
+import type { Run } from './runs.ts';
+import { checkStart } from './startChecks.ts';
 import type { QueueWorld } from './world.ts';
 
-export interface Run extends Start {
-  readonly process: AppProcess;
-  /** The runs of a schedule have none. */
-  readonly entry: Entry | undefined;
-  readonly id: string;
-  readonly isReplay: boolean;
-  /** The job that it has attached. */
-  child?: { readonly draft: Draft; readonly id: string };
-}
-
-/** A worker may begin a job for a second after it has received its lease, and that takes a moment too. */
-const graceMs = 1_400;
-
 export class Handler {
-  /** A run's number is its index. */
-  readonly runs: Run[] = [];
+  /** While this is set, `holding` jobs ask for a hold in every run. */
+  keepsHolding = true;
+  /** Called when a run begins. */
+  began: (run: Run) => void = () => {};
   readonly #world: QueueWorld;
 
   constructor(world: QueueWorld) {
@@ -31,56 +22,50 @@ export class Handler {
 
   /** `crash` kills the process. */
   async handle(process: AppProcess, job: RunningJob<Value>, crash: () => void): Promise<RunId> {
-    const { ledger, journal } = this.#world;
-    const { n } = job.value;
-    const entry = ledger.entries.get(n ?? -1);
-    const sequence = entry?.draft.options.sequence;
-    const name = n === undefined ? `schedules/${job.id.split('@')[0]}` : sequence ? `sequences/${sequence}` : job.id;
-    const id = { n, run: this.runs.length };
-    const run: Run = {
-      stream: `${prefix}${name}`,
-      tenant: undefined,
-      worker: process.name,
-      at: journal.now,
-      process,
-      entry,
-      isReplay: (entry?.letters ?? 0) > 0,
-      id: job.id,
-    };
+    const { journal, runs } = this.#world;
     if (!process.isAlive) return new Promise(() => {});
-    this.runs.push(run);
+    const { n } = job.value;
+    const id = { n, run: runs.all.length };
+    const run = this.#runOf(process, job);
+    runs.add(run, job);
     journal.counts.queueRuns++;
     journal.tell(`${process.name} starts job ${n} (${job.id}) as run ${id.run}`);
-    if (n !== undefined) this.#checkStart(n, run);
-    else if (!job.due) journal.report('L27', `the run ${job.id} has no due time`);
+    checkStart(this.#world, run, n);
+    this.began(run);
+    if (n === undefined && !job.due) journal.report('L27', `the run ${job.id} has no due time`);
     job.attach({ stream: effectsStream, values: [id] });
     try {
-      await (entry ? this.#perform(run, entry, job, crash) : this.#performScheduled(process));
+      await (run.entry ? this.#perform(run, run.entry, job, crash) : this.#performScheduled(process));
       return id;
+    } catch (error) {
+      run.ending ??= error instanceof RetryLater ? 'held' : 'failed';
+      journal.tell(`run ${id.run} has ${run.ending}`);
+      throw error;
     } finally {
       run.endedAt = journal.now;
     }
   }
 
-  #checkStart(n: number, { entry, process }: Run): void {
-    const { journal } = this.#world;
-    if (!entry?.before) return journal.report('L25', `job ${n} has started before it was due`);
-    const earlier = entry.before.find((other) => !isOver(other));
-    if (earlier) journal.report('L24', `job ${n} has started before job ${earlier.draft.n} was over`);
-    const sinceCancelMs = journal.now - (entry.cancelledAt ?? Infinity);
-    if (sinceCancelMs >= 0) journal.counts.queueStartsAfterCancel++;
-    if (sinceCancelMs > graceMs && journal.disturbances(process.machine.name, journal.now - graceMs).length === 0)
-      journal.report('L4', `job ${n} began ${Math.round(sinceCancelMs)} ms after it was cancelled`);
+  #runOf(process: AppProcess, { id, value: { n }, tenant }: RunningJob<Value>): Run {
+    const { ledger, journal } = this.#world;
+    const entry = ledger.entries.get(n ?? -1);
+    const sequence = entry?.draft.options.sequence;
+    const name = n === undefined ? `schedules/${id.split('@')[0]}` : sequence ? `sequences/${sequence}` : id;
+    const stream = `${prefix}${name}`;
+    const letters = entry?.letters ?? 0;
+    // A replay whose stream is gone runs under a lease on the dead letters.
+    const lease = leaseOf(process, queueName, letters > 0 ? [stream, deadStream] : [stream]);
+    return { stream, tenant, worker: process.name, at: journal.now, process, lease, entry, letters, id };
   }
 
   async #perform(run: Run, entry: Entry, job: RunningJob<Value>, crash: () => void): Promise<void> {
-    const { drafts, journal } = this.#world;
+    const { drafts, journal, runs } = this.#world;
     const { process } = run;
     const { host, random } = process;
-    const { n, kind, ms, deaths, options } = entry.draft;
-    const isFirst = this.runs.find((other) => other.entry === entry) === run;
+    const { n, kind, deaths, options, hold } = entry.draft;
+    const earlierRuns = runs.of(entry).length - 1;
+    const isFirst = earlierRuns === 0;
     const isFixed = entry.letters >= deaths;
-    const signal = n % 2 === 0 ? job.signal : undefined;
     if (n % 5 === 0) void job.progress({ n });
     if (kind === 'parent') {
       const draft = drafts.draw(random, host.now(), random.chance(0.5) ? { sequence: options.sequence } : {});
@@ -88,16 +73,31 @@ export class Handler {
       run.child = { draft, id: prepared.id };
       job.attach(prepared);
     }
-    if (ms > 0) await host.sleep(ms);
-    signal?.throwIfAborted();
+    await this.#work(run, job, entry.draft, kind === 'long' && earlierRuns >= 2 ? 0 : entry.draft.ms);
     if ((kind === 'crashing' && !isFixed) || (kind === 'crashesOnce' && isFirst)) {
       journal.tell(`job ${n} crashes ${process.name}`);
-      journal.disturb('outage', process.machine.name);
+      run.ending = 'crashed';
       crash();
       await new Promise(() => {});
     }
+    if ((kind === 'holding' && this.keepsHolding) || (kind === 'holdsTwice' && earlierRuns < 2))
+      throw new RetryLater(hold);
     if (kind === 'permanent' && !isFixed) throw new PermanentFailure(`job ${n} cannot succeed`);
     if ((kind === 'failing' && !isFixed) || (kind === 'flaky' && isFirst)) throw new Error(`job ${n} has failed`);
+  }
+
+  /** Takes this long, unless the job heeds its signal and that aborts. */
+  async #work(run: Run, job: RunningJob<Value>, { signalUse, cleanUpMs }: Draft, ms: number): Promise<void> {
+    const { host } = run.process;
+    const signal = signalUse === 'ignores' ? undefined : job.signal;
+    if (ms > 0 && !signal?.aborted)
+      await new Promise((resolve) => {
+        void host.sleep(ms).then(resolve);
+        if (signalUse === 'heeds') signal?.addEventListener('abort', () => host.sleep(cleanUpMs).then(resolve));
+      });
+    if (!signal?.aborted) return;
+    run.ending = signalUse === 'heeds' ? 'stopped' : 'noticed';
+    throw signal.reason;
   }
 
   /** Some runs outlast the schedule's period. */

@@ -60,6 +60,8 @@ export class Ledger {
   readonly orders: number[] = [];
   /** The runs whose attachments were written. */
   readonly effects = new Set<number>();
+  /** Called when a job becomes a dead letter of this stream. */
+  died: (entry: Entry, stream: string) => void = () => {};
   readonly #histories = new Map<string, Standing[]>();
   readonly #drafts: Drafts;
   readonly #journal: Journal;
@@ -194,6 +196,7 @@ export class Ledger {
     this.#journal.tell(`job ${entry?.draft.n} in ${stream} becomes a dead letter: ${error}`);
     if (!entry) return;
     entry.letters++;
+    this.died(entry, stream);
     entry.isReplayed ||= this.#replays > 0;
   }
 

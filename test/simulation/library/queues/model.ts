@@ -1,5 +1,5 @@
 /** The jobs that the application makes for its queue, and what it knows about each. */
-import type { JobOptions, Limit, QueueOptions } from '../../../../client/types.ts';
+import type { JobOptions, Limit, QueueOptions, QueueWorkerOptions } from '../../../../client/types.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
 
 export const queueName = 'q';
@@ -21,8 +21,14 @@ export interface RunId {
   readonly run: number;
 }
 
-/** `failing`, `permanent` and `crashing` jobs succeed once they have died `deaths` times. A `parent` attaches a job. */
-export type Kind = 'healthy' | 'parent' | 'flaky' | 'failing' | 'permanent' | 'crashesOnce' | 'crashing';
+/**
+ * - `failing`, `permanent` and `crashing` jobs succeed once they have died `deaths` times.
+ * - A `parent` attaches a job.
+ * - A `long` job outlasts `handlerMs` and every `close()` in its first two runs.
+ * - A `holding` job asks for a hold in every run, until the faults have healed.
+ */
+export type Kind = (typeof usualKinds)[number] | 'failing' | 'permanent' | RareKind;
+type RareKind = 'long' | 'holdsTwice' | 'holding' | 'crashesOnce' | 'crashing';
 
 export interface Draft {
   readonly n: number;
@@ -32,6 +38,12 @@ export interface Draft {
   readonly deaths: number;
   /** How long its handler takes. */
   readonly ms: number;
+  /** Whether the handler stops when its signal aborts, looks at it only after its work, or never asks for it. */
+  readonly signalUse: 'heeds' | 'checks' | 'ignores';
+  /** How long it takes to stop. */
+  readonly cleanUpMs: number;
+  /** What it asks for, if it holds. */
+  readonly hold: { readonly afterMs: number; readonly hold: 'group' | 'tenant' };
 }
 
 export interface QueuePlan {
@@ -39,25 +51,70 @@ export interface QueuePlan {
   readonly rate: Limit['rate'];
   /** Whether the nodes' wall clocks are up to 100 seconds apart, instead of a third of a second. */
   readonly hasWideSkew: boolean;
+  /** The slots of each worker. */
+  readonly concurrency: number;
+  /** The limits on concurrency for the whole queue, and for each tenant. */
+  readonly groupLimit: number | undefined;
+  readonly tenantLimit: number | undefined;
+  readonly handlerMs: number | undefined;
+  /** Whether jobs have tenants and priorities. */
+  readonly hasLanes: boolean;
+  /** Whether most jobs take seconds, so that a crash or a deploy hits dozens of them. */
+  readonly isSlow: boolean;
+  readonly hasPauses: boolean;
+  /** The most jobs of each of these kinds. */
+  readonly longJobs: number;
+  readonly holdingJobs: number;
+  /** Whether workers have `onDone` and `onFailed`. */
+  readonly hasCallbacks: boolean;
 }
 
-export const drawQueuePlan = (random: SeededRandom): QueuePlan => ({
-  keepFinished: random.pick([{}, { seconds: 0 }, { seconds: 8 }, { count: 5 }]),
-  rate: random.chance(0.4) ? { max: random.pick([5, 20]), perMs: random.pick([200, 500]) } : undefined,
-  hasWideSkew: random.chance(0.15),
-});
+export function drawQueuePlan(random: SeededRandom): QueuePlan {
+  const keepFinished = random.pick([{}, { seconds: 0 }, { seconds: 8 }, { count: 5 }]);
+  const rate = random.chance(0.4) ? { max: random.pick([5, 20]), perMs: random.pick([200, 500]) } : undefined;
+  const hasWideSkew = random.chance(0.15);
+  const isSlow = random.chance(0.25);
+  return {
+    keepFinished,
+    rate,
+    hasWideSkew,
+    isSlow,
+    concurrency: isSlow ? 30 : random.pick([1, 4, 4, 10, 30]),
+    groupLimit: isSlow ? undefined : random.pick([undefined, undefined, undefined, 1, 3]),
+    tenantLimit: random.pick([undefined, undefined, isSlow ? 8 : 1, isSlow ? 8 : 2]),
+    handlerMs: random.pick([undefined, 3500]),
+    hasLanes: random.chance(0.6),
+    hasPauses: random.chance(0.3),
+    longJobs: random.pick([0, 2, 4]),
+    holdingJobs: random.pick([0, 0, 0, 1, 1, 2]),
+    hasCallbacks: random.chance(0.7),
+  };
+}
 
-const usualKinds: readonly Kind[] = ['healthy', 'healthy', 'healthy', 'healthy', 'parent', 'flaky'];
+/** The options of every worker. */
+export interface WorkSettings extends QueueWorkerOptions<Value, RunId> {
+  readonly concurrency: number;
+  readonly leaseMs: number;
+  readonly tries: number;
+  readonly limit: Limit;
+  readonly tenantLimit: Limit;
+}
+
+const usualKinds = ['healthy', 'healthy', 'healthy', 'healthy', 'parent', 'flaky'] as const;
+const rareChances = { crashing: 0.03, long: 0.05, holding: 0.15 };
+const tenants = [undefined, 'acme', 'acme', 'bolt'];
 /** More than a timer can hold. */
 const largeBytes = 5_000;
 
 export class Drafts {
   readonly all: Draft[] = [];
-  /** Each crash costs a lease time, so there are only a few. */
-  #crashesLeft: number;
+  readonly #plan: QueuePlan;
+  /** How many more jobs of the rare kinds there may be. Each of them takes seconds of the run. */
+  readonly #left: Record<'crashing' | 'long' | 'holding', number>;
 
-  constructor(mayCrash: boolean) {
-    this.#crashesLeft = mayCrash ? 2 : 0;
+  constructor(plan: QueuePlan, mayCrash: boolean) {
+    this.#plan = plan;
+    this.#left = { crashing: mayCrash ? 2 : 0, long: plan.longJobs, holding: plan.holdingJobs };
   }
 
   /** `now` is the caller's wall time. */
@@ -66,28 +123,51 @@ export class Drafts {
     const upTo = (max: number): number => Math.floor(random.between(0, max));
     const delay = random.chance(0.5) ? { afterMs: upTo(3000) } : { at: new Date(now + upTo(3000)) };
     const isDelayed = random.chance(0.3);
+    const kind = this.#drawKind(random);
+    const options = {
+      id: random.pick([undefined, `own-${n}`, `shared-${upTo(8)}`]),
+      sequence: random.pick([undefined, undefined, undefined, `busy-${upTo(2)}`, `rare-${upTo(20)}`]),
+      ...(isDelayed ? delay : {}),
+      ...given,
+    };
+    const lane = this.#drawLane(random, options.sequence);
     const draft: Draft = {
       n,
       value: { n, ...(random.chance(isDelayed ? 0.4 : 0.02) && { padding: 'x'.repeat(largeBytes) }) },
-      options: {
-        id: random.pick([undefined, `own-${n}`, `shared-${upTo(8)}`]),
-        sequence: random.pick([undefined, undefined, undefined, `busy-${upTo(2)}`, `rare-${upTo(20)}`]),
-        ...(isDelayed ? delay : {}),
-        ...given,
-      },
-      kind: this.#drawKind(random),
-      deaths: random.pick([1, 1, 2]),
-      ms: random.chance(0.03) ? 1200 : random.pick([0, 0, 5, 30, 300]),
+      options: { ...options, ...lane },
+      kind,
+      deaths: kind === 'crashing' ? 1 : random.pick([1, 1, 2]),
+      ms: this.#drawMs(random, kind, options.sequence),
+      signalUse: random.pick(['heeds', 'heeds', 'checks', 'ignores', 'ignores']),
+      cleanUpMs: random.pick([0, 0, 300]),
+      hold: { afterMs: random.pick([150, 400]), hold: lane.tenant && random.chance(0.6) ? 'tenant' : 'group' },
     };
     this.all.push(draft);
     return draft;
   }
 
+  /** All jobs of a sequence share one tenant. */
+  #drawLane(random: SeededRandom, sequence: string | undefined): Pick<JobOptions, 'tenant' | 'priority'> {
+    if (!this.#plan.hasLanes) return {};
+    const tenant = sequence ? tenants[Number(sequence.split('-')[1]) % tenants.length] : random.pick(tenants);
+    const priority = random.pick([undefined, undefined, 1, 5]);
+    return { ...(tenant && { tenant }), ...(priority && { priority }) };
+  }
+
+  #drawMs(random: SeededRandom, kind: Kind, sequence: string | undefined): number {
+    if (kind === 'long') return random.pick([5500, 8000]);
+    if (kind === 'holding') return random.pick([0, 5, 30]);
+    if (this.#plan.isSlow && !sequence) return random.pick([1000, 2000, 3000]);
+    return random.chance(0.03) ? 1200 : random.pick([0, 0, 5, 30, 300]);
+  }
+
   #drawKind(random: SeededRandom): Kind {
-    if (this.#crashesLeft > 0 && random.chance(0.03)) {
-      this.#crashesLeft--;
-      return random.pick(['crashesOnce', 'crashing']);
+    for (const kind of ['crashing', 'long', 'holding'] as const) {
+      if (this.#left[kind] === 0 || !random.chance(rareChances[kind])) continue;
+      this.#left[kind]--;
+      return kind === 'crashing' ? random.pick(['crashesOnce', 'crashing']) : kind;
     }
+    if (random.chance(0.01)) return 'holdsTwice';
     return random.pick<Kind>(random.chance(0.12) ? ['failing', 'permanent'] : usualKinds);
   }
 }

@@ -1,34 +1,39 @@
-/** An application with a job queue (L20 to L27): starts its parts, aims the cancellations, and makes the final checks. */
+/** An application with a job queue (L20 to L32): starts its parts, aims the cancellations, and makes the final checks. */
 import type { Operation } from '../../../../actors/protocol/streams/operations.ts';
 import type { Step } from '../../../../actors/protocol/streams/steps.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
-import { type AppProcess, ampleMs, recoveryMs } from '../machine.ts';
-import type { LostLease } from '../nodes.ts';
+import type { EndedLease, Lease, Leases } from '../leases.ts';
+import { type AppProcess, ampleMs } from '../machine.ts';
 import type { Plan } from '../plan.ts';
-import type { Journal, PromiseId } from '../promises.ts';
+import { deadConnectionMs, type Journal, type PromiseId } from '../promises.ts';
+import { Board } from './board.ts';
+import { Callbacks } from './callbacks.ts';
 import { Callers } from './callers.ts';
 import { Handler } from './handler.ts';
+import { IdleSlots } from './idleSlots.ts';
 import { isOver, Ledger } from './ledger.ts';
 import {
   Drafts,
-  deadStream,
   drawQueuePlan,
-  prefix,
   type QueuePlan,
   queueName,
   type RunId,
   type Value,
+  type WorkSettings,
 } from './model.ts';
 import { Producer } from './producer.ts';
 import { checkRuns } from './runChecks.ts';
+import { Runs } from './runs.ts';
+import { Starvation } from './starvation.ts';
+import { Tries } from './tries.ts';
 import type { QueueWorld } from './world.ts';
 
 const schedule = 'tick';
 const maxSkewMs = 100_000;
 /** A timer waits for the new leader's wall clock, a call for a dead connection, and a lease after that. */
-const patienceMs = maxSkewMs + 3 * recoveryMs;
+const patienceMs = maxSkewMs + 3 * deadConnectionMs;
 /** The operator's calls outlast every fault, so that their outcome is always known. */
 const operatorTimeoutMs = 600_000;
 
@@ -37,21 +42,38 @@ export class Queues implements QueueWorld {
   readonly journal: Journal;
   readonly drafts: Drafts;
   readonly ledger: Ledger;
-  readonly #settings: Plan['settings'];
+  readonly settings: WorkSettings;
+  readonly board: Board;
+  readonly runs = new Runs();
+  readonly #idleSlots: IdleSlots;
+  readonly #starvation: Starvation;
+  readonly #callbacks = new Callbacks(this);
+  readonly #tries = new Tries(this);
+  readonly #workers: AppProcess[] = [];
   readonly #producer = new Producer(this);
   readonly #handler = new Handler(this);
   readonly #callers = new Callers(this);
   readonly #queues = new Map<AppProcess, Queue<Value, RunId>>();
-  readonly #lost: LostLease[] = [];
+  readonly #lost: EndedLease[] = [];
   /** The process that cancels, for as long as it does. */
   #canceller: AppProcess | undefined;
 
-  constructor({ faults, settings }: Plan, journal: Journal, random: SeededRandom) {
-    this.plan = drawQueuePlan(random);
+  constructor({ faults, settings, queue }: Plan, journal: Journal, leases: Leases, random: SeededRandom) {
+    this.plan = { ...drawQueuePlan(random), ...queue };
+    const { concurrency, handlerMs, rate, groupLimit, tenantLimit } = this.plan;
+    const { streams: _streams, max: _max, ...shared } = settings;
+    const limits = { limit: { rate, concurrency: groupLimit }, tenantLimit: { concurrency: tenantLimit } };
+    this.settings = { ...shared, ...limits, concurrency, handlerMs };
     this.journal = journal;
-    this.drafts = new Drafts(faults.includes('crashingJobs'));
+    this.drafts = new Drafts(this.plan, faults.includes('crashingJobs'));
     this.ledger = new Ledger(this.drafts, journal);
-    this.#settings = settings;
+    this.board = new Board(journal, this.settings);
+    this.#idleSlots = new IdleSlots(this, leases);
+    this.#starvation = new Starvation(this, leases);
+    this.ledger.died = (entry, stream) => this.#tries.died(entry, stream);
+    this.board.held = (hold) => this.#starvation.held(hold);
+    this.board.released = (lease) => this.#idleSlots.released(lease);
+    this.#handler.began = ({ lease }) => this.#idleSlots.began(lease);
   }
 
   queueOf(process: AppProcess): Queue<Value, RunId> {
@@ -61,9 +83,30 @@ export class Queues implements QueueWorld {
   }
 
   work(process: AppProcess, crash: () => void): Consumer {
-    const { streams: _streams, max: _max, concurrency, ...settings } = this.#settings;
-    const options = { ...settings, concurrency: 2 * concurrency + 2, limit: { rate: this.plan.rate } };
+    this.#workers.push(process);
+    const options = { ...this.settings, ...(this.plan.hasCallbacks && this.#callbacks.options) };
     return this.queueOf(process).work((job) => this.#handler.handle(process, job, crash), options);
+  }
+
+  /** Looks for empty slots, for as long as the process lives. */
+  async watch({ host }: AppProcess): Promise<void> {
+    for (;;) {
+      await host.sleep(100);
+      this.#idleSlots.check(this.#workers);
+    }
+  }
+
+  async pauseNowAndThen(process: AppProcess, goesOn: () => boolean): Promise<void> {
+    const { host, random, log } = process;
+    while (this.plan.hasPauses && goesOn()) {
+      await host.sleep(random.between(2000, 6000));
+      this.journal.counts.queuePauses++;
+      this.journal.tell('the operator pauses the queue');
+      await process.call('pause()', operatorTimeoutMs, (options) => log.group(queueName).pause(options));
+      await host.sleep(random.between(200, 3000));
+      this.journal.tell('the operator resumes the queue');
+      await process.call('resume()', operatorTimeoutMs, (options) => log.group(queueName).resume(options));
+    }
   }
 
   async produce(process: AppProcess, goesOn: () => boolean): Promise<void> {
@@ -106,24 +149,40 @@ export class Queues implements QueueWorld {
   /** Call it for each committed write. A job that becomes ready, or gets a lease, is about to start. */
   wrote(steps: readonly Step<Operation>[]): void {
     this.ledger.wrote(steps);
+    this.board.wrote(steps);
     const process = this.#canceller;
     for (const { head } of process ? steps : []) {
       const isLease = head.kind === 'position' && head.position.lease;
       const name = this.ledger.streams.get(isLease ? head.position.stream : head.kind === 'append' ? head.id : 0) ?? '';
       const sequence = this.ledger.sequences.get(name.replace('sequences/', ''));
       const entry = this.ledger.entryOf(name) ?? sequence?.find((each) => !isOver(each));
-      if (!process || !entry || isOver(entry) || !process.random.chance(0.08)) continue;
+      // A job that keeps holding gets many leases, and must not be cancelled long before it could starve others.
+      if (!process || !entry || isOver(entry) || !process.random.chance(entry.draft.kind === 'holding' ? 0.005 : 0.08))
+        continue;
       this.#callers.later(process, process.random.pick([0, 0, entry.draft.ms]), 'cancel', entry.id);
     }
   }
 
-  lost(lease: LostLease): void {
-    if (lease.stream.startsWith(prefix) || lease.stream === deadStream) this.#lost.push(lease);
+  granted(lease: Lease): void {
+    if (lease.group === queueName) this.board.granted(lease);
+  }
+
+  leaseEnded(lease: EndedLease): void {
+    if (lease.group !== queueName) return;
+    const { how, position } = lease.end;
+    const row = this.board.rowOf(lease);
+    const run = this.runs.under(lease);
+    this.board.leaseEnded(lease);
+    if (how !== 'settled') this.#lost.push(lease);
+    const wasServed = run ? run.ending !== 'held' : how !== 'settled' || position?.count !== lease.position.count;
+    if (row && wasServed) this.#starvation.served(row);
+    this.#tries.leaseEnded(lease);
   }
 
   async check(process: AppProcess): Promise<void> {
     const { ledger, journal } = this;
-    const { runs } = this.#handler;
+    const runs = this.runs.all;
+    this.#handler.keepsHolding = false;
     const healedAt = journal.now;
     const hasRun = () => runs.some(({ entry, at }, number) => !entry && at > healedAt && ledger.effects.has(number));
     if (!(await this.#until(process, 'L27', () => !hasRun() && 'the schedule has stopped'))) return;
@@ -139,7 +198,8 @@ export class Queues implements QueueWorld {
     if (!(await this.#until(process, 'L21', () => !this.#callers.isIdle && 'a result() has not ended'))) return;
     await this.#checkLetters(process);
     this.#producer.check();
-    checkRuns(this, runs, this.#lost, this.#settings.leaseMs);
+    checkRuns(this, this.#lost);
+    if (this.plan.hasCallbacks) this.#callbacks.check();
     this.#count();
     await this.#until(process, 'L26', () => this.#leftOver());
   }
@@ -185,7 +245,7 @@ export class Queues implements QueueWorld {
     const { counts } = this.journal;
     for (const entry of this.ledger.entries.values()) {
       const { cancelledAt = Number.NaN } = entry;
-      const isHit = this.#handler.runs.some(
+      const isHit = this.runs.all.some(
         (run) => run.entry === entry && run.at < cancelledAt && cancelledAt < (run.endedAt ?? 0),
       );
       counts.queueJobs++;

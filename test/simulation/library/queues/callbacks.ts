@@ -1,0 +1,73 @@
+/** The worker's `onDone` and `onFailed`. Compares their calls with what the log says about each run (L32). */
+import type { QueueWorkerOptions } from '../../../../client/types.ts';
+import { type EndedLease, triesUsedBy } from '../leases.ts';
+import type { RunId, Value } from './model.ts';
+import type { Run } from './runs.ts';
+import type { QueueWorld } from './world.ts';
+
+type Call = 'onDone' | 'onFailed' | 'onFailed with isLast';
+/** Without a fault, a worker hears of a commit within this time. */
+const answerMs = 500;
+
+export class Callbacks {
+  readonly #world: QueueWorld;
+  readonly #calls = new Map<Run, Call>();
+
+  constructor(world: QueueWorld) {
+    this.#world = world;
+  }
+
+  /** Some callbacks throw, which must change nothing. */
+  get options(): Pick<QueueWorkerOptions<Value, RunId>, 'onDone' | 'onFailed'> {
+    const { runs } = this.#world;
+    return {
+      onDone: (_job, result) => this.#called(runs.all[result.run], 'onDone'),
+      onFailed: (job, _error, { isLast }) =>
+        this.#called(runs.given(job), isLast ? 'onFailed with isLast' : 'onFailed'),
+    };
+  }
+
+  /** A try has no run if it has timed out before the handler was called. */
+  #called(run: Run | undefined, call: Call): void {
+    if (!run?.process.isAlive) return;
+    const { journal } = this.#world;
+    const earlier = this.#calls.get(run);
+    journal.counts.queueCallbacks++;
+    journal.tell(`${run.worker} calls ${call} for ${run.id}`);
+    this.#calls.set(run, call);
+    if (earlier) journal.report('L32', `one try of ${run.id} has called ${earlier}, and then ${call}`);
+    // A failure is reported even if it could not be stored.
+    if (call !== 'onFailed' && call !== this.#dueFor(run))
+      journal.report('L32', `${run.id} has called ${call}, but the log does not say so`);
+    if (run.process.random.chance(0.05)) throw new Error(`${call} has a bug`);
+  }
+
+  /** Checks that no call is missing. */
+  check(): void {
+    const { runs, journal } = this.#world;
+    for (const run of runs.all) {
+      const due = this.#dueFor(run);
+      const call = this.#calls.get(run);
+      if (due && call !== due && !this.#mayNotKnow(run))
+        journal.report('L32', `${run.id} has called ${call ?? 'nothing'} in ${run.worker}, instead of ${due}`);
+    }
+  }
+
+  #dueFor(run: Run): Call | undefined {
+    const { ledger, runs, settings } = this.#world;
+    const { end } = run.lease;
+    if (ledger.effects.has(runs.all.indexOf(run))) return 'onDone';
+    if (end?.how !== 'settled' || !end.position || triesUsedBy(run.lease as EndedLease) === 0) return undefined;
+    return end.position.isDead || end.position.failures >= settings.tries ? 'onFailed with isLast' : 'onFailed';
+  }
+
+  /** Whether the worker may have ended before it could learn what had been committed. */
+  #mayNotKnow({ worker, lease }: Run): boolean {
+    const { journal } = this.#world;
+    const { machine, killedAt = Infinity, closedAt = Infinity } = journal.lifeOf(worker);
+    const committedAt = lease.end?.at ?? journal.now;
+    const goneAt = Math.min(killedAt, closedAt, journal.now);
+    if (goneAt !== closedAt && goneAt < committedAt + answerMs) return true;
+    return journal.aftermaths(machine, goneAt - answerMs, goneAt).length > 0;
+  }
+}
