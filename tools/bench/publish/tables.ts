@@ -406,7 +406,8 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: application(sheet),
   queue: queue(sheet),
-  'bad-days': onBadDays(sheet),
+  // Until the saved result has this scenario, the page keeps its own text there.
+  ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': onBadDays(sheet) }),
   conditions: conditions(sheet),
   limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
