@@ -65,6 +65,7 @@ for (const release of ['0.1.0', '0.7.1'])
 for (const [release, outcome, lateAnswer] of [
   ['0.8.0', 'unknown', 'committed'],
   ['0.9.0', 'not_done', 'KEY_REUSED'],
+  ['0.10.0', 'not_done', 'KEY_REUSED'],
 ] as const)
   Releases(`reports a conflict after a lost attempt as ${outcome} at a node of release ${release}`, () =>
     withRunningCluster({ nodes: 1, release }, async (cluster) => {
@@ -179,10 +180,15 @@ Releases('places and bills orders on the socket of a 0.9.0 node, which takes no 
   }),
 );
 
-Releases("the library of 0.9.0 places and bills orders at today's node", () =>
-  withRunningCluster({ nodes: 1 }, async (cluster) =>
-    placeAndBill((await libraryOf('0.9.0')).connect(urlOf(cluster.node(1)))),
-  ),
+Releases('places and bills orders at a node of release 0.10.0', () =>
+  withRunningCluster({ nodes: 1, release: '0.10.0' }, (cluster) => placeAndBill(connect(urlOf(cluster.node(1))))),
 );
+
+for (const release of ['0.9.0', '0.10.0'])
+  Releases(`the library of ${release} places and bills orders at today's node`, () =>
+    withRunningCluster({ nodes: 1 }, async (cluster) =>
+      placeAndBill((await libraryOf(release)).connect(urlOf(cluster.node(1)))),
+    ),
+  );
 
 Releases.run();

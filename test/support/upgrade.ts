@@ -48,7 +48,13 @@ export function startClients({ targets, nodes }: RealCluster): Clients {
 }
 
 /** The newest log format that each kept release knows. */
-export const newestFormatOf: Readonly<Record<string, number>> = { '0.1.0': 1, '0.7.1': 4, '0.8.0': 5, '0.9.0': 6 };
+export const newestFormatOf: Readonly<Record<string, number>> = {
+  '0.1.0': 1,
+  '0.7.1': 4,
+  '0.8.0': 5,
+  '0.9.0': 6,
+  '0.10.0': 7,
+};
 export const hasStreams = (release: string): boolean => (newestFormatOf[release] as number) >= 5;
 
 /** The cluster's log format, according to a node of this release. */
