@@ -36,8 +36,9 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files: /^test\/processes\/.*\.soak\./,
   },
   releases: {
-    about: 'rolling back to each release, and installing from git and with other package managers',
-    files: /\/(?:upgrade\.real|installed\.real|managers\.soak)\./,
+    about:
+      'rolling back to each release, its programs with all seeds, and installing from git and with other package managers',
+    files: /\/(?:upgrade\.real|programs\/programs\.real|installed\.real|managers\.soak)\./,
   },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },
   kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },

@@ -5,7 +5,7 @@
  * one cluster and run side by side, so each must use names of its own for its streams, queues and groups.
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,8 +13,8 @@ import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TestCluster } from '../../testing/cluster.ts';
+import { examples, examplesIn, faultsOf, guides, withLocalPorts } from '../support/manual.ts';
 import { trimAll } from '../support/nodeCalls.ts';
-import { freePort } from '../support/ports.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { all } from './outcomes.ts';
 import { withClients } from './world.ts';
@@ -24,32 +24,6 @@ const run = promisify(execFile);
 /** The examples spend most of their time waiting, so more of them run at once than there are cores. */
 const examplesAtOnce = 6;
 
-const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides/${file}`);
-const references = ['client', 'jobs', 'limits', 'timers', 'workflows', 'state', 'streams', 'consumers'];
-const manual = [...guides, ...references.map((name) => `docs/${name}.md`)];
-
-interface Example {
-  readonly name: string;
-  readonly code: string;
-  readonly output: string | RegExp | undefined;
-}
-
-function examplesIn(page: string): Example[] {
-  const blocks = [...readFileSync(join(root, page), 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)];
-  return blocks.flatMap(([, language, code = ''], i) => {
-    if (language !== 'ts') return [];
-    const [, nextLanguage, next] = blocks[i + 1] ?? [];
-    const shown = nextLanguage === 'text' ? next : undefined;
-    const output = code.includes("from 'node:test'") ? /\bpass [1-9]/ : shown;
-    return [{ name: `${page.replaceAll(/\W/g, '-')}-${i}`, code, output }];
-  });
-}
-
-const examples: readonly Example[] = [
-  ...examplesIn('README.md').map((example) => ({ ...example, output: 'sent to ann@example.com\n' })),
-  ...manual.flatMap(examplesIn),
-];
-
 /** Writes the examples into a user's project, with this test's ports, and compiles them. */
 async function compile(folder: string, cluster: TestCluster): Promise<void> {
   mkdirSync(join(folder, 'node_modules', '@types'), { recursive: true });
@@ -58,13 +32,7 @@ async function compile(folder: string, cluster: TestCluster): Promise<void> {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
 
-  const ownPorts: Record<string, number> = { 8101: await freePort(), 9101: await freePort() }; // For `serve`.
-  for (const { code, name } of examples) {
-    const local = code
-      .replace(/127\.0\.0\.1:800([123])/g, (_, id) => `127.0.0.1:${cluster.node(Number(id)).port}`)
-      .replace(/\b[89]101\b/g, (port) => `${ownPorts[port]}`);
-    writeFileSync(join(folder, `${name}.ts`), local);
-  }
+  for (const { code, name } of examples) writeFileSync(join(folder, `${name}.ts`), await withLocalPorts(code, cluster));
 
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   const options = ['--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
@@ -72,19 +40,6 @@ async function compile(folder: string, cluster: TestCluster): Promise<void> {
   await run(process.execPath, [compiler, ...options, ...files], { cwd: folder }).catch(({ stdout }) =>
     assert.unreachable(stdout),
   );
-}
-
-/** Runs an example, and returns what is wrong with it. One that runs until it is stopped gets SIGTERM after its first output. */
-async function faultsOf(folder: string, { name, code, output }: Example): Promise<string[]> {
-  const running = run(process.execPath, [`${name}.js`], { cwd: folder, timeout: 60_000, killSignal: 'SIGKILL' });
-  if (code.includes('SIGTERM')) running.child.stdout?.once('data', () => running.child.kill('SIGTERM'));
-  try {
-    const { stdout } = await running;
-    const isRight = output instanceof RegExp ? output.test(stdout) : stdout === output;
-    return isRight ? [] : [`${name} printed:\n${stdout}instead of:\n${output}`];
-  } catch (error) {
-    return [`${name}: ${(error as Error).message}${Object(error).stdout}`];
-  }
 }
 
 /** Adds a kept stream whose message a prefix read no longer sees. The example that builds a read model must still count it. */

@@ -1,6 +1,6 @@
 /**
  * `npm run keep -- REF` bundles a release's node for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
- * Its library goes into `library-VERSION.mjs`.
+ * Its library goes into `library-VERSION.mjs`, and its examples, manual and tests into `programs-VERSION.json.gz`.
  *
  * REF is a tag, branch or commit of this repository. It is installed from its lock file and built in a temporary folder.
  */
@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundleLibrary, bundleNode } from './bundle.ts';
+import { keepPrograms } from './programs/collect.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -22,7 +23,7 @@ function run(cwd: string, command: string, ...args: readonly string[]): void {
 async function main([ref, ...more]: readonly string[]): Promise<number> {
   if (ref === undefined || ref.startsWith('-') || more.length > 0) {
     process.stderr.write(
-      'npm run keep -- REF: keeps the node and the library of that tag or commit in test/releases, for the tests\n',
+      'npm run keep -- REF: keeps the node, the library and the programs of that tag or commit in test/releases, for the tests\n',
     );
     return 2;
   }
@@ -30,8 +31,8 @@ async function main([ref, ...more]: readonly string[]): Promise<number> {
   try {
     run(root, 'git', 'worktree', 'add', '--quiet', '--detach', checkout, ref);
     run(checkout, process.execPath, 'scripts/bootstrap.mjs', 'build');
-    for (const bundle of [bundleNode, bundleLibrary])
-      process.stdout.write(`${relative(process.cwd(), await bundle(checkout, join(root, 'test', 'releases')))}\n`);
+    for (const keep of [bundleNode, bundleLibrary, keepPrograms])
+      process.stdout.write(`${relative(process.cwd(), await keep(checkout, join(root, 'test', 'releases')))}\n`);
     return 0;
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : error}\n`);

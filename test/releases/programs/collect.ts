@@ -1,0 +1,41 @@
+/** Collects the examples, the manual's code blocks and the library's tests from a checkout, and keeps them in one file per release. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { Files } from './sources.ts';
+
+const keptFolder = fileURLToPath(new URL('../../../../test/releases/', import.meta.url));
+const fileOf = (folder: string, release: string): string => join(folder, `programs-${release}.json.gz`);
+
+const folders = ['docs', 'examples', 'scripts/example', 'test/client', 'test/docs', 'test/examples', 'test/testing'];
+
+const codeBlocksOf = (page: string): string => page.match(/^```\w*\n.*?^```\n/gms)?.join('\n') ?? '';
+
+function pathsIn(checkout: string): string[] {
+  const below = (folder: string): string[] =>
+    readdirSync(join(checkout, folder), { recursive: true, encoding: 'utf8' }).map(
+      (path) => `${folder}/${path.replaceAll(sep, '/')}`,
+    );
+  const readmes = readdirSync(checkout).filter((name) => name.startsWith('README.'));
+  return [...readmes, ...folders.flatMap(below)].filter((path) => /\.(?:ts|mjs|md|html)$/.test(path)).sort();
+}
+
+export function collectFiles(checkout: string): Files {
+  const entries = pathsIn(checkout).map((path) => {
+    const text = readFileSync(join(checkout, path), 'utf8');
+    return [path, path.endsWith('.md') ? codeBlocksOf(text) : text];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Writes programs-VERSION.json.gz into this folder and returns its path. */
+export function keepPrograms(checkout: string, folder: string): string {
+  const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as { readonly version: string };
+  const file = fileOf(folder, version);
+  writeFileSync(file, gzipSync(JSON.stringify(collectFiles(checkout)), { level: 9 }));
+  return file;
+}
+
+export const keptFilesOf = (release: string): Files =>
+  JSON.parse(gunzipSync(readFileSync(fileOf(keptFolder, release))).toString()) as Files;

@@ -1,0 +1,77 @@
+/**
+ * The examples, the manual's programs and the library's tests of each release compile and run against today's package and nodes.
+ * docs/testing.md describes the check, and results/releases.json lists what ran and what did not.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { endAllOnSignals } from '../../../scripts/test/run.ts';
+import { cores, saveResult, say, seconds } from '../../../scripts/test/testRun.ts';
+import { tierOf } from '../../../scripts/test/tiers.ts';
+import { exceptions } from './exceptions.ts';
+import { pathOf, runManualProgram } from './manual.ts';
+import { type Plan, plans, releases } from './plan.ts';
+import { compile, installPackages, writeProject } from './project.ts';
+import { runTestFile } from './runTests.ts';
+import { type Failure, type Outcome, problemsOf } from './verdict.ts';
+
+const hanging = exceptions.filter(({ failure }) => failure === 'hangs').map(({ name }) => name);
+const results: Record<string, unknown> = {};
+
+/** Compiles the release's project and runs it. As in today's suite, files that start real nodes or a browser run alone. */
+async function check(plan: Plan, project: string): Promise<Failure[]> {
+  const failures = await compile(project);
+  const ran: Record<string, unknown> = {};
+  const runs = new Map<string, () => Promise<Outcome>>([
+    ...plan.testFiles.map((path) => [path, () => runTestFile(project, path, hanging)] as const),
+    ...plan.programs.map((program) => [pathOf(program), () => runManualProgram(project, program)] as const),
+  ]);
+  const runInLanes = async (lanes: number, tiers: readonly string[]): Promise<void> => {
+    const waiting = [...runs].filter(([path]) => tiers.includes(tierOf(path))).values();
+    const lane = async (): Promise<void> => {
+      for (const [path, run] of waiting) {
+        const beganAt = performance.now();
+        const { passed, failures: found } = await run();
+        failures.push(...found);
+        ran[path] = { passed, failed: found.length, seconds: seconds(performance.now() - beganAt) };
+      }
+    };
+    await Promise.all(Array.from({ length: lanes }, lane));
+  };
+  await runInLanes(cores + 1, ['quick', 'slow']);
+  await runInLanes(1, ['real', 'soak']);
+
+  const { release, duplicates, leftOut } = plan;
+  results[release] = { ran, failures, duplicates, leftOut };
+  saveResult('releases.json', results);
+  say(
+    `\nskipped: ${release} has ${duplicates.length} duplicates, and ${leftOut.length} left out (results/releases.json)`,
+  );
+  return failures;
+}
+
+const Programs = suite('released programs');
+
+endAllOnSignals();
+const folder = mkdtempSync(join(tmpdir(), 'dlog-released-'));
+const modules = join(folder, 'node_modules');
+Programs.before(() => installPackages(modules));
+Programs.after(() => rmSync(folder, { recursive: true, force: true }));
+
+for (const plan of plans()) {
+  Programs(`of ${plan.release} compile and run, except as listed in exceptions.ts`, async () => {
+    const project = join(folder, plan.release);
+    writeProject(project, modules, plan.files);
+    const expected = exceptions.filter(({ release }) => release === plan.release);
+    const problems = problemsOf(await check(plan, project), expected);
+    assert.ok(problems.length === 0, problems.join('\n\n'));
+  });
+}
+
+Programs('have exceptions only for the releases that are checked', () => {
+  for (const { release, name } of exceptions) assert.ok(releases.includes(release), name);
+});
+
+Programs.run();
