@@ -104,6 +104,9 @@ export class CallSocket {
     this.takesCalls = false;
     onClose?.();
     this.#cancelTimer();
+    // The node gives back the leases of a claim whose answer has crossed its cancellation.
+    if (this.#cancels.length > 0 && this.#socket?.readyState === 1)
+      this.#socket.send(this.#cancels.splice(0).join(separator));
     this.#socket?.close();
     for (const record of this.#takeCalls()) record.settle(record.isSent ? error : undefined);
   }

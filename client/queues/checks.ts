@@ -39,6 +39,8 @@ const tagOf = (value: unknown): string => Object.prototype.toString.call(value).
 /** Throws if JSON would lose a part of the value without a word, as it does with a `Map`, bytes or NaN. */
 export function checkJson(value: unknown, path: string, parents: unknown[] = []): void {
   if (value == null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return;
+  if (value instanceof Date && Number.isNaN(+value))
+    throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
   if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
   const tag = tagOf(value);
   if (tag !== 'Object' && tag !== 'Array')

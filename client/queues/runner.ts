@@ -237,7 +237,8 @@ function checkResult(result: unknown, lease: LeaseControl): void {
   try {
     checkJson(result, 'result');
   } catch (error) {
-    const reason = `the handler has run, but its ${(error as Error).message}`;
+    const problem = reasonOf(error);
+    const reason = `the handler has run, but its ${problem.startsWith('result') ? problem : `result cannot be read: ${problem}`}`;
     lease.warn(`is dead: ${reason}. Make it return plain data, or nothing. A replay would run it again`);
     throw new PermanentFailure(reason);
   }

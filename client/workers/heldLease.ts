@@ -361,7 +361,8 @@ export class HeldLease implements LeaseControl {
   async #afterLoss(isWithdrawn: boolean): Promise<void> {
     const { calls, reporter } = this.#context;
     if (!isWithdrawn) {
-      const advice = 'If a handler blocks the event loop that long, move its work to a thread, or raise leaseMs';
+      const advice =
+        'If handlers block the event loop that long, alone or in a row, move their work to threads, or raise leaseMs';
       const text = `may run again, because this worker could not renew its lease within ${calls.leaseMsOf(this.lease)} ms`;
       reporter.print(`${text}. ${advice}`, this.#stream);
     }
@@ -413,6 +414,11 @@ export class HeldLease implements LeaseControl {
     const last = lease.messages[settled - 1];
     if (lingers) return calls.linger((last ?? lease).receipt, results.joined());
     if (!last) return calls.giveBack(lease, this.returnsTo);
-    return calls.settle(last.receipt, results.joined(), failure?.fields, lease.rate_ms && this.#startedMsAgo);
+    // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
+    const fields =
+      failure && this.#observer?.failed && this.#isLast(failure)
+        ? { ...failure.fields, permanent: true as const }
+        : failure?.fields;
+    return calls.settle(last.receipt, results.joined(), fields, lease.rate_ms && this.#startedMsAgo);
   }
 }

@@ -74,7 +74,6 @@ export class Tasks {
   async handle(delivery: Delivery<unknown>, lease: LeaseControl): Promise<Handled> {
     // A task may be queued twice, and the second message would not see the outcome of the first.
     if (!lease.isFirst(delivery)) return [];
-    lease.clearDeadline();
     const { instances } = this.#workflow;
     const { stream: own, offset, failures, signal } = delivery;
     const stream = own.slice('tasks/'.length, own.lastIndexOf('/'));
@@ -94,7 +93,6 @@ export class Tasks {
     }
     const wanted = wantedIn(history.current, key);
     if (!wanted || signal.aborted) return [];
-    lease.restartDeadline();
 
     const { crashes = 0, timeouts = 0 } = wanted.effect.setbacks ?? {};
     if (crashes + timeouts < this.#maxCrashes) return this.#perform(delivery, lease, stream, key, history, wanted);

@@ -39,6 +39,8 @@ export class ClientRequest extends IncomingMessage {
   needs: readonly Grant[] | undefined;
   /** Makes a call that waits for news answer now. */
   endWait: (() => void) | undefined;
+  /** Undoes the answer, if the client cancels the call without having read it. */
+  takeBack: (() => void) | undefined;
   /** The bytes that followed the head of an accepted upgrade request. */
   rest: Buffer | undefined;
 

@@ -39,6 +39,8 @@ export class Claim {
   /** The leases that have been granted, and neither delivered nor ended yet. */
   readonly #held = new Set<GrantedLease>();
   #bytes = 0;
+  /** For each lease in the answer, the write that gives it back. */
+  giveBacks: readonly ReturnType<GrantedLease['giveBack']>[] = [];
 
   constructor(ports: ClaimPorts, options: ClaimOptions) {
     this.#ports = ports;
@@ -102,10 +104,11 @@ export class Claim {
         granted.map((position) => this.#use(group, position)),
         ports.spawn,
       );
+      this.giveBacks = [...this.#held].map((lease) => lease.giveBack());
       if (!ports.isWorkerGone()) return attempts;
       // If this fails, the leases run out instead.
       yield* all(
-        [...this.#held].map((lease) => ports.write(lease.giveBack())),
+        this.giveBacks.map((steps) => ports.write(steps)),
         ports.spawn,
       );
       return [];

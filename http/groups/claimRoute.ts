@@ -7,6 +7,7 @@ import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { readWithArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
+import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { booleanOf, defaultTimeoutMs, integerOf, maxTimeoutMs } from '../request/query.ts';
 import { callOf } from '../request/writes.ts';
@@ -32,6 +33,11 @@ const clock: Clock = {
   now: () => performance.now(),
   setTimeout: (callback, delayMs) => setTimeout(callback, delayMs).unref(),
   clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
+};
+
+/** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the answer. */
+const givingBack = (edge: Needs, writes: Claim['giveBacks']) => (): void => {
+  for (const steps of writes) void write(edge, steps, step);
 };
 
 export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): Promise<void> {
@@ -83,6 +89,8 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     failed = reject;
     run(claim.run()).then(resolve, reject);
   }).finally(leave);
+  if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
+    ctx.req.takeBack = givingBack(edge, claim.giveBacks);
   setHeaders(ctx, { 'Lamport-Time': token });
   sayFormat(edge, ctx);
   if (answer === null) sendNothing(ctx);

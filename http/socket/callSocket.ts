@@ -42,6 +42,8 @@ function isRead({ method, path }: CallRecord): boolean {
 /** Each part of a joint write counts as a call. */
 const weightOf = ({ parts }: CallRecord): number => parts?.length ?? 1;
 const recheckMs = 4;
+/** A cancellation crosses an answer within one round trip, so only the newest answers need to be remembered. */
+const maxTakeBacks = 256;
 
 export class CallSocket implements AnswerSink {
   readonly closed: Promise<void>;
@@ -54,6 +56,7 @@ export class CallSocket implements AnswerSink {
   /** The calls that have not started yet, by id, oldest first. */
   #waiting = new Map<number, CallRecord>();
   readonly #running = new SortedNumberMap<{ readonly req: ClientRequest; readonly res: SocketAnswer }>();
+  readonly #takeBacks = new Map<number, () => void>();
   #reads = 0;
   #weight = 0;
   #records: string[] = [];
@@ -112,9 +115,20 @@ export class CallSocket implements AnswerSink {
     if (this.#waiting.size === 0) this.#waiting = new Map(); // A long-lived Map would keep old calls alive (numbered.ts).
     for (const record of records) {
       if ('id' in record) this.#waiting.set(record.id, record);
-      else if (!this.#waiting.delete(record.cancel)) this.#running.get(record.cancel)?.res.close();
+      else this.#cancel(record.cancel);
     }
     void this.#edge.turns.run(this.#startWaiting);
+  }
+
+  #cancel(id: number): void {
+    if (this.#waiting.delete(id)) return;
+    this.#running.get(id)?.res.close();
+    this.#takeBacks.get(id)?.();
+    this.#takeBacks.delete(id);
+  }
+  #remember(id: number, takeBack: () => void): void {
+    this.#takeBacks.set(id, takeBack);
+    if (this.#takeBacks.size > maxTakeBacks) this.#takeBacks.delete(this.#takeBacks.keys().next().value as number);
   }
 
   readonly #startWaiting = (): void => {
@@ -149,10 +163,12 @@ export class CallSocket implements AnswerSink {
     this.#weight += weight;
     this.#reads += reads;
     this.#running.set(id, { req, res });
+    this.#takeBacks.delete(id); // A client may use an id again.
     const finished = (): void => {
       this.#weight -= weight;
       this.#reads -= reads;
       this.#running.delete(id);
+      if (req.takeBack) this.#remember(id, req.takeBack);
       this.#edge.admission.leave(weight);
       if (this.#isEnding) this.#sendSoon();
     };

@@ -132,6 +132,7 @@ test('a mistake is an error that names it, and adds nothing', async (log) => {
     [add({ tags: new Set([1]) }), /value\.tags is of the type Set/],
     [add([Buffer.of(1)]), /value\.0 is of the type Uint8Array/],
     [add({ price: Number.NaN }), /value\.price is NaN/],
+    [add({ at: new Date('never') }), /value\.at is an invalid date/],
     [add(circle), /refers to itself/],
     [add(1, { jobId: 'a' }), /no option "jobId"; use id/],
     [add('mail', { to: 'ann' }), /no option "to"/],

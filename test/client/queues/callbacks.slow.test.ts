@@ -195,6 +195,20 @@ test("slow reads of the library itself do not count against a job's time limit",
   assert.equal(results, ['ordered', 'delayed']);
 });
 
+test('`isLast` holds even if a deploy raises the tries while the job runs', async ({ log }) => {
+  const queue = log.queue('q');
+  const heard: boolean[] = [];
+  const failing = async (): Promise<never> => {
+    queue.work(() => 'a second run', { tries: 5 });
+    await untilTrue('the new setting', async () => (await log.describeGroup('q')).tries === 5);
+    throw new Error('a failure');
+  };
+  queue.work(failing, { tries: 1, onFailed: (_job, _error, { isLast }) => heard.push(isLast) });
+  assert.is((await failureOf((await queue.add(1)).result())).code, 'JOB_DEAD');
+  await untilTrue('the callback', () => heard.length > 0);
+  assert.equal(heard, [true]);
+});
+
 test('a handler of consume may return a boolean', async ({ log, printed }) => {
   await log.stream('carts').append(['cart/1']);
   log.consume<string>('paid', { streams: 'carts' }, ({ value }) => log.stream(value).cancel('reminder'));

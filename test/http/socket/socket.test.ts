@@ -171,6 +171,18 @@ test('makes no part of a joint write whose keys and lines do not match', async (
   assert.is((await callAt(one, '/v1/stream/unmade')).status, 404);
 });
 
+test('gives back the lease of a supervised claim whose answer has crossed its cancellation', async ([one]) => {
+  const { send, answer } = await open(one);
+  const claim = (id: number) => call(id, 'POST', '/v1/groups/crossed/claim?supervised=true');
+  send(call(1, 'PUT', '/v1/groups/crossed', '{"streams":"crossed"}'), append(2, 'crossed'));
+  await Promise.all([1, 2].map(answer));
+  send(claim(3));
+  await answer(3);
+  send('{"cancel":3}', claim(4));
+  const { messages, crashes } = JSON.parse((await answer(4)).body);
+  assert.equal([messages.length, crashes], [1, undefined]);
+});
+
 test('grants many leases in one claim, each on another stream, and answers their acknowledgements together', async ([
   one,
 ]) => {
