@@ -20,4 +20,4 @@ if (unsupported !== undefined)
     `distributed-log/xstate does not support XState ${unsupported}, which this project has; install xstate@5 (5.19 or later) instead`,
   );
 
-export const { createActor, initialTransition, toPromise, transition } = xstate;
+export const { createActor, initialTransition, spawnChild, toPromise, transition } = xstate;

@@ -3,23 +3,30 @@
  *
  * An instance may have thousands of children, so each is restored only when something asks for it.
  */
-import type {
-  AnyActorLogic,
-  AnyActorRef,
-  AnyEventObject,
-  AnyMachineSnapshot,
-  AnyStateMachine,
-  AnyStateNode,
-} from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyEventObject, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { createActor } from '../xstateVersion.ts';
+import { Holes } from './holes.ts';
 import type { Actor, Child, Instance } from './instance.ts';
-import { mismatch } from './mismatch.ts';
-import { logicOf } from './sources.ts';
-import type { StateValue } from './types.ts';
-import { type ActorRefs, restore } from './values.ts';
+import { type CodeScope, logicOf } from './matching/sources.ts';
+import { activeStatesOf, historyOf } from './matching/states.ts';
+import { type Answers, mismatch, noAnswers } from './mismatch.ts';
+import type { Program } from './program.ts';
+import type { Classes } from './types.ts';
+import { restore } from './values.ts';
 
 /** Takes what the application sends to a reference. */
 export type Send = (to: string, event: AnyEventObject) => void;
+
+export interface ActorsOptions extends Partial<Omit<Program, 'machineOf'>> {
+  readonly send?: Send;
+  readonly answers?: Answers | undefined;
+}
+
+const refuseSend: Send = (_, { type }) => {
+  throw new TypeError(
+    `the event ${type} cannot be sent through the snapshot of a workflow; use the workflow's \`send\``,
+  );
+};
 
 /** An actor that does nothing. */
 const inert: AnyActorLogic = {
@@ -50,8 +57,12 @@ class Ref {
   }
 }
 
-export class Actors implements ActorRefs {
+export class Actors implements CodeScope {
   readonly send: Send;
+  readonly classes: Classes | undefined;
+  readonly holes: Holes;
+  readonly answers: Answers;
+  readonly warn: Program['warn'];
   readonly #root: AnyStateMachine;
   readonly #records: Map<string, Actor>;
   /** The actors that have been restored, as they are now. Their records may be out of date. */
@@ -60,10 +71,18 @@ export class Actors implements ActorRefs {
   /** The ids of XState's own actors that stand for ours. */
   readonly #standIns = new Map<object, string>();
 
-  constructor(root: AnyStateMachine, { actors }: Pick<Instance, 'actors'>, send: Send = () => {}) {
+  constructor(
+    root: AnyStateMachine,
+    instance: Instance,
+    { send = refuseSend, classes, answers = noAnswers, warn }: ActorsOptions = {},
+  ) {
     this.#root = root;
-    this.#records = new Map(actors.map((actor) => [actor.id, actor]));
+    this.#records = new Map(instance.actors.map((actor) => [actor.id, actor]));
     this.send = send;
+    this.classes = classes;
+    this.holes = new Holes(instance, warn);
+    this.answers = answers;
+    this.warn = warn;
   }
 
   get all(): Actor[] {
@@ -91,7 +110,7 @@ export class Actors implements ActorRefs {
 
   machineOf(id: string): AnyStateMachine {
     const { parent, src } = this.get(id);
-    return parent === undefined ? this.#root : (logicOf(this.machineOf(parent), src) as AnyStateMachine);
+    return parent === undefined ? this.#root : (logicOf(this.machineOf(parent), src, true, this) as AnyStateMachine);
   }
 
   // ------------------------------------------------------------------------------------------------------- snapshots
@@ -116,14 +135,10 @@ export class Actors implements ActorRefs {
   }
 
   #restored(id: string): AnyMachineSnapshot {
-    const { state, status, context, output, history = {} } = this.get(id);
+    const { state, status, context, output, history } = this.get(id);
     const machine = this.machineOf(id);
     activeStatesOf(machine.root, state);
-    const remembered = Object.entries(history).map(
-      ([key, ids]) => [key, ids.map((each) => stateWithId(machine, each))] as const,
-    );
-    // A history state that remembers a state which is gone uses its default.
-    const historyValue = Object.fromEntries(remembered.filter(([, nodes]) => nodes.every(Boolean)));
+    const historyValue = history && status === 'active' ? historyOf(machine, history, this.answers) : {};
     const snapshot = machine.resolveState({ value: state, context: restore(context, this), historyValue } as never);
     if (status === 'active' && snapshot.status === 'done')
       throw mismatch(
@@ -152,13 +167,23 @@ export class Actors implements ActorRefs {
    */
   scopeOf(id: string): Pick<AnyActorRef, 'system'> & { readonly self: AnyActorRef } {
     const parentId = this.get(id).parent;
-    const parent = parentId === undefined ? undefined : createActor(inert);
-    if (parent) this.standsFor(parentId as string, parent);
-    const real = createActor(inert, parent && { parent });
+    const real = createActor(inert, parentId === undefined ? undefined : { parent: this.standInFor(parentId) });
     const self = this.refOf(id);
     const { send, getSnapshot } = Ref.prototype;
     Object.setPrototypeOf(Object.assign(self, { send: send.bind(self), getSnapshot: getSnapshot.bind(self) }), real);
-    return { self, system: Object.assign(Object.create(real.system), this.registry) };
+    return { self, system: Object.assign(real.system, this.registry) };
+  }
+
+  /** A real actor that is never started, and can be the parent of others. What the application sends to it goes to ours. */
+  standInFor(id: string): AnyActorRef {
+    const { parent, name } = this.get(id);
+    const real = createActor(inert, { id: name, ...(parent !== undefined && { parent: this.standInFor(parent) }) });
+    this.standsFor(id, real);
+    Object.assign(real.system, this.registry);
+    return Object.assign(real, {
+      send: (event: AnyEventObject) => this.send(id, event),
+      getSnapshot: () => this.snapshotOf(id),
+    });
   }
 
   /** The methods of `system` that find the running actors by their system ids. */
@@ -170,25 +195,6 @@ export class Actors implements ActorRefs {
       return Object.fromEntries(named.map(({ systemId, id, name }) => [systemId, this.refOf(id, name)]));
     };
     return { getAll, get: (systemId) => getAll()[systemId] };
-  }
-}
-
-/** The states of a state value. It throws if one of them no longer exists. */
-export function activeStatesOf(node: AnyStateNode, value: StateValue | undefined): AnyStateNode[] {
-  const inner = typeof value === 'string' ? [[value, undefined] as const] : Object.entries(value ?? {});
-  const below = inner.flatMap(([key, rest]) => {
-    const child = node.states[key];
-    if (child && Object.hasOwn(node.states, key)) return activeStatesOf(child, rest);
-    throw mismatch(`the state "${[...node.path, key].join('.')}" no longer exists in the machine ${node.machine.id}`);
-  });
-  return [node, ...below];
-}
-
-function stateWithId(machine: AnyStateMachine, id: string): AnyStateNode | undefined {
-  try {
-    return machine.getStateNodeById(id);
-  } catch {
-    return undefined;
   }
 }
 

@@ -34,7 +34,7 @@ export function adopting(fold: Fold, { tail, state, timers }: Evidence): Fold {
     });
   };
 
-  return (before, timed) => {
+  const adopted: Fold = (before, timed) => {
     if (timed.offset === undefined || timed.offset > tail) return fold(before, timed);
     let instance = fold(before && aligned(before, timed.message), timed);
     if (!instance) return null;
@@ -42,6 +42,7 @@ export function adopting(fold: Fold, { tail, state, timers }: Evidence): Fold {
     if (timed.offset === state?.offset) instance = agreeing(instance, state);
     return timed.offset === tail ? timers.reduce(aligned, instance) : instance;
   };
+  return Object.assign(adopted, { hasText: fold.hasText });
 }
 
 const idOf = ({ run }: Instance, cause: unknown): string | undefined =>

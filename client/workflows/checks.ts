@@ -1,7 +1,9 @@
 /** Refuses the parts of XState that a workflow cannot run durably. Pure. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { initialTransition, transition } from '../xstateVersion.ts';
-import { actionListsOf, invokedBy, isMachine, statesOf } from './sources.ts';
+import { Holes } from './holes.ts';
+import { actionListsOf, invokedBy, isMachine, statesOf } from './matching/parts.ts';
+import type { Classes } from './types.ts';
 import { restore, storeExactly } from './values.ts';
 
 const advice = {
@@ -47,7 +49,7 @@ export function checkDurable(machine: AnyStateMachine, checked = new Set<AnyStat
   const logics: unknown[] = Object.values(actors);
   for (const node of statesOf(machine.root)) {
     const where = `the state ${node.id}`;
-    for (const action of actionListsOf(node).flatMap(([, list]) => list)) {
+    for (const action of actionListsOf(node).flatMap(({ items }) => items)) {
       const resolved = typeof action === 'function' ? action : actions[Object(action).type ?? action];
       if (Object(resolved).type === 'xstate.emit') throw notDurable(where, 'emit');
     }
@@ -60,6 +62,12 @@ export function checkDurable(machine: AnyStateMachine, checked = new Set<AnyStat
   for (const logic of logics as AnyActorLogic[]) if (logic && isMachine(logic)) checkDurable(logic, checked);
 }
 
+export function checkClasses(classes: Classes = {}): void {
+  for (const [name, each] of Object.entries(classes))
+    if (typeof each?.type?.prototype !== 'object' || typeof each.save !== 'function' || typeof each.load !== 'function')
+      throw new TypeError(`classes.${name} needs the class as its type, and the functions save and load`);
+}
+
 const copies = new WeakMap<AnyStateMachine, AnyStateMachine>();
 
 /** Returns a machine that gives each instance its own copy of the initial context, because an `assign` might modify it. */
@@ -67,10 +75,11 @@ export function withOwnContext(machine: AnyStateMachine): AnyStateMachine {
   const { config, implementations } = machine;
   if (typeof config.context !== 'object') return machine;
   if (!copies.has(machine)) {
-    const stored = storeExactly(config.context);
+    const scope = { holes: new Holes() };
+    const stored = storeExactly(config.context, scope, 'context');
     copies.set(
       machine,
-      Reflect.construct(machine.constructor, [{ ...config, context: () => restore(stored) }, implementations]),
+      Reflect.construct(machine.constructor, [{ ...config, context: () => restore(stored, scope) }, implementations]),
     );
   }
   return copies.get(machine) as AnyStateMachine;

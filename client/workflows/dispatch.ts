@@ -16,6 +16,7 @@ const maxTasksInWrite = 98;
 export const maxTimersInWrite = 1_000;
 
 export const taskStreamOf = (stream: string, key: string): string => `tasks/${stream}/${key}`;
+export const instanceStreamOf = (task: string): string => task.slice('tasks/'.length, task.lastIndexOf('/'));
 
 export function fitsInOneWrite(effects: readonly Effect[]): boolean {
   const tasks = effects.filter(isTask).length;

@@ -3,23 +3,27 @@
  *
  * XState would give a late outcome to whichever visit of a state is current. So one is passed on only while its effect is pending.
  */
-import type { AnyStateMachine } from 'xstate';
+import { hashOf } from '../streams/calls.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import { Actors } from './actors.ts';
 import { cancelled, type Fold, thrownIn } from './history.ts';
+import { Holes } from './holes.ts';
 import {
   type Actor,
   type Effect,
   type Failure,
   type Found,
   find,
+  type Hole,
   type Instance,
+  isLegacy,
   isTask,
   machineStatusOf,
   mapEffects,
   rootId,
   withEffect,
 } from './instance.ts';
+import { functionsIn, plainTextOf } from './matching/texts.ts';
 import {
   cancelType,
   canEnd,
@@ -27,13 +31,17 @@ import {
   isEvent,
   isReserved,
   isSetback,
+  isStart,
   type Message,
+  matchType,
   retryType,
   type Setback,
   startType,
   type TimedMessage,
+  withoutStep,
 } from './messages.ts';
 import { isMismatch } from './mismatch.ts';
+import type { MachineOf, Program } from './program.ts';
 import { checkSize } from './records.ts';
 import { Step } from './step.ts';
 import { restore, store } from './values.ts';
@@ -41,60 +49,83 @@ import { restore, store } from './values.ts';
 /** Measuring an instance takes time, so we do it only after a step with more actions than this. */
 const manyActions = 100;
 
-/** Throws if this process has no machine of that version. */
-export type MachineOf = (version: string) => AnyStateMachine;
-
 /** The fold throws only if the machine cannot continue the instance. What the machine itself throws makes the instance fail. */
-export const foldWith =
-  (machineOf: MachineOf): Fold =>
-  (instance, timed) => {
+export function foldWith(machineOf: MachineOf, settings: Omit<Program, 'machineOf'> = {}): Fold {
+  const program = { ...settings, machineOf };
+  const fold: Fold = (instance, timed) => {
     const { message } = timed;
-    if (message.type === startType) {
+    if (isStart(message)) {
       const empty = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
-      return withEffectsBegun(take(machineOf, empty, timed));
+      return withEffectsBegun(take(program, message.values === 'json' ? { ...empty, isJson: true } : empty, timed));
     }
     if (!instance) return null;
     if (!isEvent(message)) return isSetback(message) ? withSetback(instance, message.$setback) : instance;
     const counted = { ...instance, count: instance.count + 1 };
     if (message.type === cancelType) return cancelled(counted);
-    return withEffectsBegun(
-      message.type === retryType ? retried(machineOf, counted, timed.time) : take(machineOf, counted, timed),
-    );
+    return withEffectsBegun((message.type === retryType ? retried : take)(program, counted, timed));
   };
+  return Object.assign(fold, { hasText: (version: string, hole: Hole) => hasText(program, version, hole) });
+}
 
-function take(machineOf: MachineOf, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
-  const { message, time } = timed;
+function hasText({ machineOf }: Program, version: string, { check, length = 0 }: Hole): boolean {
+  return functionsIn(machineOf(version))
+    .map(plainTextOf)
+    .some((text) => {
+      for (let i = 0; i + length <= text.length; i++) if (1 + hashOf(text.slice(i, i + length)) === check) return true;
+      return false;
+    });
+}
+
+function take(program: Program, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
+  const { message, time, answers } = timed;
   const type = message.type as string;
   const found = effectEndedBy(instance, message);
   const isError = type.startsWith('xstate.error.');
+  const isMatch = type === matchType;
   if (found?.effect.kind === 'action' && !isError) return withEffect(instance, found);
-  if (!found && type !== startType && isReserved(type)) return instance;
-  if (instance.failure)
-    return found && isError ? withEffect(instance, found, held(found.effect)) : keptForRetry(instance, message);
-  if (!found && machineStatusOf(instance) !== 'active') return instance;
+  if (!found && type !== startType && !isMatch && isReserved(type)) return instance;
+  if (instance.failure && !isMatch) return whileFailed(instance, found, message);
+  if (!found && !isMatch && machineStatusOf(instance) !== 'active') return instance;
 
-  const machine = machineOf(instance.version);
-  const actors: Actors = new Actors(machine, instance, (to, event) => step.send(to, event));
+  const machine = program.machineOf(instance.version);
+  const actors: Actors = new Actors(machine, instance, {
+    ...program,
+    answers,
+    send: (to, event) => step.send(to, event),
+  });
   const step: Step = new Step(actors, { count: instance.count, time, actions });
   let thrownByTask: unknown;
   try {
-    const event = eventOf(message, actors);
+    const event = eventOf(message, actors, takesJson(instance));
     if (isError) thrownByTask = event.error;
+    if (answers) step.applyAnswers();
     if (found) endEffect(step, actors, found, event);
     else if (type === startType) step.start(machine.id, event.input);
-    else step.send(message.$to ?? rootId, event);
-    const next = { ...instance, actors: step.finish() };
+    else if (!isMatch) step.send(message.$to ?? rootId, event);
+    const stepped = step.finish();
+    const next = { ...instance, actors: stepped, ...actors.holes.usedBy(stepped) };
     if (actions.next > manyActions) checkSize(next);
     return next;
   } catch (error) {
     if (isMismatch(error)) throw error;
     // A task that has thrown runs again when the instance is retried. Any other message is taken again.
-    const failure = failureOf(instance.count, error, isError ? [] : [message]);
+    const kept = [...((instance.failure?.messages ?? []) as Message[]), ...(isError ? [] : [message])];
+    const failure = failureOf(instance.count, error, kept);
     if (!isError || error !== thrownByTask) thrownIn.set(failure, error);
     const isHeld = ({ id, kind }: Effect): boolean =>
       kind === 'actor' || (kind === 'action' && id === found?.effect.id);
     return mapEffects({ ...instance, failure }, (effect) => (isHeld(effect) ? held(effect) : effect));
   }
+}
+
+/** An instance that 0.9.0 has started has always got its values as JSON, and its machine may rely on that. */
+export const takesJson = (instance: Instance): boolean => instance.isJson === true || isLegacy(instance);
+
+/** An action that throws runs again after the retry. Anything else takes effect then, in its order. */
+function whileFailed(instance: Instance, found: Found | undefined, message: Message): Instance {
+  if (!found || found.effect.kind === 'timer') return keptForRetry(instance, message);
+  const next = withEffect(instance, found, held(found.effect));
+  return found.effect.kind === 'action' ? next : keptForRetry(next, message);
 }
 
 function effectEndedBy(instance: Instance, { type, cause }: Message): Found | undefined {
@@ -111,6 +142,7 @@ function endEffect(
   event: ReturnType<typeof eventOf>,
 ): void {
   const effect = step.takeEffect(actor.id, id);
+  if (effect.kind === 'timer' && effect.isForeign) return step.postpone(actor.id, effect);
   if (effect.kind === 'timer') return step.send(effect.to ?? actor.id, restore(effect.event, actors) as never);
   const { output, error } = event;
   if (effect.kind === 'action') {
@@ -137,7 +169,9 @@ function withEffectsBegun(instance: Instance): Instance {
       effects: actor.effects.map((effect) => (begins(effect) ? { ...effect, since: instance.count } : effect)),
     };
   };
-  return { ...instance, actors: withoutSpentActors(instance.actors).map(begun) };
+  const actors = withoutSpentActors(instance.actors).map(begun);
+  // An action that has ended may have been the last to need a hole.
+  return { ...instance, actors, ...(instance.holes && new Holes(instance).usedBy(actors)) };
 }
 
 /** An action's code is found through the machines above it, so those stay for as long as it does. Children come after their parents. */
@@ -170,23 +204,22 @@ function failureOf(count: number, error: unknown, messages: readonly Message[]):
   const reason = reasonOf(error);
   const stored = store(error);
   const isSmall = JSON.stringify(stored).length <= maxErrorLength;
-  return { count, error: isSmall ? stored : store(new Error(reason)), reason, messages: messages.map(withoutRecord) };
+  return { count, error: isSmall ? stored : store(new Error(reason)), reason, messages: messages.map(withoutStep) };
 }
 /** The instance after these messages have crashed its workers. It takes them again when it is retried. */
 export function failedBy(error: Error, instance: Instance, messages: readonly Message[]): Instance {
   const failure = failureOf(instance.count, error, [...((instance.failure?.messages ?? []) as Message[]), ...messages]);
   return mapEffects({ ...instance, failure }, (effect) => (effect.kind === 'actor' ? held(effect) : effect));
 }
-const withoutRecord = ({ $step: _, ...message }: Message): Message => message;
 const held = (effect: Effect): Effect => ({ ...effect, since: undefined, isHeld: true }) as Effect;
 
-/** Timers keep running, some promises end before they hear of the failure, and other programs go on appending events. */
+/** Timers keep running, promises that had begun go on, and other programs go on appending events. */
 function keptForRetry(instance: Instance, message: Message): Instance {
   const failure = instance.failure as Failure;
-  return { ...instance, failure: { ...failure, messages: [...failure.messages, withoutRecord(message)] } };
+  return { ...instance, failure: { ...failure, messages: [...failure.messages, withoutStep(message)] } };
 }
 
-function retried(machineOf: MachineOf, instance: Instance, time: number): Instance {
+function retried(program: Program, instance: Instance, timed: TimedMessage): Instance {
   if (!instance.failure) return instance;
   const released = (effect: Effect): Effect => {
     if (!isTask(effect) || !effect.isHeld) return effect;
@@ -197,8 +230,11 @@ function retried(machineOf: MachineOf, instance: Instance, time: number): Instan
     };
   };
   const actions = { next: 0 };
-  return instance.failure.messages.reduce<Instance>(
-    (next, message) => take(machineOf, next, { message: message as Message, time }, actions),
-    mapEffects({ ...instance, failure: undefined }, released),
-  );
+  const taken = (before: Instance, message: unknown): Instance => {
+    const after = take(program, before, { ...timed, message: message as Message }, actions);
+    // Another task has thrown meanwhile, and nothing handles that. It runs again, like the one that made the instance fail.
+    const isUnhandled = !before.failure && after.failure?.messages.length === 0 && !thrownIn.has(after.failure);
+    return isUnhandled ? before : after;
+  };
+  return instance.failure.messages.reduce(taken, mapEffects({ ...instance, failure: undefined }, released));
 }

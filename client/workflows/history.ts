@@ -4,26 +4,37 @@
  * The instance is its last record, plus a fold of the events after that. Invariants:
  * - A record is written only at the tail of the stream, on the condition that the tail has not moved. So it covers all that is before it,
  *   and a recorded step never changes.
- * - A record that lacks a value is only a check. The instance is then folded from the last complete record, and must agree with it.
+ * - A record counts only if it continues the instance: it has the same run, and has counted the same events. So a copy counts as none.
+ * - If a record lacks a value, the events are folded from the last complete record, and only that value is taken from them (replay.ts).
  * - The messages since the last whole record are smaller than that record. So the stream grows, and is read, in linear time.
  */
-import { noOffset } from '../streams/calls.ts';
+import { hashOf, noOffset } from '../streams/calls.ts';
 import type { Envelope } from '../types.ts';
-import { type Failure, type Instance, isComplete, isOver, machineStatusOf } from './instance.ts';
+import { type Failure, type Hole, type Instance, isComplete, isOver, liveValues } from './instance.ts';
 import {
   cancelType,
   isEvent,
   isSetback,
+  isStart,
   type Message,
+  matchType,
   type RecordBody,
-  startType,
+  retryType,
+  type StepRecord,
   type TimedMessage,
+  type Waiting,
+  withoutStep,
 } from './messages.ts';
-import { isMismatch, mismatch } from './mismatch.ts';
+import { isMismatch } from './mismatch.ts';
 import { instanceIn, withRecord } from './records.ts';
-import { isUnstored } from './values.ts';
+import { completed } from './replay.ts';
+import { hasHole } from './values.ts';
 
-export type Fold = (instance: Instance | null, message: TimedMessage) => Instance | null;
+export interface Fold {
+  (instance: Instance | null, message: TimedMessage): Instance | null;
+  /** Whether some function of the machine contains the text of this hole. */
+  readonly hasText?: ((version: string, hole: Hole) => boolean) | undefined;
+}
 
 /** What a machine threw, for the failures that this process has decided. */
 export const thrownIn = new WeakMap<Failure, unknown>();
@@ -45,11 +56,18 @@ export class History {
   /** How many messages after the last record may have changed the instance. */
   unrecordedCount = 0;
   fold: Fold;
+  /** What workers have said since the last record about work that waits, by the stream of that work. */
+  readonly waiting = new Map<string, Waiting>();
+  /** The run and the number of the newest event. They are unknown until there is a start or a record. */
+  #tip: Pick<Instance, 'run' | 'count'> | undefined;
+  #isSealed = false;
+  /** Whether readers can trust the last whole record without reading what is before it. */
+  #hasPlace = false;
   #base: Instance | null = null;
   #later: Later[] = [];
   #wholeLength = 0;
   #lengthSinceWhole = 0;
-  #pieces: { readonly count: number; readonly texts: string[] } | undefined;
+  #pieces: { readonly head: StepRecord; readonly texts: string[] } | undefined;
 
   constructor(fold: Fold) {
     this.fold = fold;
@@ -79,11 +97,16 @@ export class History {
   }
 
   #add(message: Message, time: number): void {
-    if (message.type === startType) {
+    if (isStart(message)) {
       this.recorded = null;
       this.#base = null;
       this.#later = [];
-    }
+      this.#tip = { run: `${message.run}`, count: 0 };
+      this.#isSealed = false;
+      this.unrecordedCount = 0;
+    } else if (this.#tip && isEvent(message)) this.#tip = { ...this.#tip, count: this.#tip.count + 1 };
+    this.#isSealed ||= message.$seal === true;
+    if (message.$waiting) this.#noteWaiting(message.$waiting);
     if (isEvent(message) || isSetback(message)) {
       this.#later.push({ message, offset: this.offset, time });
       this.unrecordedCount++;
@@ -91,24 +114,35 @@ export class History {
     if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;
 
     const pieces = this.#pieces;
-    this.#pieces = message.$step?.pieces ? { count: message.$step.pieces, texts: [] } : undefined;
-    if (message.$step) this.#take(message.$step);
+    this.#pieces = message.$step?.pieces ? { head: message.$step, texts: [] } : undefined;
+    if (message.$step) this.#take(message.$step, message.$step);
     else if (pieces && typeof message.$piece === 'string') {
-      if (pieces.texts.push(message.$piece) < pieces.count) this.#pieces = pieces;
-      else this.#take(pieces.texts.join(''));
+      if (pieces.texts.push(message.$piece) < (pieces.head.pieces as number)) this.#pieces = pieces;
+      else this.#take(pieces.head, pieces.texts.join(''));
     }
   }
 
-  #take(body: RecordBody | string): void {
+  #noteWaiting({ by, problem, choices }: NonNullable<Message['$waiting']>): void {
+    if (typeof problem !== 'string') this.waiting.delete(by);
+    else this.waiting.set(by, { problem, choices: Array.isArray(choices) ? choices.map(String) : [] });
+  }
+
+  #take(head: StepRecord, body: RecordBody | string): void {
     const found = instanceIn(body, this.recorded);
     if (!found) return;
-    const { instance: recorded, isWhole } = found;
+    const { instance: recorded, isWhole, isSealed } = found;
+    const { run, count } = this.#tip ?? recorded;
+    if (recorded.run !== run || (head.run ?? run) !== run || recorded.count !== count) return;
+    this.#tip = { run, count };
+    this.#isSealed ||= isSealed;
+    this.waiting.clear();
     this.recorded = recorded;
     this.recordedAt = this.offset;
     this.unrecordedCount = 0;
     if (isWhole) {
       this.#wholeLength = JSON.stringify(recorded).length;
       this.#lengthSinceWhole = 0;
+      this.#hasPlace = head.after !== undefined;
     }
     const last = this.#later.at(-1);
     if (isComplete(recorded)) {
@@ -119,19 +153,27 @@ export class History {
 
   /** Whether the messages so far include the start or a complete record. */
   get hasBeginning(): boolean {
-    return this.#base !== null || this.#later.some(({ message }) => message.type === startType);
+    return this.#base !== null || this.#later.some(({ message }) => isStart(message));
   }
 
   /** The first message, if nothing has been recorded or folded yet. */
   get start(): Message | undefined {
-    return this.#base || this.recorded
-      ? undefined
-      : this.#later.find(({ message }) => message.type === startType)?.message;
+    return this.#base || this.recorded ? undefined : this.#later.find(({ message }) => isStart(message))?.message;
   }
 
   /** The instance, or null if it has not been started. It may lack values, but needs the machine only for unrecorded events. */
   get latest(): Instance | null {
     return this.hasUnrecorded ? this.current : this.recorded;
+  }
+
+  /** Like `latest`, but if this process cannot take the unrecorded events, it is the last record. */
+  get latestOrRecorded(): Instance | null {
+    try {
+      return this.latest;
+    } catch (error) {
+      if (isMismatch(error)) return this.recorded;
+      throw error;
+    }
   }
 
   /** The instance with all its values. */
@@ -149,19 +191,39 @@ export class History {
   /** The instance after these messages, if they were appended now. */
   after(messages: readonly Message[], time: number): Instance | null {
     const next = messages.map((message) => ({ message, time }));
-    // A cancellation must work even if the fold cannot reach it.
-    const hasCancel = messages.some(({ type }) => type === cancelType);
-    return hasCancel ? this.#foldAll(this.#base, [...this.#later, ...next]) : this.#foldAll(this.current, next);
+    // A cancellation or an operator's choice must work even if the fold cannot reach it.
+    const looksAhead = messages.some(({ type }) => type === cancelType || type === matchType);
+    return looksAhead ? this.#foldAll(this.#base, [...this.#later, ...next]) : this.#foldAll(this.current, next);
   }
 
+  /** An object of the program is told from one of the instance by its turning up twice (holes.ts). So a replay gets a second chance. */
   #foldAll(from: Instance | null, messages: readonly Later[]): Instance | null {
+    try {
+      return this.#foldOnce(from, messages);
+    } catch (error) {
+      if (!isMismatch(error) || !messages.some(({ check }) => check?.holes)) throw error;
+      return this.#foldOnce(from, messages);
+    }
+  }
+
+  #foldOnce(from: Instance | null, messages: readonly Later[]): Instance | null {
+    const failures = new Map(
+      messages.flatMap(({ check }) => (check?.failure ? [[check.failure.count, check.failure]] : [])),
+    );
+    const lastMatch = messages.findLastIndex(({ message }) => message.type === matchType);
+    const answers = new Set(messages.flatMap(({ message }) => (message.type === matchType ? `${message.choice}` : [])));
     let instance = from;
+    let atLastRecord = from;
     for (let i = 0; i < messages.length; i++) {
       const later = messages[i] as Later;
       try {
-        const isIdle = instance?.isCancelled && later.message.type !== startType;
-        instance = isIdle ? skipped(instance, [later]) : this.fold(instance, later);
-        if (later.check) checkReplay(instance, later.check);
+        instance = this.#next(instance, i <= lastMatch ? { ...later, answers } : later, failures);
+        if (later.check) {
+          const { version } = later.check;
+          const hasText = (hole: Hole): boolean => this.fold.hasText?.(version, hole) ?? false;
+          instance = completed(later.check, { before: atLastRecord, after: instance, hasText });
+          atLastRecord = instance;
+        }
       } catch (error) {
         const end = isMismatch(error)
           ? messages.findIndex(({ message }, j) => j >= i && message.type === cancelType)
@@ -172,6 +234,17 @@ export class History {
       }
     }
     return instance;
+  }
+
+  /** `failures` are those that were recorded, by their events. Such an event is not taken again, because the code may have been fixed. */
+  #next(instance: Instance | null, later: Later, failures: ReadonlyMap<number, Failure>): Instance | null {
+    const { message } = later;
+    if (!instance || isStart(message)) return this.fold(instance, later);
+    if (instance.isCancelled) return skipped(instance, [later]);
+    const failure = isEvent(message) && message.type !== retryType && failures.get(instance.count + 1);
+    if (!failure) return this.fold(instance, later);
+    const messages = `${message.type}`.startsWith('xstate.error.') ? [] : [withoutStep(message)];
+    return { ...instance, count: failure.count, failure: { ...failure, messages } };
   }
 
   /**
@@ -189,9 +262,11 @@ export class History {
   }
 
   /** Adds the record of `instance` to the messages that lead to it. */
-  withRecord(messages: readonly Message[], instance: Instance, deferredAfter: number | undefined): Message[] {
-    const wantsPatch = this.#wholeLength > smallLength && this.#lengthSinceWhole < this.#wholeLength;
-    return withRecord(messages, instance, { previous: this.recorded, wantsPatch, deferredAfter });
+  withRecord(messages: readonly Message[], instance: Instance, deferredAfter?: number, stream = ''): Message[] {
+    const wantsPatch = this.#hasPlace && this.#wholeLength > smallLength && this.#lengthSinceWhole < this.#wholeLength;
+    const isSealed = this.#isSealed && !isStart(messages[0] ?? {});
+    const place = { of: hashOf(stream), after: this.offset };
+    return withRecord(messages, instance, { previous: this.recorded, wantsPatch, deferredAfter, isSealed, place });
   }
 }
 
@@ -200,36 +275,20 @@ export function cancelled(instance: Instance): Instance {
   if (isOver(instance) && !instance.failure) return instance;
   const actors = instance.actors.slice(0, 1).map((root) => ({
     ...root,
-    context: isUnstored(root.context) ? {} : root.context,
+    context: hasHole(root.context) ? {} : root.context,
     output: undefined,
     effects: [],
   }));
-  return { ...instance, actors, failure: undefined, isCancelled: true };
+  return { ...instance, actors, failure: undefined, isCancelled: true, holes: undefined, [liveValues]: undefined };
 }
 
 /** Counts the events of these messages without taking them. The state is that of the last record among them, or else `reached`. */
 function skipped(from: Instance | null, messages: readonly Later[], reached = from): Instance | null {
   let instance = from;
   for (const { message } of messages)
-    if (message.type === startType)
+    if (isStart(message))
       instance = { run: `${message.run}`, version: message.version as string, count: 0, actors: [] };
     else if (instance && isEvent(message)) instance = { ...instance, count: instance.count + 1 };
   const known = messages.findLast(({ check }) => check)?.check ?? reached;
   return instance && { ...instance, ...known, count: instance.count };
-}
-
-function checkReplay(replayed: Instance | null, recorded: Instance): void {
-  const outlineOf = (instance: Instance | null): string =>
-    JSON.stringify(
-      instance && [
-        machineStatusOf(instance),
-        instance.actors.map(({ state, effects }) => [state, effects.map(({ id, name }) => `${name} ${id}`)]),
-      ],
-    );
-  if (outlineOf(replayed) === outlineOf(recorded)) return;
-  throw mismatch(
-    `the instance has a value that cannot be stored, so its events were taken again, but event ${recorded.count} led to ` +
-      `${outlineOf(replayed).slice(0, 200)} instead of the recorded ${outlineOf(recorded).slice(0, 200)}`,
-    'such an instance needs the machine that it began with, and guards and assignments that are pure',
-  );
 }

@@ -9,7 +9,7 @@ import type { Patch } from './patches.ts';
 import type { StateValue } from './types.ts';
 import { isUnstored, type Stored } from './values.ts';
 
-/** Code of the application: its name in `setup()`, or else the place and the hash of an inline function (sources.ts). */
+/** Code of the application: its name in `setup()`, the place of an inline function, or a hole (matching/sources.ts). */
 export type Source = string | InlineSource | Stored;
 export interface InlineSource {
   readonly state: string;
@@ -19,6 +19,22 @@ export interface InlineSource {
   readonly hash: number;
   /** Its place among the functions in its list that have the same text, such as `1/2`. A factory makes such functions. */
   readonly rank: string;
+  /** The `id` of its invocation. */
+  readonly id?: string | undefined;
+  /** What else its list and its machine had (matching/inlines.ts). Records of 0.10.0 lack this. */
+  readonly among?: {
+    readonly family: string;
+    readonly branches: readonly number[];
+    readonly branch: number;
+    /** If the branches are those of delays, a token for each one's delay. */
+    readonly delays?: readonly number[] | undefined;
+    /** One for each item of its list, and a hash of their exact texts in no particular order. */
+    readonly tokens: readonly number[];
+    readonly digest: number;
+    /** How many functions of the machine have its token, and whether the same function stands in another place too. */
+    readonly copies: number;
+    readonly isShared?: true;
+  };
 }
 
 /** What promises and child machines have in common. */
@@ -29,6 +45,8 @@ export interface Child {
   readonly name: string;
   readonly src: Source;
   readonly isInvoked?: true | undefined;
+  /** Its state, and its place among that state's invocations of the same actor. Records of 0.10.0 lack this. */
+  readonly invoked?: { readonly state: string; readonly tokens: readonly number[]; readonly index: number } | undefined;
   readonly systemId?: string | undefined;
 }
 
@@ -44,6 +62,11 @@ export interface Timer extends EffectBase {
   readonly to?: string | undefined;
   readonly delayMs: number;
   readonly dueAt: number;
+  /** For a state's delay: the state, the delay, and all delays of that state with a token each. Records of 0.10.0 lack this. */
+  readonly after?: { readonly state: string; readonly delay: string; readonly all: Readonly<Record<string, number>> };
+  /** The machine of the last step lacked this delay (matching/delays.ts). If so, how often it has fired in vain. */
+  readonly isForeign?: true | undefined;
+  readonly misses?: number;
 }
 interface TaskBase extends EffectBase {
   /** It waits until an operator retries the failed instance. */
@@ -100,6 +123,16 @@ export interface Failure {
   readonly messages: readonly unknown[];
 }
 
+/** What a record says about a part that cannot be stored (holes.ts). */
+export interface Hole {
+  readonly what: string;
+  readonly check: number;
+  /** For code, the length of its text. */
+  readonly length?: number;
+}
+/** JSON leaves out a field with this key. */
+export const liveValues: unique symbol = Symbol();
+
 export interface Instance {
   /** A random text. It tells this instance from an earlier one with the same id that was deleted. */
   readonly run: string;
@@ -110,6 +143,12 @@ export interface Instance {
   readonly actors: readonly Actor[];
   readonly failure?: Failure | undefined;
   readonly isCancelled?: true | undefined;
+  /** It was started with `values: 'json'`. */
+  readonly isJson?: true | undefined;
+  /** By their ids, in the order in which they were made. */
+  readonly holes?: Readonly<Record<string, Hole>> | undefined;
+  /** Their values. Only an instance that this process has computed has them. */
+  readonly [liveValues]?: ReadonlyMap<string, unknown> | undefined;
 }
 
 /**
@@ -164,13 +203,15 @@ export const isOver = (instance: Instance): boolean =>
   machineStatusOf(instance) !== 'active' && !inProgress(instance).some(isTask);
 
 /** Whether the instance has no value that must be computed again from its events. */
-export function isComplete({ actors }: Instance): boolean {
+export const isComplete = (instance: Instance): boolean => !instance.holes && !lacksWholeValues(instance);
+
+export function lacksWholeValues({ actors }: Instance): boolean {
   const lacksValue = (effect: Effect): boolean => {
     if (effect.kind === 'timer') return isUnstored(effect.event);
     if (effect.kind === 'actor') return isUnstored(effect.src) || isUnstored(effect.input);
     return [effect.src, effect.event, effect.params, Object(effect.context).set].some(isUnstored);
   };
-  return !actors.some(
+  return actors.some(
     ({ src, context, output, effects }) =>
       isUnstored(src) || isUnstored(context) || isUnstored(output) || effects.some(lacksValue),
   );

@@ -11,9 +11,10 @@ import { type Bounds, beforeWriting } from './calls.ts';
 import { cancellationsOf, fitsInOneWrite, tasksOf, timersOf } from './dispatch.ts';
 import type { Fold, History } from './history.ts';
 import { causeOf, type Instance, inProgress, isLegacy } from './instance.ts';
-import { isEvent, type Message } from './messages.ts';
+import { isEvent, type Message, type Waiting } from './messages.ts';
 import { readHistory } from './reading.ts';
 import { RecentInstances } from './recentInstances.ts';
+import { sealedIfNeeded } from './seal.ts';
 
 /** With a name of 50 characters, this leaves room for the names of the tasks' streams. */
 export const maxIdBytes = 150;
@@ -108,7 +109,7 @@ export class Instances {
     const pending = new Set(effects.filter(({ kind }) => kind === 'timer').map(({ id }) => id));
     const ended = inProgress(before).filter(({ kind, id }) => kind === 'timer' && !pending.has(id));
     const cancellations = cancellationsOf(ended.map((timer) => causeOf(instance, timer)));
-    const values = history.withRecord(messages, instance, deferredAfter);
+    const values = history.withRecord(messages, instance, deferredAfter, stream);
     return [
       { stream, values, expected: history.offset, keep: true, timers: { ...cancellations, ...timers } },
       ...tasksOf(stream, instance, started),
@@ -148,10 +149,36 @@ export class Instances {
     );
   }
 
+  /** Appends messages that this process cannot take, for a worker to record. Resolves with false if the stream has moved on. */
+  async appendUnrecorded(
+    stream: string,
+    history: History,
+    messages: readonly Message[],
+    options: CallOptions,
+  ): Promise<boolean> {
+    const values = sealedIfNeeded(messages, `${history.recorded?.run ?? history.start?.run}`);
+    return appendAll(this.source, [{ stream, values, expected: history.offset }], options).then(
+      () => true,
+      (error) => (isOvertaken(error) ? false : Promise.reject(error)),
+    );
+  }
+
+  /** Tells those who lack the machine that the work in the stream `by` waits, or that it no longer does. A repeat writes nothing. */
+  async noteWaiting(stream: string, by: string, waiting: Waiting | undefined, bounds: Bounds): Promise<void> {
+    const history = await this.readRecent(stream, bounds);
+    if (history.hasBeginning && history.waiting.get(by)?.problem !== waiting?.problem)
+      await this.appendUnrecorded(stream, history, [{ $waiting: { by, ...waiting } }], bounds());
+  }
+
   async #write(stream: string, history: History, bounds: () => AppendOptions, decision: Decision): Promise<unknown> {
     const { source } = this;
     // The history may move on while we wait.
-    const unrecorded = { stream, values: decision.messages, expected: history.offset, keep: true };
+    const unrecorded = {
+      stream,
+      values: sealedIfNeeded(decision.messages, decision.instance.run),
+      expected: history.offset,
+      keep: true,
+    };
     const appends = this.appendsOf(stream, history, decision);
     const hasTasks = appends.length > 1;
     const hasEvents = decision.messages.length > 0;

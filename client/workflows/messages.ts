@@ -5,13 +5,16 @@
  * begin with `$`. A message without a `type` is not an event. Readers of 0.9.0 ignore both.
  */
 import type { Effect, Instance, Setbacks } from './instance.ts';
+import { type Answers, isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
-import type { StateRecord } from './types.ts';
-import { type ActorRefs, restore, store } from './values.ts';
+import type { Classes, StateRecord } from './types.ts';
+import { restore, store, type ValueScope } from './values.ts';
 
 export const startType = 'xstate.init';
 export const retryType = 'xstate.retry';
 export const cancelType = 'xstate.cancel';
+/** An operator's `choice` for an instance that waits. */
+export const matchType = 'xstate.match';
 export const isReserved = (type: string): boolean => type.startsWith('xstate.') || type === '*';
 
 export interface Event {
@@ -31,7 +34,16 @@ export interface Message {
   readonly $setback?: Setback;
   /** It follows the record of a failure, and becomes the instance's dead letter. */
   readonly $failed?: Pick<StateRecord, 'state' | 'error'>;
+  /** It only keeps older libraries away (seal.ts). */
+  readonly $seal?: true;
+  /** A worker says that the work in the stream `by` waits for other code, or without a `problem`, that it no longer does. */
+  readonly $waiting?: { readonly by: string } & Partial<Waiting>;
   readonly [field: string]: unknown;
+}
+
+export interface Waiting {
+  readonly problem: string;
+  readonly choices: readonly string[];
 }
 
 /** The instance after this message and all before it. It has the whole instance, a patch to the previous record, or pieces of either. */
@@ -42,8 +54,18 @@ export interface StepRecord extends Omit<StateRecord, 'offset'>, RecordBody {
   readonly isAnchor?: true;
   /** The effects of the events after this one were not started in this write, so the group must start them. */
   readonly deferredAfter?: number;
+  /**
+   * Programs copy events with their records, but a record is valid only in its own place. That is the stream whose name has the hash
+   * `of`, and the write that followed the offset `after`, with `skip` messages before this one. Records of 0.10.0 lack these.
+   */
+  readonly of?: number;
+  readonly after?: string;
+  readonly skip?: number;
+  /** The run to which a patch applies. */
+  readonly run?: string;
 }
 export interface RecordBody {
+  readonly sealed?: RecordBody;
   readonly instance?: Instance;
   readonly patch?: Patch;
 }
@@ -60,11 +82,14 @@ export interface TimedMessage {
   readonly time: number;
   /** It is missing until the message is appended. */
   readonly offset?: string;
+  /** What an operator has chosen in this message or a later one. */
+  readonly answers?: Answers;
 }
 
-const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed'];
+const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed', '$seal', '$waiting'];
 
-export const isEvent = ({ type }: Message): boolean => typeof type === 'string';
+export const isEvent = ({ type, $seal }: Message): boolean => typeof type === 'string' && !$seal;
+export const isStart = ({ type, $seal }: Message): boolean => type === startType && !$seal;
 export const isSetback = (message: Message): message is Message & { readonly $setback: Setback } =>
   typeof message.$setback?.cause === 'string' && typeof message.$setback.error === 'string';
 
@@ -77,20 +102,32 @@ export const isOfTimer = (type: string): boolean => /^xstate\.(after|raise)\./.t
 export const canEnd = (type: string, { kind }: Effect): boolean =>
   kind === 'timer' ? isOfTimer(type) : /^xstate\.(?:done|error)\.(actor|action)\./.exec(type)?.[1] === kind;
 
-export function messageOf(event: Event, refs?: ActorRefs): Message {
+export const withoutStep = ({ $step: _, ...message }: Message): Message => message;
+
+/** An event that a program has read from an instance has fields of ours. Its record is dropped, and its types are kept. */
+export function withoutRecord(event: Event, scope: ValueScope): Event {
+  if (typeof event.$step !== 'object' && typeof event.$types !== 'object') return event;
+  const { $step: _, $types, ...fields } = event;
+  return (($types && withTypes(fields, $types as Patch, scope)) || fields) as Event;
+}
+
+export function messageOf(event: Event, scope: ValueScope = {}): Message {
   const reserved = ownFields.find((field) => field in event);
   if (reserved) throw new TypeError(`an event cannot have the field "${reserved}", which the library uses`);
   const fields = Object.entries(event).filter(([, value]) => value !== undefined);
-  const stored = store(Object.fromEntries(fields), refs);
+  const stored = store(Object.fromEntries(fields), scope);
   if (!JSON.stringify(stored).includes('"$":')) return stored as Message;
-  const json = plainJsonOf(restore(stored) as Event);
+  const json = plainJsonOf(restore(stored, { classes: asSaved(scope.classes) }) as Event);
   return { ...json, $types: diff(json, stored) as Patch };
 }
 
+const asSaved = (classes: Classes = {}): Classes =>
+  Object.fromEntries(Object.entries(classes).map(([name, each]) => [name, { ...each, load: (saved) => saved }]));
+
 /** What a program sees that knows nothing of `$types`. */
-function plainJsonOf(event: Event): Message {
+function plainJsonOf(event: Event, hasBytes = false): Message {
   function plain(this: Record<string, unknown>, key: string, value: unknown): unknown {
-    if (ArrayBuffer.isView(this[key])) return null;
+    if (!hasBytes && ArrayBuffer.isView(this[key])) return null;
     if (typeof value === 'bigint') return `${value}`;
     return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
   }
@@ -102,12 +139,12 @@ function plainJsonOf(event: Event): Message {
   }
 }
 
-/** Returns a new copy of a message's event. */
-export function eventOf(message: Message, refs?: ActorRefs): Event {
+/** Returns a new copy of a message's event. With `isJson`, it has no types, as in 0.9.0. */
+export function eventOf(message: Message, scope: ValueScope = {}, isJson = false): Event {
   const json = Object.fromEntries(Object.entries(message).filter(([field]) => !ownFields.includes(field)));
-  const typed = message.$types && withTypes(json, message.$types, refs);
-  if (typed) return typed;
-  const event = JSON.parse(JSON.stringify(json));
+  const typed = message.$types && withTypes(json, message.$types, scope);
+  if (typed && !isJson) return typed;
+  const event = typed ? plainJsonOf(typed, true) : JSON.parse(JSON.stringify(json));
   // 0.9.0 stores an error as a plain object.
   const { name, message: text } = Object(event.error);
   const isError = isReserved(event.type) && typeof name === 'string' && typeof text === 'string';
@@ -115,11 +152,12 @@ export function eventOf(message: Message, refs?: ActorRefs): Event {
 }
 
 /** Malformed types are ignored, because no retry could ever get past them. */
-function withTypes(json: Message, types: Patch, refs: ActorRefs | undefined): Event | undefined {
+function withTypes(json: Message, types: Patch, scope: ValueScope): Event | undefined {
   try {
-    const event = restore(patched(json, types), refs) as Event;
+    const event = restore(patched(json, types), scope) as Event;
     return event.type === json.type ? event : undefined;
-  } catch {
+  } catch (error) {
+    if (isMismatch(error)) throw error;
     return undefined;
   }
 }

@@ -1,16 +1,17 @@
-/** An operator's calls: `list`, `describe`, `retry` and `cancel`. They need no XState, so the command can use them too. */
+/** An operator's calls: `list`, `describe`, `retry`, `cancel`, `match` and `delete`. They need no XState, so the command can use them too. */
 
-import { isMissing, lacksRight } from '../streams/calls.ts';
+import { LogError } from '../errors.ts';
+import { deleteStream, isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
 import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
-import { taskStreamOf } from './dispatch.ts';
+import { instanceStreamOf, taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
 import { type Actor, causeOf, type Instance, isLegacy, isOver, isTask, keyOf, type TaskEffect } from './instance.ts';
 import type { Instances } from './instances.ts';
-import { cancelType, retryType } from './messages.ts';
-import { isMismatch } from './mismatch.ts';
+import { cancelType, matchType, retryType, type Waiting } from './messages.ts';
+import { choicesOf, isMismatch } from './mismatch.ts';
 import { reportedStateOf } from './reading.ts';
 import type {
   InstanceDescription,
@@ -75,18 +76,20 @@ export class Operator {
     bounds: Bounds,
   ): Promise<{ summary: InstanceSummary; instance: Instance | null } | undefined> {
     let instance = history.recorded;
-    let problem: string | undefined;
+    let problem: Partial<Waiting> | undefined;
     try {
       instance = history.latest;
       if (!instance) return undefined;
-      if (statusOf(instance) === 'active') this.#check?.(history.current as Instance);
+      if (this.#check && /active|failed/.test(statusOf(instance))) this.#check(history.current as Instance);
     } catch (error) {
       if (!isMismatch(error)) throw error;
-      problem = error.message;
+      problem = { problem: error.message, ...(this.#check && { choices: choicesOf(error) }) };
     }
+    // Without a machine, only the workers can say whether the instance waits.
+    const [reportedProblem] = this.#check ? [] : history.waiting.values();
     const id = stream.slice(this.#instances.name.length + 1);
     const head = { id, version: `${(instance ?? history.start)?.version}` };
-    const tail = problem === undefined ? {} : { problem };
+    const tail = reportedProblem ?? problem;
     if (instance) {
       const error = instance.failure && { error: instance.failure.reason };
       return {
@@ -163,6 +166,72 @@ export class Operator {
     return this.#repair(id, cancelType, ['active', 'failed'], options);
   }
 
+  /** If this process cannot take the choice, a worker does. */
+  async match(id: string, choice: string, options?: CallOptions): Promise<boolean> {
+    const instances = this.#instances;
+    const stream = instances.streamOf(id);
+    const bounds = instances.boundsOf(options);
+    const messages = [{ type: matchType, choice }];
+    for (;;) {
+      const history = await beforeWriting(instances.read(stream, bounds));
+      const found = await beforeWriting(this.#look(stream, history, bounds));
+      if (!found) throw notStarted(stream);
+      const { choices, problem } = found.summary;
+      if (!choices) return false;
+      if (!choices.includes(choice))
+        throw new LogError(
+          'PARAMETER_INVALID',
+          `${JSON.stringify(choice)} is not a choice for ${stream}, which waits because ${problem}`,
+          {
+            outcome: 'not_done',
+            stream,
+            hint:
+              choices.length > 0
+                ? `The choices are: ${choices.map((each) => JSON.stringify(each)).join(', ')}`
+                : 'Only other code can help.',
+          },
+        );
+      const { offset } = history;
+      try {
+        if (
+          await instances.update(stream, history, bounds, (now) =>
+            now.offset === offset ? instances.decide(now, messages) : undefined,
+          )
+        )
+          return true;
+      } catch (error) {
+        if (!isMismatch(error)) throw error;
+        if (await instances.appendUnrecorded(stream, history, messages, bounds())) return true;
+      }
+    }
+  }
+
+  /** Each step can be repeated, so another call finishes one that was interrupted. */
+  async delete(id: string, options?: CallOptions): Promise<boolean> {
+    const { source } = this.#instances;
+    const stream = this.#instances.streamOf(id);
+    const bounds = this.#instances.boundsOf(options);
+    const remove = (name: string): Promise<unknown> =>
+      deleteStream(source, name, bounds()).catch((error) => isMissing(error) || Promise.reject(error));
+    const existed = await this.cancel(id, bounds()).then(
+      () => true,
+      (error) => (isMissing(error) ? false : Promise.reject(error)),
+    );
+    // A task whose stream is gone cannot store its outcome, which would create the instance's stream again.
+    const prefix = taskStreamOf(stream, '');
+    for (let after = ''; ; ) {
+      const page = await listings.listStreams(source, { ...bounds(), prefix, after });
+      const names = page.flatMap((entry) => ('stream' in entry ? entry.stream : []));
+      await Promise.all(names.filter((name) => instanceStreamOf(name) === stream).map(remove));
+      if (names.length === 0) break;
+      after = names.at(-1) as string;
+    }
+    // Likewise, a worker can report no further state once the instance's stream is gone.
+    await remove(stream);
+    await remove(`snapshots/${stream}`);
+    return existed;
+  }
+
   async #repair(
     id: string,
     type: string,
@@ -178,7 +247,7 @@ export class Operator {
     if (!statuses.includes(found.summary.status)) return false;
     const letters = found.summary.status === 'failed' ? await beforeWriting(this.#lettersOf(stream, bounds)) : [];
     const written = await instances.update(stream, history, bounds, (now) => {
-      const latest = latestOrRecorded(now);
+      const latest = now.latestOrRecorded;
       if (latest && !statuses.includes(statusOf(latest))) return undefined;
       const decision = instances.decide(now, [{ type }]);
       if (!decision.instance) throw notStarted(stream);
@@ -200,14 +269,5 @@ export class Operator {
       if (!lacksRight(error) && Object(error).code !== 'GROUP_NOT_FOUND') throw error;
     }
     return letters;
-  }
-}
-
-function latestOrRecorded(history: History): Instance | null {
-  try {
-    return history.latest;
-  } catch (error) {
-    if (isMismatch(error)) return history.recorded;
-    throw error;
   }
 }

@@ -2,9 +2,10 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { appendAll, isMissing, isOvertaken, noOffset } from '../streams/calls.ts';
 import type { Instances } from './instances.ts';
+import { invokedBy, statesOf } from './matching/parts.ts';
 import { messagesOf } from './reading.ts';
-import { invokedBy, statesOf } from './sources.ts';
 import { type Structure, type StructureState, structureStreamOf } from './structure.ts';
+import type { StateRecord } from './types.ts';
 
 /** A guard is a name, an object with a `type`, or an inline function. */
 function guardNameOf(guard: unknown): string | null {
@@ -37,6 +38,9 @@ export function structureOf(machine: AnyStateMachine, version: string): Structur
   return { version, states: nodes.map((node) => stateOf(node, indexes.get(node.parent) ?? null)), transitions };
 }
 
+/** Programs that follow `snapshots/NAME/*` get the structure too, so it has the fields that they expect of every message there. */
+const noInstance: StateRecord = { offset: noOffset, state: {}, status: 'machine', tasks: [] };
+
 /** Appends each structure unless it is the last one in its stream. It keeps trying until `signal` aborts, and never rejects. */
 export async function publishStructures(
   { source, name }: Instances,
@@ -47,7 +51,7 @@ export async function publishStructures(
   for (const [version, machine] of machines) {
     const stream = structureStreamOf(name, version);
     try {
-      const structure = structureOf(machine, version);
+      const structure = { ...structureOf(machine, version), ...noInstance };
       const [last] = await messagesOf(source, stream, { ...options, last: 1 }).catch((error) =>
         isMissing(error) ? [] : Promise.reject(error),
       );

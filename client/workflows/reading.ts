@@ -8,7 +8,7 @@ import { adopting } from './adoption.ts';
 import type { Bounds } from './calls.ts';
 import { type Fold, History } from './history.ts';
 import { isLegacy } from './instance.ts';
-import { isEvent, isOfTimer, type Message } from './messages.ts';
+import { isEvent, isOfTimer, isStart, type Message } from './messages.ts';
 import { isAnchor } from './records.ts';
 import type { StateRecord } from './types.ts';
 
@@ -62,11 +62,24 @@ async function readBack(
     const page = await messagesOf(source, stream, { ...bounds(), last, before: messages[0]?.offset });
     messages = page.concat(messages);
     const isAll = page.length < last;
-    if (!isAll && !page.some(({ value }) => isAnchor(value))) continue;
-    const history = new History(fold);
-    for (const message of messages) history.add(message);
-    if (isAll || history.hasBeginning) return { history, messages };
+    const from = (start: number): History => {
+      const history = new History(fold);
+      for (const message of messages.slice(start)) history.add(message);
+      return history;
+    };
+    for (let i = messages.length - 1; i >= 0; i--) {
+      const history = isInItsPlace(messages, i) ? from(i) : undefined;
+      if (history?.hasBeginning) return { history, messages };
+    }
+    if (isAll) return { history: from(0), messages };
   }
+}
+
+/** Whether a reader may begin at this message. A record of 0.10.0, a copy and a restored one count only if all before them agree. */
+function isInItsPlace(messages: readonly Envelope<Message>[], index: number): boolean {
+  const message: Message = Object(messages[index]?.value);
+  const { after, skip = 0 } = Object(message.$step);
+  return isStart(message) || (isAnchor(message) && after !== undefined && messages[index - 1 - skip]?.offset === after);
 }
 
 /** The last state that a worker has reported for the instance, if we may read it. */
@@ -108,4 +121,5 @@ async function adopt(
 }
 
 /** A record is written only to a stream that exists, and the timers of a stream are deleted with it. */
-const mayCreateStream = ({ $step, type }: Message): boolean => !$step && !(typeof type === 'string' && isOfTimer(type));
+const mayCreateStream = ({ $step, $waiting, type }: Message): boolean =>
+  !$step && !$waiting && !(typeof type === 'string' && isOfTimer(type));

@@ -8,25 +8,26 @@
  */
 
 import { InstanceFailed } from '../errors.ts';
+import { hashOf } from '../streams/calls.ts';
 import type { Append, Delivery, Session } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import type { Bounds } from './calls.ts';
 import { cancellationsOf, inWrites, tasksOf, taskTtlSeconds, timersOf } from './dispatch.ts';
-import { failedBy, type MachineOf } from './fold.ts';
+import { failedBy } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
 import type { Instances } from './instances.ts';
 import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { instanceIn } from './records.ts';
 import type { StateRecord } from './types.ts';
 
 /** What a worker needs to know about its workflow. */
-export interface Workflow {
+export interface Workflow extends Program {
   readonly log: Session<unknown>;
   readonly instances: Instances;
-  readonly machineOf: MachineOf;
   readonly finishedTtlSeconds: number | undefined;
 }
 
@@ -41,15 +42,21 @@ export class Recorder {
     const { log, instances } = this.#workflow;
     const { stream, offset } = delivery;
     const message: Message = Object(delivery.value);
-    const { $step: record, type } = message;
+    const { type } = message;
     if (message.$failed && !isEvent(message)) return this.#handleFailure(delivery);
     if (type === retryType || type === cancelType) await log.group(instances.name).discard({ stream });
 
-    // Only the history can tell whether a patch is well formed.
-    const isRecorded = !(isEvent(message) || isSetback(message)) || instanceIn(record ?? {}, null) !== undefined;
-    const hasDeferred = record?.deferredAfter !== undefined;
-    const starts =
-      isRecorded && !hasDeferred ? [] : await this.#startEffects(delivery, await this.#recorded(delivery, lease));
+    // Only the history can tell whether a patch is well formed, and whether a record of 0.10.0 was copied from another instance.
+    const { $step: found } = message;
+    const whole = instanceIn(found ?? {}, null)?.instance;
+    const isOwn = found?.of === hashOf(stream);
+    const isRecorded = !(isEvent(message) || isSetback(message)) || (isOwn && whole !== undefined);
+    const history =
+      isRecorded && found?.deferredAfter === undefined ? undefined : await this.#recorded(delivery, lease);
+    const run = history?.recorded?.run;
+    const isCopy = found?.of === undefined ? whole && run !== undefined && whole.run !== run : !isOwn;
+    const record = isCopy ? undefined : found;
+    const starts = history ? await this.#startEffects(delivery, record, history) : [];
     if (!Array.isArray(record?.tasks)) return starts;
     const { state, status, tasks, error } = record;
     const reported: StateRecord = { offset, state, status, tasks, ...(error !== undefined && { error }) };
@@ -57,10 +64,11 @@ export class Recorder {
   }
 
   /** Resolves with a history in which the message has a record. */
-  async #recorded({ stream, offset, signal }: Delivery<unknown>, lease: LeaseControl): Promise<History> {
+  async #recorded({ stream, offset, failures, signal }: Delivery<unknown>, lease: LeaseControl): Promise<History> {
     const { instances } = this.#workflow;
     const bounds = instances.boundsOf({ signal });
-    const history = await instances.readRecent(stream, bounds, offset);
+    // If the message has had to wait, an operator may have answered since.
+    const history = await instances.readRecent(stream, bounds, failures === 0 ? offset : undefined);
     const instance = lease.hasCrashedAlone
       ? await this.#recordCrash(stream, history, bounds)
       : await instances.record(stream, history, bounds);
@@ -78,14 +86,18 @@ export class Recorder {
   }
 
   /** Starts what is still wanted of the effects that this message has begun. Only the last write is the acknowledgement's. */
-  async #startEffects(delivery: Delivery<unknown>, history: History): Promise<Append[]> {
+  async #startEffects(
+    delivery: Delivery<unknown>,
+    record: StepRecord | undefined,
+    history: History,
+  ): Promise<Append[]> {
     const { log, instances } = this.#workflow;
     const { stream, time, signal } = delivery;
     const message: Message = Object(delivery.value);
     const instance = history.recorded;
-    if (!instance || (!isLegacy(instance) && message.$step?.deferredAfter === undefined)) return [];
+    if (!instance || (!isLegacy(instance) && record?.deferredAfter === undefined)) return [];
     const bounds = instances.boundsOf({ signal });
-    const { deferredAfter, count } = message.$step ?? (await this.#rangeOf(delivery, history, bounds));
+    const { deferredAfter, count } = record ?? (await this.#rangeOf(delivery, history, bounds));
     const begun = inProgress(instance).filter(({ since = 0 }) => since > (deferredAfter as number) && since <= count);
 
     // A backup of 0.9.0 has the timers, but not the group's position. They keep their times.

@@ -2,10 +2,11 @@
 import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { type Actor, type Effect, type Instance, inProgress, isComplete, isTask, machineStatusOf } from './instance.ts';
-import { type Message, type RecordBody, type StepRecord, startType } from './messages.ts';
+import { isStart, type Message, matchType, type RecordBody, type StepRecord } from './messages.ts';
 import { diff, patched } from './patches.ts';
+import { hasNewForms, needSeal, withSeal } from './seal.ts';
 import type { StateRecord } from './types.ts';
-import { Unstored } from './values.ts';
+import { unstoredOf } from './values.ts';
 
 /** This leaves room in the write for an event and the step's tasks. */
 const maxRecordBytes = 2.5 * 1024 * 1024;
@@ -20,28 +21,41 @@ export interface RecordOptions {
   readonly previous: Instance | null;
   readonly wantsPatch: boolean;
   readonly deferredAfter: number | undefined;
+  readonly isSealed: boolean;
+  readonly place: Pick<StepRecord, 'of' | 'after'>;
 }
 
 /** Adds the record of `instance` to the messages that lead to it. */
-export function withRecord(messages: readonly Message[], instance: Instance, options: RecordOptions): Message[] {
-  const { previous, deferredAfter } = options;
-  const { body, text } = bodyOf(instance, options);
+export function withRecord(events: readonly Message[], instance: Instance, options: RecordOptions): Message[] {
+  const { previous, deferredAfter, place } = options;
+  const open = bodyOf(instance, options);
+  // Older libraries read the events only if the record lacks a value.
+  const isReplayed = !isComplete(open.body.instance ?? instance);
+  const seals =
+    !options.isSealed &&
+    (hasNewForms(instance) || events.some(({ type }) => type === matchType) || (isReplayed && needSeal(events)));
+  const messages = seals ? withSeal(events, instance.run) : events;
+  const { body, text } =
+    seals || options.isSealed ? { body: { sealed: open.body }, text: `{"sealed":${open.text}}` } : open;
   const summary = summaryOf(instance);
   const head: StepRecord = {
     count: instance.count,
     ...summary,
     ...(deferredAfter !== undefined && { deferredAfter }),
-    ...(body.instance && isComplete(body.instance) && { isAnchor: true }),
+    ...(open.body.instance && !isReplayed && { isAnchor: true }),
+    ...place,
+    ...(open.body.patch && { run: instance.run }),
   };
+  const skipping = (skip: number): StepRecord => (skip > 0 ? { ...head, skip } : head);
   const last = messages.at(-1);
   const hasFailed = instance.failure && instance.failure.count !== previous?.failure?.count;
   const letter = hasFailed ? [{ $failed: { state: summary.state, error: instance.failure.reason } }] : [];
   if (byteLength(JSON.stringify([last, head])) + byteLength(text) < maxMessageBytes - 100)
-    return [...messages.slice(0, -1), { ...last, $step: { ...head, ...body } }, ...letter];
+    return [...messages.slice(0, -1), { ...last, $step: { ...skipping(messages.length - 1), ...body } }, ...letter];
   const pieces = Array.from({ length: Math.ceil(text.length / pieceLength) }, (_, i) => ({
     $piece: text.slice(i * pieceLength, (i + 1) * pieceLength),
   }));
-  return [...messages, { $step: { ...head, pieces: pieces.length } }, ...pieces, ...letter];
+  return [...messages, { $step: { ...skipping(messages.length), pieces: pieces.length } }, ...pieces, ...letter];
 }
 
 function bodyOf(
@@ -72,15 +86,14 @@ export function checkSize(instance: Instance): void {
 
 /** Values that are too large for a record are computed again, like those that cannot be stored. */
 function withoutValues(instance: Instance): Instance {
-  const hole = new Unstored(undefined);
   const effectOf = (effect: Effect): Effect =>
     effect.kind === 'actor'
-      ? { ...effect, input: undefined }
-      : ({ ...effect, event: hole, params: undefined, context: undefined } as Effect);
+      ? { ...effect, input: effect.input === undefined ? undefined : unstoredOf(effect.input) }
+      : ({ ...effect, event: unstoredOf(effect.event), params: undefined, context: undefined } as Effect);
   const actorOf = (actor: Actor): Actor => ({
     ...actor,
-    context: hole,
-    output: actor.output === undefined ? undefined : hole,
+    context: unstoredOf(actor.context),
+    output: actor.output === undefined ? undefined : unstoredOf(actor.output),
     effects: actor.effects.map(effectOf),
   });
   const failure = instance.failure && { ...instance.failure, messages: [] };
@@ -100,8 +113,7 @@ function summaryOf(instance: Instance): Omit<StateRecord, 'offset'> {
 // --------------------------------------------------------------------------------------------------------- reading
 
 /** Whether a reader may begin at this message, provided that its record is well formed. */
-export const isAnchor = (value: unknown): boolean =>
-  Object(value).type === startType || Object(value).$step?.isAnchor === true;
+export const isAnchor = (value: unknown): boolean => isStart(Object(value)) || Object(value).$step?.isAnchor === true;
 
 /**
  * Reads a record, or the text of its pieces. Any program may append to an instance, so a malformed record counts as none.
@@ -111,11 +123,12 @@ export const isAnchor = (value: unknown): boolean =>
 export function instanceIn(
   body: RecordBody | string,
   previous: Instance | null,
-): { readonly instance: Instance; readonly isWhole: boolean } | undefined {
+): { readonly instance: Instance; readonly isWhole: boolean; readonly isSealed: boolean } | undefined {
   try {
-    const { instance: whole, patch }: RecordBody = typeof body === 'string' ? JSON.parse(body) : body;
+    const outer: RecordBody = typeof body === 'string' ? JSON.parse(body) : body;
+    const { instance: whole, patch } = outer.sealed ?? outer;
     const instance = (whole ?? (patch && previous && patched(previous, patch))) as Instance;
-    return isWellFormed(instance) ? { instance, isWhole: instance === whole } : undefined;
+    return isWellFormed(instance) ? { instance, isWhole: instance === whole, isSealed: !!outer.sealed } : undefined;
   } catch {
     return undefined;
   }

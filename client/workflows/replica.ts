@@ -7,19 +7,19 @@ import { onAbort, whenAborted, within } from '../runtime/waiting.ts';
 import { readStream } from '../streams/reader.ts';
 import type { AppendOptions, Envelope, Replica } from '../types.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
-import type { MachineOf } from './fold.ts';
 import type { History } from './history.ts';
 import type { Instance } from './instance.ts';
 import type { Instances } from './instances.ts';
 import { isEvent, type Message } from './messages.ts';
 import { diff } from './patches.ts';
+import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { type MachineCommand, send } from './sending.ts';
 import { snapshotOf } from './snapshots.ts';
 
 export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObject> {
   readonly #instances: Instances;
-  readonly #machineOf: MachineOf;
+  readonly #program: Program;
   readonly #stream: string;
   readonly #history: History;
   /** Aborts when the replica is closed or fails. The reason is the error that later sends reject with. */
@@ -30,15 +30,15 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
   /** Resolves when all sends so far have settled. */
   #queue: Promise<unknown> = Promise.resolve([]);
 
-  constructor(instances: Instances, machineOf: MachineOf, stream: string, history: History) {
+  constructor(instances: Instances, program: Program, stream: string, history: History) {
     const instance = history.current;
     if (!instance) throw notStarted(stream);
     this.#instances = instances;
-    this.#machineOf = machineOf;
+    this.#program = program;
     this.#stream = stream;
     this.#history = history;
     this.#instance = instance;
-    this.#state = snapshotOf(machineOf(instance.version), instance);
+    this.#state = this.#snapshotOf(instance);
     const unsubscribe = whenAborted(instances.source.closing, () => this.close());
     onAbort(this.#ended.signal, unsubscribe);
     this.#follow().catch((error) => this.#fail(error));
@@ -75,7 +75,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     // A send has its own history, so that the replica's sees each message, and tells the subscribers.
     const history = await beforeWriting(instances.read(stream, bounds), key);
     this.#ended.signal.throwIfAborted();
-    const state = await send({ instances, machineOf: this.#machineOf, stream, command, bounds, key }, history);
+    const state = await send({ instances, program: this.#program, stream, command, bounds, key }, history);
     const messages = await messagesOf(instances.source, stream, { ...bounds(), after: this.offset }).catch((error) => {
       throw withOutcome(error, 'done');
     });
@@ -102,6 +102,11 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
     this.#ended.abort(new LogError('CLOSED', 'the replica was closed', { outcome: 'not_done' }));
   }
 
+  #snapshotOf(instance: Instance): AnyMachineSnapshot {
+    const { machineOf, classes } = this.#program;
+    return snapshotOf(machineOf(instance.version), instance, classes);
+  }
+
   async #follow(): Promise<void> {
     const source = { ...this.#instances.source, closing: this.#ended.signal };
     for await (const message of readStream<Message>(source, this.#stream, { after: this.offset }, true))
@@ -117,7 +122,7 @@ export class InstanceReplica implements Replica<AnyMachineSnapshot, AnyEventObje
       const viewOf = ({ actors: [root], failure }: Instance): unknown => [root?.state, root?.context, failure?.reason];
       if (!isEvent(Object(message.value)) && !diff(viewOf(this.#instance), viewOf(instance))) return;
       this.#instance = instance;
-      this.#state = snapshotOf(this.#machineOf(instance.version), instance);
+      this.#state = this.#snapshotOf(instance);
       for (const subscriber of this.#subscribers) subscriber(this.#state);
     } catch (error) {
       this.#fail(error);

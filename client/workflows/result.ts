@@ -6,21 +6,22 @@ import { readPages } from '../streams/reader.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
 import { type Bounds, notStarted } from './calls.ts';
-import type { MachineOf } from './fold.ts';
 import type { History } from './history.ts';
+import { Holes } from './holes.ts';
 import { type Instance, isLegacy, isOver } from './instance.ts';
 import type { Instances } from './instances.ts';
 import { isMismatch } from './mismatch.ts';
-import { isUnstored, restore } from './values.ts';
+import type { MachineOf, Program } from './program.ts';
+import { hasHole, restore } from './values.ts';
 
 export const resultOf = (
   instances: Instances,
-  machineOf: MachineOf,
+  program: Program,
   stream: string,
   options: CallOptions,
 ): Promise<unknown> =>
   waitUntilFinished(instances.source.runtime, stream, options, async (bounds) =>
-    outcomeOf(stream, await waitForEnd(instances, machineOf, stream, instances.boundsOf(bounds))),
+    outcomeOf(stream, await waitForEnd(instances, program.machineOf, stream, instances.boundsOf(bounds)), program),
   );
 
 async function waitForEnd(
@@ -68,7 +69,7 @@ function hasEnded(history: History): boolean {
   }
 }
 
-function outcomeOf(stream: string, history: History): unknown {
+function outcomeOf(stream: string, history: History, { classes }: Program): unknown {
   const { failure, isCancelled, actors } = history.latest as Instance;
   if (isCancelled) throw new LogError('WORKFLOW_CANCELLED', `${stream} has been cancelled`, { stream });
   if (failure)
@@ -76,5 +77,7 @@ function outcomeOf(stream: string, history: History): unknown {
       stream,
       cause: restore(failure.error),
     });
-  return restore(isUnstored(actors[0]?.output) ? history.current?.actors[0]?.output : actors[0]?.output);
+  if (!hasHole(actors[0]?.output)) return restore(actors[0]?.output, { classes });
+  const instance = history.current as Instance;
+  return restore(instance.actors[0]?.output, { classes, holes: new Holes(instance) });
 }

@@ -2,32 +2,38 @@
 import { createActor, toPromise } from '../xstateVersion.ts';
 import type { Actors } from './actors.ts';
 import type { Found, TaskEffect } from './instance.ts';
+import { actionOf, logicOf } from './matching/sources.ts';
 import { patched } from './patches.ts';
-import { actionOf, logicOf } from './sources.ts';
 import type { Task } from './types.ts';
 import { restore } from './values.ts';
 
 /** By the `self` that XState passes to a promise actor or an action. */
 export const runningTasks = new WeakMap<object, Task>();
 
-/** This throws if the machine has lost the task's code. The function that it returns throws what the task throws. */
+/** This throws if this process lacks the task's code or one of its classes. The function that it returns throws what the task throws. */
 export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, task: Task): () => Promise<unknown> {
   const machine = actors.machineOf(actor.id);
   if (effect.kind === 'action') {
-    const action = actionOf(machine, effect) as ((info: object, params: unknown) => unknown) | undefined;
+    const action = actionOf(machine, effect, actors) as ((info: object, params: unknown) => unknown) | undefined;
+    const context = restore(patched(actor.context, effect.context), actors);
+    const info = { context, event: restore(effect.event, actors), ...actors.scopeOf(actor.id) };
+    const params = restore(effect.params, actors);
     return async () => {
-      const context = restore(patched(actor.context, effect.context), actors);
-      const info = { context, event: restore(effect.event, actors), ...actors.scopeOf(actor.id) };
       runningTasks.set(info.self, task);
-      await action?.(info, restore(effect.params, actors));
+      await action?.(info, params);
     };
   }
-  const logic = logicOf(machine, effect.src);
+  const logic = logicOf(machine, effect.src, false, actors);
+  const input = restore(effect.input, actors);
   return () => {
-    const promise = createActor(logic, { id: effect.name, input: restore(effect.input, actors) });
-    Object.assign(promise.system, actors.registry);
+    const parent = actors.standInFor(actor.id);
+    const promise = createActor(logic, { id: effect.name, input, parent });
+    // Only its parent may call `stop` on an actor, but this event has the same effect.
+    const send = promise.send.bind(promise);
+    task.signal.addEventListener('abort', () => send({ type: 'xstate.stop' }));
+    // A promise takes no events, so one that it sends to itself is meant for its machine.
+    promise.send = parent.send;
     runningTasks.set(promise, task);
-    task.signal.addEventListener('abort', () => promise.stop());
     const output = toPromise(promise);
     promise.start();
     return output;

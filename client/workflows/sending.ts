@@ -7,10 +7,11 @@ import { differenceOf } from '../state/states.ts';
 import { appendAll, hashOf, unreachedOffset } from '../streams/calls.ts';
 import type { AppendOptions, Command } from '../types.ts';
 import { type Bounds, notStarted } from './calls.ts';
-import type { MachineOf } from './fold.ts';
+import { takesJson } from './fold.ts';
 import { type History, thrownIn } from './history.ts';
 import type { Decision, Instances } from './instances.ts';
-import { eventOf, isReserved, messageOf } from './messages.ts';
+import { eventOf, isReserved, messageOf, withoutRecord } from './messages.ts';
+import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { snapshotOf } from './snapshots.ts';
 
@@ -18,7 +19,7 @@ export type MachineCommand = Command<AnyMachineSnapshot, AnyEventObject>;
 
 export interface Sending {
   readonly instances: Instances;
-  readonly machineOf: MachineOf;
+  readonly program: Program;
   readonly stream: string;
   readonly command: MachineCommand;
   readonly bounds: Bounds;
@@ -27,14 +28,15 @@ export interface Sending {
 
 /** Resolves with the state directly after the event. The history must be up to date. */
 export async function send(sending: Sending, history: History): Promise<AnyMachineSnapshot> {
-  const { instances, machineOf, stream, bounds } = sending;
+  const { instances, stream, bounds } = sending;
+  const { machineOf, classes } = sending.program;
   // The same key may be used for sends to other instances.
   const key = sending.key === undefined ? undefined : `${sending.key}@${hashOf(stream)}`;
   const keyed = (): AppendOptions => ({ ...bounds(), ...(key !== undefined && { key }) });
   for (let known = history; ; known = await instances.read(stream, bounds, known)) {
     try {
       const instance = await instances.update(stream, known, keyed, (now) => decide(sending, now));
-      return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>);
+      return snapshotOf(machineOf(`${instance?.version}`), instance as NonNullable<typeof instance>, classes);
     } catch (error) {
       const { code, outcome } = Object(error);
       const isReused = code === 'KEY_REUSED';
@@ -46,18 +48,21 @@ export async function send(sending: Sending, history: History): Promise<AnyMachi
       }
       const instance = (await instances.read(stream, bounds, known)).current;
       if (!instance) throw notStarted(stream);
-      return snapshotOf(machineOf(instance.version), instance);
+      return snapshotOf(machineOf(instance.version), instance, classes);
     }
   }
 }
 
-function decide({ instances, machineOf, stream, command }: Sending, history: History): Decision {
+function decide({ instances, program, stream, command }: Sending, history: History): Decision {
   const instance = history.current;
   if (!instance) throw notStarted(stream);
-  const snapshot = snapshotOf(machineOf(instance.version), instance);
+  const snapshot = snapshotOf(program.machineOf(instance.version), instance, program.classes);
   const event = typeof command === 'function' ? command(snapshot) : command;
-  const message = typeof event?.type === 'string' && !isReserved(event.type) ? messageOf(event) : undefined;
-  if (!message || snapshot.status !== 'active' || !snapshot.can(eventOf(message)))
+  const message =
+    typeof event?.type === 'string' && !isReserved(event.type)
+      ? messageOf(withoutRecord(event, program), program)
+      : undefined;
+  if (!message || snapshot.status !== 'active' || !snapshot.can(eventOf(message, program, takesJson(instance))))
     throw new LogError('EVENT_REFUSED', `${stream} does not accept the event`, { outcome: 'not_done', stream });
   const decision = instances.decide(history, [message]);
   // In the stream, an event at which the machine throws would make the instance fail.
@@ -69,7 +74,10 @@ function decide({ instances, machineOf, stream, command }: Sending, history: His
  * Whether a send with this key is committed. A repeat has another record than the first send had, so nodes take it for another write.
  * They also say KEY_REUSED while a write that they refuse is in flight, so we ask twice.
  */
-async function wasSent({ instances, stream, command, bounds }: Sending, keyed: () => AppendOptions): Promise<boolean> {
+async function wasSent(
+  { instances, program, stream, command, bounds }: Sending,
+  keyed: () => AppendOptions,
+): Promise<boolean> {
   for (const isLast of [false, true]) {
     const probe = [{ stream, values: [null], expected: unreachedOffset }];
     const answer = await appendAll(instances.source, probe, keyed()).catch((error) => error);
@@ -78,8 +86,8 @@ async function wasSent({ instances, stream, command, bounds }: Sending, keyed: (
     const recent = await messagesOf(instances.source, stream, { ...bounds(), last: isLast ? repeatWindow : 1 });
     // There is no telling what a function made then.
     if (!isLast || typeof command === 'function') continue;
-    const event = eventOf(messageOf(command));
-    if (recent.every(({ value }) => differenceOf(eventOf(Object(value)), event))) throw answer;
+    const event = eventOf(messageOf(withoutRecord(command, program), program), program);
+    if (recent.every(({ value }) => differenceOf(eventOf(Object(value), program), event))) throw answer;
   }
   return true;
 }

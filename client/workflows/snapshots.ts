@@ -3,17 +3,19 @@ import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { frozen } from '../state/states.ts';
 import { Actors } from './actors.ts';
 import { type Instance, machineStatusOf, rootId } from './instance.ts';
-import { renameForToday } from './renaming.ts';
-import { actionOf } from './sources.ts';
-import { isUnstored, restore } from './values.ts';
+import { renameForToday } from './matching/renaming.ts';
+import { actionOf, logicOf } from './matching/sources.ts';
+import { patched } from './patches.ts';
+import type { Classes } from './types.ts';
+import { restore } from './values.ts';
 
-/** Only our own copy of the context is frozen. One that is not stored may hold the application's objects. */
-export function snapshotOf(machine: AnyStateMachine, instance: Instance): AnyMachineSnapshot {
+/** Only our own copy of the context is frozen. One with holes or classes may hold objects that change themselves. */
+export function snapshotOf(machine: AnyStateMachine, instance: Instance, classes?: Classes): AnyMachineSnapshot {
   const [root] = instance.actors;
   const restored = root
-    ? new Actors(machine, instance).snapshotOf(rootId)
+    ? new Actors(machine, instance, { classes }).snapshotOf(rootId)
     : machine.resolveState({ value: {}, context: {} });
-  if (!isUnstored(root?.context)) frozen(restored.context);
+  if (!instance.holes && !classes) frozen(restored.context);
   const error = instance.failure && restore(instance.failure.error);
   return Object.freeze({
     ...restored,
@@ -24,12 +26,16 @@ export function snapshotOf(machine: AnyStateMachine, instance: Instance): AnyMac
 }
 
 /** Throws if the machine cannot continue the instance. */
-export function checkContinues(machine: AnyStateMachine, instance: Instance): void {
-  const actors = new Actors(machine, instance);
-  for (const { id, status, effects } of instance.actors) {
-    for (const effect of effects) if (effect.kind === 'action') actionOf(actors.machineOf(id), effect);
-    if (status !== 'active') continue;
-    actors.snapshotOf(id);
-    renameForToday(actors, id);
+export function checkContinues(machine: AnyStateMachine, instance: Instance, classes?: Classes): void {
+  const actors = new Actors(machine, instance, { classes });
+  for (const { id, status, context, effects } of instance.actors) {
+    for (const effect of effects) {
+      if (effect.kind === 'action') actionOf(actors.machineOf(id), effect, actors);
+      if (effect.kind === 'actor') logicOf(actors.machineOf(id), effect.src, false, actors);
+      const values = effect.kind === 'actor' ? [effect.input] : [effect.event];
+      if (effect.kind === 'action') values.push(effect.params, patched(context, effect.context));
+      for (const value of values) restore(value, actors);
+    }
+    if (status === 'active') renameForToday(actors, id);
   }
 }

@@ -4,19 +4,31 @@
  * XState makes each transition, and hands us the actions instead of running them. Those that take time become effects. Events between
  * the machines are delivered within the step, in the order of XState's own actors. So they take effect exactly once, with the step.
  */
-import type { AnyActorRef, AnyActorScope, AnyEventObject, AnyMachineSnapshot, ExecutableActionObject } from 'xstate';
+import type {
+  AnyActorRef,
+  AnyActorScope,
+  AnyEventObject,
+  AnyMachineSnapshot,
+  AnyStateNode,
+  ExecutableActionObject,
+} from 'xstate';
 import type { Actors } from './actors.ts';
 import { checkActor, notDurable, withOwnContext } from './checks.ts';
+import { identityWarningOf } from './identity.ts';
 import { type ActionTask, type Actor, type Child, type Effect, rootId, type Timer } from './instance.ts';
+import { exitMark, withEntry, withExitMarks } from './matching/lending.ts';
+import { isMachine, pathOf, statesOf } from './matching/parts.ts';
+import { alignWithStates, applyChosenCode, renameForToday } from './matching/renaming.ts';
+import { sourceOf } from './matching/sources.ts';
 import { isMismatch } from './mismatch.ts';
-import { diff, type Patch, patched } from './patches.ts';
-import { alignWithStates, renameForToday } from './renaming.ts';
-import { isMachine, sourceOf } from './sources.ts';
-import { isUnstored, type Stored, storeExactly } from './values.ts';
+import { diff, patched } from './patches.ts';
+import { type Stored, storeExactly } from './values.ts';
 
 const maxDelayMs = 10 * 365 * 86_400_000;
 /** The record of an instance must fit in one write. */
 export const maxPending = 20_000;
+/** A foreign timer that fires is set again after a second, then after two, and so on, for about a day and a half. */
+const maxMisses = 17;
 
 export interface Moment {
   /** The number of the step's event. */
@@ -37,6 +49,8 @@ interface Running {
   readonly starts: (() => void)[];
   /** Its effects are changed in place during the step. */
   readonly effects: Effect[];
+  /** The states that had foreign timers when the step began (matching/delays.ts). */
+  readonly foreignIn: ReadonlySet<string | undefined>;
   /** The contexts that its new actions must see, by their ids. */
   readonly contexts: Map<string, Stored>;
 }
@@ -62,13 +76,29 @@ export class Step {
   }
 
   send(id: string, event: AnyEventObject): void {
+    this.#enqueue(id, () => this.#take(id, (transition) => transition(event)));
+  }
+
+  /** Applies an operator's choices to all machines, parents first. */
+  applyAnswers(): void {
     const actors = this.#actors;
-    this.#enqueue(id, () => {
-      // XState cannot address a child that was spawned without an id, and would take quadratic time to stop many of them.
-      const hasOwnName = (child: Child): boolean => child.name !== child.id;
-      this.#transition(id, (scope) => actors.machineOf(id).transition(actors.snapshotOf(id, hasOwnName), event, scope));
-      this.#settle(id);
-    });
+    for (const { id } of actors.all) applyChosenCode(actors, id);
+    for (const { id } of actors.all) if (actors.get(id).status === 'active') this.#runningOf(id);
+  }
+
+  /** Sets a foreign timer again that has fired, so that a process which has its delay can take it. */
+  postpone(id: string, timer: Timer): void {
+    const { misses = 0 } = timer;
+    const delayMs = 1_000 * 2 ** misses;
+    const again = {
+      ...timer,
+      id: this.#nextId(),
+      since: undefined,
+      misses: misses + 1,
+      delayMs,
+      dueAt: this.#time + delayMs,
+    };
+    if (misses < maxMisses) this.#runningOf(id).effects.push(again);
   }
 
   /** Ends a machine, as if it had thrown. */
@@ -101,7 +131,7 @@ export class Step {
     const known = this.#running.get(id);
     if (known) return known;
     const isActive = this.#actors.get(id).status === 'active';
-    if (isActive && !phase) renameForToday(this.#actors, id);
+    const entered = isActive && !phase ? renameForToday(this.#actors, id) : [];
     const effects = [...this.#actors.get(id).effects];
     this.#actors.update(id, { effects });
     const running: Running = {
@@ -110,10 +140,39 @@ export class Step {
       deferred: [],
       starts: [],
       effects,
+      foreignIn: new Set(
+        effects.flatMap((each) => (each.kind === 'timer' && each.isForeign ? [each.after?.state] : [])),
+      ),
       contexts: new Map(),
     };
     this.#running.set(id, running);
+    if (entered.length > 0) this.#enqueue(id, () => this.#take(id, (transition) => withEntry(entered, transition)));
     return running;
+  }
+
+  /** `withEvent` calls the transition with the event that the machine is to take. */
+  #take(
+    id: string,
+    withEvent: (transition: (event: AnyEventObject) => AnyMachineSnapshot) => AnyMachineSnapshot,
+  ): void {
+    const actors = this.#actors;
+    const machine = actors.machineOf(id);
+    // XState cannot address a child that was spawned without an id, and would take quadratic time to stop many of them.
+    const hasOwnName = (child: Child): boolean => child.name !== child.id;
+    this.#transition(id, (scope) =>
+      withExitMarks(this.#statesWithForeignTimers(id), () =>
+        withEvent((event) => machine.transition(actors.snapshotOf(id, hasOwnName), event, scope)),
+      ),
+    );
+    this.#settle(id);
+  }
+
+  /** XState cancels only the delays that it knows when it leaves a state. */
+  #statesWithForeignTimers(id: string): AnyStateNode[] {
+    const { foreignIn } = this.#runningOf(id);
+    return foreignIn.size === 0
+      ? []
+      : statesOf(this.#actors.machineOf(id).root).filter((node) => foreignIn.has(pathOf(node)));
   }
 
   #removeEffects(id: string, isRemoved: (effect: Effect) => boolean): void {
@@ -229,9 +288,18 @@ export class Step {
 
   // -------------------------------------------------------------------------------------------------------- actions
 
+  /** Timers that are due together fire in the order of their names. */
+  #nextId(): string {
+    return `${this.#count}.${`${this.#actions.next++}`.padStart(3, '0')}`;
+  }
+
   #execute(id: string, action: ExecutableActionObject): void {
-    // Timers that are due together fire in the order of their names.
-    const effectId = `${this.#count}.${`${this.#actions.next++}`.padStart(3, '0')}`;
+    if (action.type === exitMark)
+      return this.#removeEffects(
+        id,
+        (each) => each.kind === 'timer' && !!each.isForeign && each.after?.state === action.params,
+      );
+    const effectId = this.#nextId();
     const { deferred } = this.#runningOf(id);
     const params = Object(action.params);
     switch (action.type) {
@@ -275,7 +343,7 @@ export class Step {
         kind: 'timer',
         name: sent.id ?? effectId,
         type: event.type,
-        event: storeExactly(event, this.#actors),
+        event: storeExactly(event, this.#actors, 'a delayed event'),
         to: to === id ? undefined : to,
         delayMs,
         dueAt: this.#time + delayMs,
@@ -297,13 +365,13 @@ export class Step {
     actors.standsFor(childId, actorRef as AnyActorRef);
     // The name that XState makes up differs between processes.
     const name = params.id === undefined ? childId : (actorRef as AnyActorRef).id;
-    const child: Child = { id: childId, name, src: sourceOf(machine, 'actors', params.src, logic), systemId };
+    const child: Child = { id: childId, name, src: sourceOf(machine, 'actors', params.src, logic, actors), systemId };
     const running = this.#runningOf(id);
     if (!isMachine(logic)) {
       running.effects.push({
         ...child,
         kind: 'actor',
-        input: input === undefined ? undefined : storeExactly(input, actors),
+        input: input === undefined ? undefined : storeExactly(input, actors, 'input'),
       });
       const snapshot = { status: 'active', output: undefined, error: undefined, input };
       if (options.syncSnapshot)
@@ -331,15 +399,15 @@ export class Step {
   #addAction(id: string, effectId: string, { type, info, params, exec }: ExecutableActionObject): void {
     const actors = this.#actors;
     const running = this.#runningOf(id);
-    const context = storeExactly(info.context, actors);
+    const context = storeExactly(info.context, actors, 'context');
     const action: ActionTask = {
       id: effectId,
       kind: 'action',
       name: type,
-      src: sourceOf(actors.machineOf(id), 'actions', type, exec),
+      src: sourceOf(actors.machineOf(id), 'actions', type, exec, actors),
       ...(!exec && { isOptional: true }),
-      event: storeExactly(info.event, actors),
-      params: params === undefined ? undefined : storeExactly(params, actors),
+      event: storeExactly(info.event, actors, 'event'),
+      params: params === undefined ? undefined : storeExactly(params, actors, 'params'),
     };
     const add = (): void => {
       running.effects.push(action);
@@ -356,25 +424,24 @@ export class Step {
     if (!actors.isRestored(id)) return;
     const before = actors.get(id);
     const { value: state, historyValue, output, context: live } = actors.snapshotOf(id);
-    const context = storeExactly(live, actors);
+    const context = storeExactly(live, actors, 'context');
+    const warning = actors.warn && identityWarningOf(actors.machineOf(id), context);
+    if (warning) actors.warn?.(warning);
     const remembered = Object.entries(historyValue).map(([key, nodes]) => [key, nodes.map((node) => node.id)]);
     const saved = (effect: Effect): Effect => {
       if (effect.kind !== 'action') return effect;
       return {
         ...effect,
-        context: patchBetween(context, contexts.get(effect.id) ?? patched(before.context, effect.context)),
+        context: diff(context, contexts.get(effect.id) ?? patched(before.context, effect.context)),
       };
     };
     actors.update(id, {
       state,
       context,
-      output: output === undefined ? undefined : storeExactly(output, actors),
+      output: output === undefined ? undefined : storeExactly(output, actors, 'output'),
       history: remembered.length > 0 ? Object.fromEntries(remembered) : undefined,
       effects: effects.map(saved),
     });
     alignWithStates(actors, id, this.#count);
   }
 }
-
-const patchBetween = (from: Stored, to: Stored): Patch | undefined =>
-  isUnstored(from) || isUnstored(to) ? { set: to } : diff(from, to);

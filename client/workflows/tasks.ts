@@ -9,10 +9,12 @@ import { acceptedWait, isRetryLater } from '../errors.ts';
 import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { repeat } from '../runtime/waiting.ts';
+import { noOffset } from '../streams/calls.ts';
 import type { Append, Delivery } from '../types.ts';
 import { type Handled, type LeaseControl, Settling } from '../workers/plan.ts';
 import { readable, reasonOf } from '../workers/reasons.ts';
 import { Actors } from './actors.ts';
+import { instanceStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
 import {
   causeOf,
@@ -29,6 +31,7 @@ import { type Message, messageOf, outcomeTypeOf, type Setback } from './messages
 import { Outbox } from './outbox.ts';
 import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
+import { sealedIfNeeded } from './seal.ts';
 
 /** A task learns within about this time that it is no longer wanted. */
 const checkEveryMs = 1_000;
@@ -48,10 +51,11 @@ interface Ending {
   readonly thrown?: unknown;
 }
 
-function wantedIn(instance: Instance | null, key: string): Wanted | undefined {
+/** A failed instance starts no promise, but one that is running goes on, because its effect may already have happened. */
+function wantedIn(instance: Instance | null, key: string, isRunning = false): Wanted | undefined {
   const prefix = `${instance?.run.replace(runMark, '')}.`;
   const found = instance && key.startsWith(prefix) ? find(instance, key.slice(prefix.length)) : undefined;
-  return found && isTask(found.effect) && found.effect.since !== undefined
+  return found && isTask(found.effect) && (found.effect.since !== undefined || (isRunning && found.effect.isHeld))
     ? ({ ...found, instance } as Wanted)
     : undefined;
 }
@@ -65,6 +69,8 @@ function hasManyTasks(instance: Instance | null): boolean {
 export class Tasks {
   readonly #workflow: Workflow;
   readonly #maxCrashes: number;
+  /** For each instance, a function for each of its tasks that runs here. It stops the task if this history no longer wants it. */
+  readonly #running = new Map<string, Set<(history: History) => void>>();
 
   constructor(workflow: Workflow, maxCrashes: number) {
     this.#workflow = workflow;
@@ -76,12 +82,14 @@ export class Tasks {
     if (!lease.isFirst(delivery)) return [];
     const { instances } = this.#workflow;
     const { stream: own, offset, failures, signal } = delivery;
-    const stream = own.slice('tasks/'.length, own.lastIndexOf('/'));
+    const stream = instanceStreamOf(own);
     const key = own.slice(own.lastIndexOf('/') + 1);
     const bounds = instances.boundsOf({ signal });
     const queued = failures === 0 ? instances.recent.afterQueueing(stream, offset) : undefined;
     let history = queued ?? (await instances.readRecent(stream, bounds));
     if (history.unrecordedCount > maxUnrecorded) await instances.record(stream, history, bounds);
+    // This task may undo what another one does, so that must hear first that it is no longer wanted.
+    for (const check of this.#running.get(stream) ?? []) check(history);
     if (!wantedIn(history.latest, key)) return [];
     // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
     if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
@@ -112,18 +120,22 @@ export class Tasks {
     history: History,
     wanted: Wanted,
   ): Promise<Handled> {
-    const { instances, machineOf } = this.#workflow;
+    const { instances, machineOf, classes } = this.#workflow;
     const { runtime } = instances.source;
     const { stream: own, signal } = delivery;
     const cancel = new AbortController();
 
-    const outbox = new Outbox(instances, stream, wanted.instance.run, cancel.signal);
-    const actors: Actors = new Actors(machineOf(wanted.instance.version), wanted.instance, (to, event) =>
-      outbox.add(to, event, actors),
+    const outbox = new Outbox(instances, stream, wanted.instance.run, cancel.signal, (text, cause) =>
+      lease.warn(text, cause),
     );
+    const actors: Actors = new Actors(machineOf(wanted.instance.version), wanted.instance, {
+      classes,
+      send: (to, event) => outbox.add(to, event, actors),
+    });
     // A message of 0.9.0 counts its own retries.
     const retries = (wanted.effect.setbacks?.retries ?? 0) + (Object(delivery.value).retries ?? 0);
     const run = runnerOf(actors, wanted, { key, signal: cancel.signal, retries });
+    if (history.waiting.has(own)) instances.noteWaiting(stream, own, undefined, instances.boundsOf()).catch(() => {});
 
     const interrupt = (): void => {
       cancel.abort(signal.reason);
@@ -133,29 +145,36 @@ export class Tasks {
     };
     signal.addEventListener('abort', interrupt);
     let latest = history;
-    const stopWatching = repeat(runtime, checkEveryMs, async () => {
+    const begunAt = history.offset;
+    const check = (now: History): void => {
+      if (now.offset !== noOffset && now.offset < begunAt) return;
+      latest = now;
+      if (!wantedIn(now.latestOrRecorded, key, true)) cancel.abort();
+    };
+    const checks = this.#running.get(stream) ?? new Set();
+    this.#running.set(stream, checks.add(check));
+    const stopChecking = repeat(runtime, checkEveryMs, async () => {
       outbox.flush();
       try {
-        latest = await instances.readRecent(stream, instances.boundsOf({ signal }));
-        if (!wantedIn(latest.latest, key)) cancel.abort();
+        check(await instances.readRecent(stream, instances.boundsOf({ signal })));
       } catch {
         // The next check may succeed.
       }
     });
+    const stopWatching = (): void => {
+      stopChecking();
+      if (checks.delete(check) && checks.size === 0) this.#running.delete(stream);
+    };
     const endWith = async (message: Message, ending?: Ending): Promise<Handled> => {
       stopWatching();
       const sent = await outbox.close();
       return this.#stepOf(stream, latest, lease, [...sent, message], ending);
     };
-    try {
-      const output = await run();
-      return cancel.signal.aborted ? [] : await endWith(outcomeOf(wanted, 'done', output, actors));
-    } catch (thrown) {
-      if (cancel.signal.aborted) return [];
+    const ended = async (thrown: unknown): Promise<Handled> => {
       const error = readable(thrown);
       if (!isRetryLater(error)) {
         runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
-        return await endWith(outcomeOf(wanted, 'error', error, actors), { thrown: error });
+        return endWith(outcomeOf(wanted, 'error', error, actors), { thrown: error });
       }
       const $setback: Setback = {
         cause: causeOf(wanted.instance, wanted.effect),
@@ -163,7 +182,16 @@ export class Tasks {
         error: reasonOf(error),
       };
       const again = { stream: own, timers: { retry: { afterMs: acceptedWait(error.afterMs), value: null } } };
-      return await endWith({ $setback }, { more: [again] });
+      return endWith({ $setback }, { more: [again] });
+    };
+    try {
+      let outcome: Message;
+      try {
+        outcome = outcomeOf(wanted, 'done', await run(), actors);
+      } catch (thrown) {
+        return cancel.signal.aborted ? [] : await ended(thrown);
+      }
+      return cancel.signal.aborted ? [] : await endWith(outcome);
     } finally {
       stopWatching();
       signal.removeEventListener('abort', interrupt);
@@ -179,7 +207,7 @@ export class Tasks {
     { more = [], thrown }: Ending = {},
   ): Handled {
     const { instances } = this.#workflow;
-    const unrecorded = [{ stream, values: messages, keep: true }, ...more];
+    const unrecorded = [{ stream, values: sealedIfNeeded(messages, `${history.recorded?.run}`), keep: true }, ...more];
     try {
       if (hasManyTasks(history.latest)) return unrecorded;
       const decision = instances.decide(history, messages);

@@ -10,6 +10,21 @@ export interface WorkflowOptions {
   readonly older?: Readonly<Record<string, AnyStateMachine>>;
   /** A finished or cancelled instance is deleted after this many seconds without a read. A failed one stays. Default: all stay. */
   readonly finishedTtlSeconds?: number;
+  /** How to store instances of your own classes, such as a Decimal. Every process needs the same. */
+  readonly classes?: Classes;
+  /** With `'json'`, the inputs, events and outputs of new instances arrive as JSON would leave them. Default: `'typed'`. */
+  readonly values?: 'typed' | 'json';
+}
+
+/** The stored values have the name of their entry, so do not rename one while instances use it. */
+export type Classes = Readonly<Record<string, StoredClass>>;
+// biome-ignore lint/suspicious/noExplicitAny: each entry has types of its own, which a record cannot infer
+export interface StoredClass<Value = any, Saved = any> {
+  /** The class. An instance of a subclass needs an entry of its own. */
+  readonly type: { readonly prototype: Value };
+  /** Returns any value that a workflow can store. */
+  save(value: Value): Saved;
+  load(saved: Saved): Value;
 }
 
 /** Options for `work()`. */
@@ -58,6 +73,13 @@ export interface Workflows<M extends AnyStateMachine> {
   retry(id: string, options?: CallOptions): Promise<boolean>;
   /** Ends an active or failed instance, with its timers, tasks and children. Resolves with false if it has finished already. */
   cancel(id: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * Says which match is right for an instance that waits after a deploy. `choice` is one of the `choices` that `describe` and `list`
+   * show. The instance may then have a further question. Resolves with false if it does not wait.
+   */
+  match(id: string, choice: string, options?: CallOptions): Promise<boolean>;
+  /** Cancels an instance unless it has finished, and deletes it with its tasks and states. Resolves with false if it did not exist. */
+  delete(id: string, options?: CallOptions): Promise<boolean>;
   /** Runs the timers and tasks of all instances until it is stopped. Any number of processes may do that. */
   work(options?: WorkOptions): Consumer;
 }
@@ -82,6 +104,8 @@ export interface InstanceSummary {
   readonly error?: string;
   /** Why the machine of this process cannot continue the instance, which therefore waits. */
   readonly problem?: string;
+  /** For an instance that waits, what you can pass to `match`. It is empty if only other code can help. */
+  readonly choices?: readonly string[];
 }
 export interface InstanceDescription extends InstanceSummary {
   /** The next to fire comes first. `child` names the child machine that set it. */

@@ -5,35 +5,47 @@
  * the containers ourselves, because a patch (patches.ts) must be able to reach into them. devalue handles the values that have no parts.
  */
 import { stringify, unflatten } from 'devalue';
+import { hashOf } from '../streams/calls.ts';
+import { reasonOf } from '../workers/reasons.ts';
+import { isMismatch, mismatch } from './mismatch.ts';
+import type { Classes } from './types.ts';
 
-/** A value in its stored form: JSON, or an `Unstored`. */
+/** A value in its stored form, which is JSON. */
 export type Stored = unknown;
 
-/** A value that has no stored form. It exists only in the process that computed it, and others must compute it again. */
-export class Unstored {
-  readonly value: unknown;
+/** What a record has in place of a whole value that is too large for it. Records of 0.10.0 have it, without a check, for any with a hole. */
+export const unstoredOf = (stored: Stored): { readonly $: 'unstored'; readonly check: number } => ({
+  $: 'unstored',
+  check: hashOf(JSON.stringify(stored ?? null)),
+});
+export const isUnstored = (stored: Stored): boolean => (stored as Tagged | null | undefined)?.$ === 'unstored';
+export const isHole = (stored: Stored): boolean => (stored as Tagged | null | undefined)?.$ === 'hole';
+export const hasHole = (stored: Stored): boolean =>
+  isUnstored(stored) || `${JSON.stringify(stored)}`.includes('"$":"hole"');
 
-  constructor(value: unknown) {
-    this.value = value;
-  }
-  toJSON(): Tagged {
-    return { $: 'unstored' };
-  }
+/** Holds the parts that cannot be stored (holes.ts). */
+export interface HoleStore {
+  /** `where` is for people, such as `context.price`. */
+  idOf(value: unknown, where: string): string;
+  valueOf(id: string): unknown;
 }
-export const isUnstored = (stored: Stored): boolean =>
-  typeof stored === 'object' && (stored instanceof Unstored || (stored as Tagged | null)?.$ === 'unstored');
 
-/** Translates between references to the actors of an instance and their ids. */
-export interface ActorRefs {
-  idOf(value: object): string | undefined;
-  refOf(id: string): object;
+/** What values can refer to. */
+export interface ValueScope {
+  /** These two translate between references to the actors of an instance and their ids. */
+  idOf?(value: object): string | undefined;
+  refOf?(id: string): object;
+  readonly classes?: Classes | undefined;
+  readonly holes?: HoleStore | undefined;
 }
 
 type Pairs = readonly (readonly [Stored, Stored])[];
 type Tagged =
   | { readonly $: 'unstored' }
   | { readonly $: 'devalue' | 'Buffer'; readonly data: number | unknown[] }
-  | { readonly $: 'actor'; readonly id: string }
+  | { readonly $: 'actor' | 'hole'; readonly id: string }
+  /** An instance of one of the application's `classes`. */
+  | { readonly $: 'class'; readonly name: string; readonly data: Stored }
   /** The same object as the one at this path of the stored form. */
   | { readonly $: 'same'; readonly path: readonly Key[] }
   | { readonly $: 'Set'; readonly items: readonly Stored[] }
@@ -54,44 +66,46 @@ const errorFields = ['message', 'cause', 'errors'];
 /** What the objects that were read without their methods have lost, so that they can be stored again. */
 const losses = new WeakMap<object, { readonly class: string; readonly lost: readonly string[] }>();
 
-class Unstorable extends Error {}
-
-/** Stores a value that can be computed again, such as a context. If any part of it would change, the whole is `Unstored`. */
-export function storeExactly(value: unknown, refs?: ActorRefs): Stored {
-  try {
-    return new Writer(true, refs).write(value, null);
-  } catch (error) {
-    if (error instanceof Unstorable) return new Unstored(value);
-    throw error;
-  }
+interface Exact {
+  readonly holes: HoleStore;
+  readonly where: string;
 }
+
+/** Stores a value that can be computed again, such as a context. Each part that would change becomes a hole. `where` names the value. */
+export const storeExactly = (value: unknown, scope: ValueScope, where: string): Stored =>
+  new Writer(scope, { holes: scope.holes as HoleStore, where }).write(value, null);
 
 /**
  * Stores a value that came from outside, such as a task's output. An instance of a class is stored as its `toJSON()`, or else as its own
  * fields. Using any other member of it then throws.
  */
-export const store = (value: unknown, refs?: ActorRefs): Stored => new Writer(false, refs).write(value, null);
+export const store = (value: unknown, scope: ValueScope = {}): Stored => new Writer(scope).write(value, null);
 
 class Writer {
-  readonly #isExact: boolean;
-  readonly #refs: ActorRefs | undefined;
+  readonly #scope: ValueScope;
+  /** Only a writer that is exact has this. */
+  readonly #exact: Exact | undefined;
   readonly #places = new Map<object, Place>();
 
-  constructor(isExact: boolean, refs: ActorRefs | undefined) {
-    this.#isExact = isExact;
-    this.#refs = refs;
+  constructor(scope: ValueScope, exact?: Exact) {
+    this.#scope = scope;
+    this.#exact = exact;
   }
 
   write(value: unknown, place: Place): Stored {
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return value;
     if (Number.isFinite(value) && !Object.is(value, -0)) return value;
-    if (typeof value === 'function' || typeof value === 'symbol') return this.#inexactly(() => leafOf(undefined));
+    if (typeof value === 'function' || typeof value === 'symbol')
+      return this.#inexactly(value, place, () => leafOf(undefined));
     if (typeof value !== 'object') return leafOf(value);
-    const id = this.#refs?.idOf(value);
+    const id = this.#scope.idOf?.(value);
     if (id !== undefined) return { $: 'actor', id };
     const first = this.#places.get(value);
     if (first !== undefined) return { $: 'same', path: pathOf(first) };
     this.#places.set(value, place);
+    for (const [name, { type, save }] of Object.entries(this.#scope.classes ?? {}))
+      if (Object.getPrototypeOf(value) === type.prototype)
+        return { $: 'class', name, data: this.write(save(value as never), { parent: place, key: 'data' }) };
     return this.#writeObject(value, place);
   }
 
@@ -116,13 +130,16 @@ class Writer {
         class: type,
         entries: entries(this.#fieldsOfError(value as Error)),
       });
-      return errorClasses.test(name) ? stored(name) : this.#inexactly(() => stored('Error'));
+      return errorClasses.test(name) ? stored(name) : this.#inexactly(value, place, () => stored('Error'));
     }
 
     const fields = Object.entries(value);
     const isPlain = Object.getPrototypeOf(prototype) === null && Object.getOwnPropertySymbols(value).length === 0;
-    if (!isPlain || fields.some(([, field]) => typeof field === 'function'))
-      return this.#inexactly(() => {
+    // A method may use its object as `this`, so the two stay together. But a whole context or input is never given up for one field.
+    const hasMethods =
+      fields.some(([, field]) => typeof field === 'function') && !(this.#exact && place === null && !isLogic(value));
+    if (!isPlain || hasMethods)
+      return this.#inexactly(value, place, () => {
         if ('toJSON' in value && typeof value.toJSON === 'function') {
           const json = value.toJSON();
           this.#places.delete(value);
@@ -148,17 +165,20 @@ class Writer {
   /** The errors of some libraries refer to their sockets and requests, with all their secrets. Such fields are left out. */
   #fieldsOfError(error: Error): [string, unknown][] {
     const own = Object.entries(error).filter(
-      ([, field]) => this.#isExact || field instanceof Error || !isCircular(field),
+      ([, field]) => this.#exact || field instanceof Error || !isCircular(field),
     );
     const hidden = errorFields.filter((key) => key in error).map((key) => [key, Reflect.get(error, key)] as const);
     return [...new Map([['name', error.name], ...hidden, ...own])];
   }
 
-  #inexactly(write: () => Stored): Stored {
-    if (this.#isExact) throw new Unstorable();
-    return write();
+  #inexactly(value: unknown, place: Place, write: () => Stored): Stored {
+    if (!this.#exact) return write();
+    this.#places.delete(value as object);
+    return { $: 'hole', id: this.#exact.holes.idOf(value, [this.#exact.where, ...pathOf(place)].join('.')) };
   }
 }
+
+const isLogic = (value: object): boolean => 'getInitialSnapshot' in value;
 
 function leafOf(value: unknown): Tagged {
   const type = Object(value).constructor.name === 'Buffer' ? 'Buffer' : 'devalue';
@@ -188,9 +208,8 @@ function membersOf(value: object): string[] {
   return [...new Set(names)].filter((key) => !/^(constructor|then|toJSON|toString|valueOf)$/.test(key));
 }
 
-/** Returns a new copy of the value, which the caller may change. Only an `Unstored` value is shared. */
-export function restore(root: Stored, refs?: ActorRefs): unknown {
-  if (root instanceof Unstored) return root.value;
+/** Returns a new copy of the value, which the caller may change. Only the values of holes are shared. It throws if this process cannot read it. */
+export function restore(root: Stored, scope: ValueScope = {}): unknown {
   const values = new Map<Stored, unknown>();
   /** A container is known before its parts are read, because they may refer to it. */
   const known = <T>(stored: Stored, value: T): T => {
@@ -230,7 +249,13 @@ export function restore(root: Stored, refs?: ActorRefs): unknown {
         return known(stored, Reflect.get(globalThis, 'Buffer')?.from(bytes) ?? bytes);
       }
       case 'actor':
-        return refs?.refOf(stored.id);
+        return scope.refOf?.(stored.id);
+      case 'class':
+        return known(stored, loaded(stored.name, read(stored.data), scope.classes));
+      case 'hole':
+      case 'unstored':
+        if (stored.$ === 'hole' && scope.holes) return scope.holes.valueOf(stored.id);
+        throw mismatch('a value of the instance is not stored, and has not been computed again');
       case 'same':
         return values.get(stored.path.reduce<Stored>((parent, key) => Object(parent)[key], root));
       case 'Set': {
@@ -252,10 +277,21 @@ export function restore(root: Stored, refs?: ActorRefs): unknown {
         return fill(known(stored, new type()), stored.entries, errorFields);
       }
       default:
-        return undefined;
+        throw mismatch('a value of the instance was stored by a newer release of the library', 'update this process');
     }
   }
   return read(root);
+}
+
+function loaded(name: string, data: unknown, classes: Classes = {}): unknown {
+  const advice = 'give `workflows` the same `classes` in every process';
+  if (!Object.hasOwn(classes, name))
+    throw mismatch(`the instance has a value of the class ${name}, which this process lacks`, advice);
+  try {
+    return classes[name]?.load(data as never);
+  } catch (error) {
+    throw isMismatch(error) ? error : mismatch(`this process cannot load a stored ${name}: ${reasonOf(error)}`, advice);
+  }
 }
 
 function withLostMembers(name = 'Object', lost: readonly string[] = []): object {

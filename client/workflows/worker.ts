@@ -10,7 +10,8 @@ import { sourceOf } from '../runtime/runtime.ts';
 import type { Consumer } from '../types.ts';
 import { unknownOptionsIn } from '../workers/options.ts';
 import type { GroupWork, WorkerSource } from '../workers/plan.ts';
-import { isMismatch } from './mismatch.ts';
+import { instanceStreamOf } from './dispatch.ts';
+import { choicesOf, isMismatch } from './mismatch.ts';
 import { Recorder, type Workflow } from './recorder.ts';
 import { Tasks } from './tasks.ts';
 import type { WorkOptions } from './types.ts';
@@ -22,6 +23,8 @@ const backoffMs = 25;
  */
 const maxBackoffMs = 1_000;
 const maxHandOverMs = 5_000;
+/** After this many workers in a row have lacked the code, the instance's stream says that it waits. */
+const maxHandOvers = 20;
 const workOptions = ['concurrency', 'crashes', 'taskMs', 'leaseMs', 'worker'];
 
 /**
@@ -44,9 +47,16 @@ export function work(workflow: Workflow, options: WorkOptions): Consumer {
     group,
     options: { ...shared, streams, handlerMs },
     handle: (delivery, lease) =>
-      handler.handle(delivery, lease).catch((error) => {
+      handler.handle(delivery, lease).catch(async (error) => {
         if (!isMismatch(error)) throw error;
         instances.source.runtime.workflowThrew?.({ group, stream: delivery.stream, error });
+        const { stream: by, failures } = delivery;
+        const waiting = { problem: error.message, choices: choicesOf(error) };
+        // If this fails, it is tried again with the message.
+        if (failures >= maxHandOvers)
+          await instances
+            .noteWaiting(handler === tasks ? instanceStreamOf(by) : by, by, waiting, instances.boundsOf())
+            .catch(() => {});
         const later = new RetryLater({ afterMs: handOverMsAfter(delivery.failures), reason: error.message });
         throw Object.assign(later, { cause: error });
       }),

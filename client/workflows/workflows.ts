@@ -5,7 +5,7 @@ import { randomName, sourceOf, standardRuntime } from '../runtime/runtime.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { CallOptions, Session } from '../types.ts';
 import { beforeWriting } from './calls.ts';
-import { checkDurable, checkXState } from './checks.ts';
+import { checkClasses, checkDurable, checkXState } from './checks.ts';
 import { foldWith } from './fold.ts';
 import { History, thrownIn } from './history.ts';
 import { runMark } from './instance.ts';
@@ -31,6 +31,22 @@ export const taskOf = ({ self, signal }: { readonly self: object; readonly signa
     retries: 0,
   };
 
+const maxWarnings = 100;
+/** Programs may call `workflows` for every request, so this is kept for each client. */
+const warned = new WeakMap<StreamSource['nodes'], Set<string>>();
+
+function warningOnce({ nodes, runtime }: StreamSource, name: string): (text: string) => void {
+  const texts = warned.get(nodes) ?? new Set();
+  warned.set(nodes, texts);
+  return (text) => {
+    const whole = `workflow ${name}: ${text}`;
+    if (texts.has(whole) || texts.size === maxWarnings) return;
+    texts.add(whole);
+    if (nodes.hasNotice) nodes.notice(whole, new Error(whole));
+    else runtime.warn(`distributed-log: ${whole}`);
+  };
+}
+
 /**
  * Runs a machine durably: its state, delays, promise actors and child machines outlast any process. This call does not contact a node. It
  * throws if the machine uses something that cannot be durable. See docs/workflows.md.
@@ -47,7 +63,7 @@ export function workflows(
   log: Session<unknown>,
   name: string,
   machine: AnyStateMachine,
-  { version, older = {}, finishedTtlSeconds }: WorkflowOptions,
+  { version, older = {}, finishedTtlSeconds, classes, values = 'typed' }: WorkflowOptions,
 ): Workflows<AnyStateMachine> {
   const machines = new Map<string, AnyStateMachine>([...Object.entries(older), [version, machine]]);
   function machineOf(wanted: string): AnyStateMachine {
@@ -62,20 +78,29 @@ export function workflows(
     throw new TypeError('a workflow needs a version, such as "v1", that differs from those of its older machines');
   if (finishedTtlSeconds !== undefined && !(Number.isSafeInteger(finishedTtlSeconds) && finishedTtlSeconds >= 0))
     throw new TypeError('finishedTtlSeconds must be a whole number');
+  if (values !== 'typed' && values !== 'json') throw new TypeError(`values must be 'typed' or 'json', not ${values}`);
+  checkClasses(classes);
   for (const each of machines.values()) {
     checkXState(each);
     checkDurable(each);
   }
-  const fold = foldWith(machineOf);
-  const instances = new Instances(sourceOf<StreamSource>(log), name, fold);
-  const operator = new Operator(instances, (instance) => checkContinues(machineOf(instance.version), instance));
+  const source = sourceOf<StreamSource>(log);
+  const program = { machineOf, classes, warn: warningOnce(source, name) };
+  const fold = foldWith(machineOf, program);
+  const instances = new Instances(source, name, fold);
+  const operator = new Operator(instances, (instance) =>
+    checkContinues(machineOf(instance.version), instance, classes),
+  );
 
   async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
     const stream = instances.streamOf(id);
     if (id.startsWith(structurePrefix))
       throw new TypeError(`the id of an instance cannot begin with "${structurePrefix}", which the library uses`);
     const run = `${randomName(instances.source.runtime, 3)}${runMark}`;
-    const message = messageOf({ type: startType, version, run, input });
+    const message = messageOf(
+      { type: startType, version, run, input, values: values === 'json' ? values : undefined },
+      program,
+    );
     const started = await instances.update(stream, new History(fold), instances.boundsOf(options), (history) => {
       // If an instance is deleted while a task runs, the task's outcome may create the stream again.
       if (history.recorded || history.start) return undefined;
@@ -92,24 +117,26 @@ export function workflows(
       const stream = instances.streamOf(id);
       const bounds = instances.boundsOf(options);
       const history = await beforeWriting(instances.read(stream, bounds), options.key);
-      return send({ instances, machineOf, stream, command, bounds, key: options.key }, history);
+      return send({ instances, program, stream, command, bounds, key: options.key }, history);
     },
     async open(id) {
       const stream = instances.streamOf(id);
       return new InstanceReplica(
         instances,
-        machineOf,
+        program,
         stream,
         await beforeWriting(instances.read(stream, instances.boundsOf())),
       );
     },
-    result: async (id, options = {}) => resultOf(instances, machineOf, instances.streamOf(id), options),
+    result: async (id, options = {}) => resultOf(instances, program, instances.streamOf(id), options),
     list: (options) => operator.list(options),
     describe: (id, options) => operator.describe(id, options),
     retry: (id, options) => operator.retry(id, options),
     cancel: (id, options) => operator.cancel(id, options),
+    match: (id, choice, options) => operator.match(id, choice, options),
+    delete: (id, options) => operator.delete(id, options),
     work(options = {}) {
-      const consumer = work({ log, instances, machineOf, finishedTtlSeconds }, options);
+      const consumer = work({ ...program, log, instances, finishedTtlSeconds }, options);
       const ended = new AbortController();
       const end = (): void => ended.abort();
       consumer.done.then(end, end);

@@ -84,6 +84,15 @@ groups:
         annotations:
           summary: 'the consumer group {{ $labels.group }} has open dead letters ({{ $value }}), such as failed jobs or failed workflow instances'
 
+      # A stream does not count between the end of a back-off and the next try, so this looks at the last two minutes.
+      - alert: StuckStreams
+        expr: quantile by (cluster, group) (0.5, max_over_time(dlog_group_stuck_streams[2m])) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the consumer group {{ $labels.group }} has streams that keep failing ({{ $value }}), such as workflow instances that wait for other code'
+
       - alert: FrequentElections
         expr: max by (cluster) (increase(dlog_leader_elections_total[10m])) > 4
         labels:

@@ -312,11 +312,17 @@ const panels = [
     byGroup('dlog_group_dead_letters'),
     byGroup('dlog_group_replaying', ' replaying'),
   ]),
-  lines('Waiting', 'Streams that back off or are paused, and groups that are paused as a whole.', 'short', [
-    byGroup('dlog_group_backoffs', ' backing off'),
-    byGroup('dlog_group_paused_streams', ' paused streams'),
-    byGroup('dlog_group_paused', ' paused'),
-  ]),
+  lines(
+    'Waiting',
+    'Streams that back off, keep failing or are paused, and groups that are paused as a whole.',
+    'short',
+    [
+      byGroup('dlog_group_backoffs', ' backing off'),
+      byGroup('dlog_group_stuck_streams', ' stuck'),
+      byGroup('dlog_group_paused_streams', ' paused streams'),
+      byGroup('dlog_group_paused', ' paused'),
+    ],
+  ),
   lines('Limited groups', 'This is 1 while all ready streams of a group wait for a limit or a hold.', 'short', [
     byGroup('dlog_group_limited'),
   ]),

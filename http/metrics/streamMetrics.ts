@@ -8,6 +8,15 @@ import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';
 import type { GroupMonitor } from '../groups/monitor.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
+/** A workflow's instance reaches this after about a minute without a worker that can continue it. */
+const manyFailures = 50;
+
+function stuckCountOf({ held }: Group): number {
+  let count = 0;
+  for (const { failures, isPaused } of held.values()) if (failures >= manyFailures && !isPaused) count++;
+  return count;
+}
+
 /** The gauges have no value while this node does not know all streams. */
 export function streamFamilies(
   streams: StreamsFacade,
@@ -70,6 +79,11 @@ export function streamFamilies(
     ),
     byGroup('group_replaying', 'Dead letters that wait to be handled again.', ({ letters }) => letters.replaying),
     byGroup('group_backoffs', 'Streams that wait after a failure.', ({ backingOff }) => backingOff),
+    byGroup(
+      'group_stuck_streams',
+      `Streams whose next message has failed ${manyFailures} times or more, such as workflow instances that wait for other code.`,
+      stuckCountOf,
+    ),
     byGroup('group_paused', 'Whether the whole consumer group is paused.', ({ row }) => Number(row.isPaused)),
     byGroup(
       'group_paused_streams',

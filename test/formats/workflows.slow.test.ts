@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { assign, createMachine } from 'xstate';
 import { connect } from '../../client/node.ts';
 import { taskOf, workflows } from '../../client/xstate.ts';
-import { all } from '../client/outcomes.ts';
+import { all, failureOf } from '../client/outcomes.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { urlsOf } from '../support/operator.ts';
 import { libraryOf } from '../support/releases.ts';
@@ -17,6 +18,13 @@ const Released = suite('workflows of 0.9.0');
 
 const folder = join(folderOf(6), 'workflows');
 const saved: { savedAt: number; keys: Record<string, string> } = JSON.parse(`${unpacked(join(folder, 'runs.json'))}`);
+
+class Money {
+  readonly cents: number;
+  constructor(cents: number) {
+    this.cents = cents;
+  }
+}
 
 const { now } = Date;
 const setClock = (ms: number): void => {
@@ -112,5 +120,33 @@ Released('run each task once while workers and senders of both libraries share t
     }
   }),
 );
+
+for (const release of ['0.9.0', '0.10.0'])
+  Released(`the library of ${release} stops without writing at a value that it would misread`, () =>
+    withTestCluster({ nodes: 1 }, async ({ urls }) => {
+      const machine = createMachine({
+        context: () => ({ price: new Money(5) }),
+        on: { double: { actions: assign({ price: ({ context }) => new Money(2 * context.price.cents) }) } },
+      });
+      const old = await libraryOf(release);
+      const logs = [old.connect(urls), connect(urls)] as const;
+      const classes = {
+        Money: { type: Money, save: ({ cents }: Money) => cents, load: (cents: number) => new Money(cents) },
+      };
+      const newer = workflows(logs[1], 'prices', machine, { version: 'v1', classes });
+      try {
+        await newer.start('1');
+        for (const cents of [10, 20]) {
+          const before = await all(logs[1].stream('prices/1').read());
+          const sending = old.workflows(logs[0], 'prices', machine, { version: 'v1' }).send('1', { type: 'double' });
+          assert.match((await failureOf(sending)).message, 'distributed-log 0.11.0 or later');
+          assert.equal(await all(logs[1].stream('prices/1').read()), before);
+          assert.equal((await newer.send('1', { type: 'double' })).context.price, new Money(cents));
+        }
+      } finally {
+        await Promise.all(logs.map((log) => log.close({ timeoutMs: 0 })));
+      }
+    }),
+  );
 
 Released.run();

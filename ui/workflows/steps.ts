@@ -2,7 +2,7 @@
 import type { Envelope } from '../../client/types.ts';
 import { History } from '../../client/workflows/history.ts';
 import { type Child, causeOf, type Instance, isOver, isTask, keyOf } from '../../client/workflows/instance.ts';
-import { isEvent, isSetback, type Message, startType } from '../../client/workflows/messages.ts';
+import { isEvent, isSetback, isStart, type Message, startType } from '../../client/workflows/messages.ts';
 import type { InstanceStatus } from '../../client/workflows/types.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { eventLabel, pathsIn, shortId } from './machine.ts';
@@ -55,7 +55,7 @@ export function stepsOf(messages: readonly Envelope<unknown>[]): Step[] {
   for (const envelope of messages) {
     const message: Message = Object(envelope.value);
     const before = history.recorded;
-    if (message.type === startType) {
+    if (isStart(message)) {
       steps = [];
       causes = [];
     }

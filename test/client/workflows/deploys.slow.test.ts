@@ -1,7 +1,7 @@
 /** A deploy that only adds actions must leave no instance waiting for its old machine. Here two releases take turns at random. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { activeStatesOf } from '../../../client/workflows/actors.ts';
+import { activeStatesOf } from '../../../client/workflows/matching/states.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { isSoak } from '../../support/seeds.ts';
 import { drawMachine, eventTypes, inputOf, Outside } from './generatedMachines.ts';

@@ -13,7 +13,7 @@ import {
   setup,
   spawnChild,
 } from 'xstate';
-import { activeStatesOf } from '../../../client/workflows/actors.ts';
+import { activeStatesOf } from '../../../client/workflows/matching/states.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 
 export const eventTypes = ['a', 'b', 'c', 'd'];

@@ -138,6 +138,33 @@ Operating('an instance says why it waits, and goes to the worker that can contin
   }),
 );
 
+Operating('the command shows why an instance waits, takes a choice, and deletes the instance', (user) =>
+  withLog(user, async (log) => {
+    const flowWith = (name: string) => {
+      const machine = setup({ actions: { [name]: () => {} } }).createMachine({
+        initial: 'over',
+        states: { over: { entry: name, type: 'final' } },
+      });
+      return workflows(log, 'orders', machine, { version: 'v1' });
+    };
+    await flowWith('mail').start('1');
+    const renamed = flowWith('notify');
+    const choice = 'the pending action mail: run the action notify';
+    assert.equal((await all(renamed.list()))[0]?.choices, ['the pending action mail: skip it', choice]);
+    renamed.work();
+    await untilTrue('the report', async () =>
+      (await user.succeeds('workflows orders 1')).out.includes(`--match '${choice}'`),
+    );
+    await user.fails(['workflows', 'orders', '1', '--match', 'guess'], /"guess" is not a choice/);
+    await user.succeeds(['workflows', 'orders', '1', '--match', choice]);
+    await renamed.result('1');
+
+    await user.exits(2, 'workflows orders 1 --delete');
+    await user.succeeds('workflows orders 1 --delete --yes');
+    await user.fails('workflows orders 1 --delete --yes', /has no instance 1/);
+  }),
+);
+
 Operating('everything continues where it was after a backup and a restore', (user) =>
   withLog(user, async (log) => {
     const shop = await aShop(log);

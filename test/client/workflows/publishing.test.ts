@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine } from 'xstate';
-import { workflows } from '../../../client/xstate.ts';
+import { type StateRecord, workflows } from '../../../client/xstate.ts';
 import { ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { clientTests } from '../world.ts';
@@ -40,6 +40,9 @@ test('publishes the structure of each version once, and again when it has change
     await untilTrue('the structures', async () => (await counts()) === expected);
     await Promise.all(pools.map((pool) => pool.stop()));
   }
+  // Programs that follow all states of a workflow get these messages too.
+  for await (const { value } of log.stream<StateRecord>('snapshots/drawn/$machine/v1').read())
+    assert.equal([typeof value.offset, value.state, value.tasks], ['string', {}, []]);
   const refusal = await workflows(log, 'drawn', machine, v1)
     .start('$machine/v1', 1)
     .catch((error) => error);

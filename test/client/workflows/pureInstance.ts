@@ -5,16 +5,19 @@ import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';
 import { causeOf, type Effect, find, type Instance, inProgress, isTask } from '../../../client/workflows/instance.ts';
 import { type Event, type Message, messageOf, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
+import type { Program } from '../../../client/workflows/program.ts';
 import { isAnchor } from '../../../client/workflows/records.ts';
 import { runnerOf } from '../../../client/workflows/runner.ts';
 import { snapshotOf } from '../../../client/workflows/snapshots.ts';
 
 export class PureInstance {
   machine: AnyStateMachine;
+  settings: Omit<Program, 'machineOf'>;
   readonly texts: string[] = [];
 
-  constructor(machine: AnyStateMachine, input?: unknown) {
+  constructor(machine: AnyStateMachine, input?: unknown, settings: Omit<Program, 'machineOf'> = {}) {
     this.machine = machine;
+    this.settings = settings;
     this.send({ type: startType, run: 'run*', version: 'v1', input });
   }
 
@@ -24,7 +27,7 @@ export class PureInstance {
     return this.texts.slice(Math.max(from, 0)).map((text) => JSON.parse(text));
   }
   #history(): History {
-    const history = new History(foldWith(() => this.machine));
+    const history = new History(foldWith(() => this.machine, this.settings));
     for (const [i, value] of this.tail.entries()) history.add({ offset: `${1e6 + i}`, value });
     return history;
   }
@@ -32,7 +35,7 @@ export class PureInstance {
     return this.#history().current as Instance;
   }
   get snapshot() {
-    return snapshotOf(this.machine, this.current);
+    return snapshotOf(this.machine, this.current, this.settings.classes);
   }
   get effects(): Effect[] {
     return inProgress(this.current);

@@ -170,7 +170,7 @@ Records('a context may be larger than a message, and even than a write', () => {
 });
 
 Records(
-  'values that cannot be stored are computed again and never frozen, and a replay that differs stops',
+  'values that cannot be stored are computed again and never frozen, and the replay does not change the state',
   async () => {
     const pool = new (class Pool {
       uses = 0;
@@ -181,7 +181,7 @@ Records(
     const instance = await new PureInstance(machineWith('paid')).send({ type: 'go' }).endAll();
     assert.equal([instance.snapshot.context.pool === pool, pool.uses, Object.isFrozen(pool)], [true, 1, false]);
     instance.machine = machineWith('late');
-    assert.throws(() => instance.current, /cannot be stored.*"late".* instead of the recorded .*"paid"/);
+    assert.is(instance.snapshot.value, 'paid');
   },
 );
 

@@ -67,6 +67,18 @@ test('a waiting claim gets a stream when its back-off is ended, or it is resumed
   }
 });
 
+test('a stream counts as stuck from its fiftieth failure', async ([node]) => {
+  const group = groupAt(node, 'stuck');
+  await put(node, 'groups/stuck', { streams: 'stuck', tries: 0 });
+  await append(node, { stream: 'stuck', values: [1] });
+  for (let i = 0; i < 48; i++) await group.call('fail', { receipt: (await group.next())?.receipt, retry_after_ms: 0 });
+  for (const count of [0, 1]) {
+    await group.call('fail', { receipt: (await group.next())?.receipt, retry_after_ms: 86_400_000 });
+    await hasMetrics(node, `group_stuck_streams{group="stuck"} ${count}`);
+    await group.call('retry', { stream: 'stuck' });
+  }
+});
+
 test('bad input to these calls is refused with its cause', async ([node]) => {
   const group = groupAt(node, 'strict');
   await put(node, 'groups/strict', { streams: 'strict' });

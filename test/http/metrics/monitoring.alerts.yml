@@ -230,6 +230,20 @@ tests:
               summary: the consumer group checkouts has open dead letters (1), such as failed jobs or failed workflow instances
       - { alertname: OpenDeadLetters, eval_time: 4m, exp_alerts: [] }
 
+  - name: one group has a stuck stream that one scrape misses, and another has one only for a moment
+    interval: 1m
+    input_series:
+      - { series: 'dlog_group_stuck_streams{cluster="c", instance="a", group="orders"}', values: '1 1 0 1 1' }
+      - { series: 'dlog_group_stuck_streams{cluster="c", instance="a", group="mail"}', values: '1 0x3' }
+    alert_rule_test:
+      - { alertname: StuckStreams, eval_time: 2m, exp_alerts: [] }
+      - alertname: StuckStreams
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, group: orders }
+            exp_annotations:
+              summary: the consumer group orders has streams that keep failing (1), such as workflow instances that wait for other code
+
   - name: a bucket stays down while the leader changes, and another is down for only two minutes
     interval: 1m
     input_series:

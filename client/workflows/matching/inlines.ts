@@ -1,0 +1,160 @@
+/**
+ * Records where an inline action or actor stands in its machine, and finds it again after a deploy. Pure.
+ *
+ * It has only its place and its text, and either may change. Its place decides where no text contradicts that, and its text decides
+ * where the other texts have kept their order. Otherwise it is not found, and its instance waits rather than run the wrong code.
+ */
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { hashOf } from '../../streams/calls.ts';
+import type { InlineSource } from '../instance.ts';
+import { byElimination, byName, byOrder, byPosition, bySoleToken } from './lists.ts';
+import {
+  type ActionList,
+  actionListsOf,
+  givenIdOf,
+  invokedBy,
+  isInlineAction,
+  labelOf,
+  pathOf,
+  statesOf,
+} from './parts.ts';
+import { isDistinctive, textOf, tokenOf } from './texts.ts';
+
+export interface Inline {
+  readonly code: object;
+  readonly node: AnyStateNode;
+  readonly source: InlineSource & Required<Pick<InlineSource, 'among'>>;
+}
+
+const invokeList = 'invoke';
+export const isActor = ({ list }: InlineSource): boolean => list === invokeList;
+
+const inlines = new WeakMap<AnyStateMachine, readonly Inline[]>();
+
+export function inlinesOf(machine: AnyStateMachine): readonly Inline[] {
+  const known = inlines.get(machine);
+  if (known) return known;
+  const found = statesOf(machine.root).flatMap((node) => {
+    const lists = [...actionListsOf(node), { name: invokeList, items: invokedBy(node), family: invokeList, branch: 0 }];
+    return lists.flatMap((list) => inlinesIn(node, list, lists));
+  });
+  const named = namedCodeOf(machine);
+  const counted = found.map((inline) => {
+    const { code, source } = inline;
+    const copies = [...found.map((each) => each.code), ...named].filter((each) => tokenOf(each) === tokenOf(code));
+    const isShared = found.some((other) => other !== inline && other.code === code);
+    const among = { ...source.among, copies: copies.length, ...(isShared && { isShared }) };
+    return { ...inline, source: { ...source, among } };
+  });
+  inlines.set(machine, counted);
+  return counted;
+}
+
+const namedCodeOf = ({ implementations: { actions, actors } }: AnyStateMachine): object[] => [
+  ...Object.values<unknown>(actions).filter(isInlineAction),
+  ...Object.values(actors).filter((logic) => typeof logic === 'object'),
+];
+
+function inlinesIn(node: AnyStateNode, list: ActionList, lists: readonly ActionList[]): Inline[] {
+  const { name, items, family } = list;
+  const isInline = (item: unknown): item is object =>
+    name === invokeList ? typeof item !== 'string' : isInlineAction(item);
+  if (!items.some(isInline)) return [];
+  const branches = lists.filter((each) => each.family === family);
+  const hashes = items.map((item) => (isInline(item) ? hashOf(textOf(item)) : undefined));
+  // Whatever has a name gets a negative token. XState adds actions of its own for each delay, and those must not count.
+  const tokens = items.map((item, i) => {
+    const id = name === invokeList ? givenIdOf(node, i) : undefined;
+    return isInline(item) && id === undefined ? tokenOf(item) : -1 - hashOf(`${id ?? labelOf(item)}`);
+  });
+  const own = name === 'entry' || name === 'exit' ? [node.config[name] ?? []].flat().length : items.length;
+  const among = {
+    family,
+    branches: branches.map(({ branch }) => branch),
+    branch: branches.indexOf(list),
+    delays: list.delay === undefined ? undefined : branches.map(({ delay }) => delay as number),
+    tokens: tokens.slice(0, own),
+    digest: hashOf(`${hashes.filter(Boolean).toSorted()}`),
+    copies: 1,
+  };
+  return items.flatMap((code, index) => {
+    if (!isInline(code)) return [];
+    const hash = hashes[index] as number;
+    const countTo = (end: number): number => hashes.slice(0, end).filter((each) => each === hash).length;
+    const rank = `${countTo(index + 1)}/${countTo(items.length)}`;
+    const id = name === invokeList ? givenIdOf(node, index) : undefined;
+    return {
+      code,
+      node,
+      source: { state: pathOf(node), list: name, index, length: items.length, hash, rank, among, id },
+    };
+  });
+}
+
+/** Returns the code, or the name in `setup()` that an invocation with the same id now has. */
+export function findInline(machine: AnyStateMachine, source: InlineSource): object | string | undefined {
+  const all = inlinesOf(machine).filter((each) => isActor(each.source) === isActor(source));
+  const named = withId(machine, source);
+  if (named) return named;
+  const found = source.among ? byEvidence(machine, all, source) : byOldRecord(all, source);
+  // An invocation whose id is gone has been removed, unless its place still has its very text.
+  return source.id === undefined || (hashOf(textOf(found)) === source.hash && isDistinctive(found)) ? found : undefined;
+}
+
+function withId(machine: AnyStateMachine, { id, state }: InlineSource): object | string | undefined {
+  if (id === undefined) return undefined;
+  const found = statesOf(machine.root).flatMap((node) =>
+    invokedBy(node).flatMap((src, i) => (givenIdOf(node, i) === id ? { src, node } : [])),
+  );
+  return (found.find(({ node }) => pathOf(node) === state) ?? (found.length === 1 ? found[0] : undefined))?.src;
+}
+
+function byEvidence(machine: AnyStateMachine, all: readonly Inline[], source: InlineSource): object | undefined {
+  const { tokens, copies, isShared, digest } = source.among as Inline['source']['among'];
+  const token = tokens[source.index];
+  const alike = [...inlinesOf(machine).map(({ code }) => code), ...namedCodeOf(machine)].filter(
+    (code) => tokenOf(code) === token,
+  );
+  const found = inOwnList(all, source);
+  // Functions that differ only in their short names have changed places if the list has the same texts as before.
+  const isSwapped = found?.source.among.digest === digest && found.source.hash !== source.hash;
+  // A function whose text has left its place, but not the machine, was moved and not edited.
+  const isMoved = found && tokenOf(found.code) !== token && alike.length >= (isShared ? 1 : copies);
+  if (found && !isSwapped && !isMoved) return found.code;
+  const [sole, ...others] = new Set(alike);
+  const isSame = sole && others.length === 0 && (copies === 1 || isShared) && hashOf(textOf(sole)) === source.hash;
+  return isSame && isDistinctive(sole) ? sole : undefined;
+}
+
+function inOwnList(all: readonly Inline[], { state, index, among }: InlineSource): Inline | undefined {
+  const { family, branches, branch, delays = [], tokens } = among as Inline['source']['among'];
+  const inFamily = all.filter(({ source }) => source.state === state && source.among.family === family);
+  const { branches: todaysBranches = [], delays: todaysDelays = [] } = inFamily[0]?.source.among ?? {};
+  const ownBranch =
+    bySoleToken(branches, todaysBranches, branch) ??
+    byElimination(delays, todaysDelays, branch) ??
+    byName(branches, todaysBranches, branch);
+  const inList = inFamily.filter(({ source }) => source.among.branch === ownBranch);
+  const now = inList[0]?.source.among.tokens ?? [];
+  const isInline = (token: number): boolean => token > 0;
+  const rank = tokens.slice(0, index).filter(isInline).length;
+  const unnamed = isInline(tokens[index] as number) ? inList.filter(({ source }) => source.id === undefined) : [];
+  const inOrder = unnamed[byOrder(tokens.filter(isInline), now.filter(isInline), rank) ?? -1];
+  const place = byPosition(tokens, now, index);
+  return inOrder ?? inList.find(({ source }) => source.index === place);
+}
+
+/** A record of 0.10.0 has only the function's own text, and the length of its list. */
+function byOldRecord(
+  all: readonly Inline[],
+  { state, list, index, length, hash, rank }: InlineSource,
+): object | undefined {
+  const inList = all.filter(({ source }) => source.state === state && source.list === list);
+  const inPlace = inList.find(({ source }) => source.index === index && source.length === length);
+  if (inPlace?.source.hash === hash) return inPlace.code;
+  const alike = all.filter(({ source }) => source.hash === hash);
+  if (alike.length === 0) return inPlace?.code;
+  const isSole = new Set(alike.map(({ code }) => code)).size === 1;
+  const found = alike.find((each) => each.source.rank === rank && (isSole || inList.includes(each)));
+  return found && isDistinctive(found.code) ? found.code : undefined;
+}

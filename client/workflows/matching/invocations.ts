@@ -1,0 +1,112 @@
+/**
+ * Unless it has an `id`, XState names an invocation by its position and its state's id, so a deploy can rename it. This finds today's
+ * name, to which the outcome must go. Pure.
+ */
+import type { AnyActorLogic, AnyStateNode } from 'xstate';
+import { hashOf } from '../../streams/calls.ts';
+import type { Child } from '../instance.ts';
+import { type Answers, chosen } from '../mismatch.ts';
+import { byName } from './lists.ts';
+import { effectOf, givenIdOf, invokedBy, isLeftBy, labelOf, pathOf } from './parts.ts';
+
+export interface Invocation {
+  readonly node: AnyStateNode;
+  readonly name: string;
+  readonly isNamed: boolean;
+  readonly src: string | AnyActorLogic;
+  readonly logic: unknown;
+  /** What a child that it starts records. */
+  readonly place: NonNullable<Child['invoked']>;
+}
+
+const invocations = new WeakMap<AnyStateNode, readonly Invocation[]>();
+
+export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
+  const known = invocations.get(node);
+  if (known) return known;
+  const sources = invokedBy(node);
+  // Only its input and its transitions tell an invocation from another of the same actor.
+  const tokens = node.invoke.map(({ id, input }, i) => {
+    const outcomes = ['done', 'error'].map((how) => effectOf(node.transitions.get(`xstate.${how}.actor.${id}`)));
+    return hashOf(JSON.stringify([givenIdOf(node, i), inputLabelOf(input), outcomes]));
+  });
+  const found = node.invoke.map(({ id: name }, i) => {
+    const src = sources[i] as Invocation['src'];
+    const logic = typeof src === 'string' ? node.machine.implementations.actors[src] : src;
+    const same = [...sources.keys()].filter((other) => sources[other] === src);
+    const place = { state: pathOf(node), tokens: same.map((other) => tokens[other] as number), index: same.indexOf(i) };
+    return { node, name, isNamed: givenIdOf(node, i) !== undefined, src, logic, place };
+  });
+  invocations.set(node, found);
+  return found;
+}
+
+function inputLabelOf(input: unknown): unknown {
+  try {
+    return typeof input === 'function' ? labelOf(input) : JSON.stringify(input);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A pending child, with the name or the logic by which an invocation would start it today. */
+export interface Pending {
+  readonly child: Child;
+  readonly src: Invocation['src'];
+  readonly isMachine: boolean;
+}
+
+/** Returns the invocation of each child. No two get the same. */
+export function todaysInvocations(
+  pending: readonly Pending[],
+  states: readonly AnyStateNode[],
+  answers: Answers,
+): Map<Child, Invocation> {
+  const all = states.flatMap(invocationsOf);
+  const found = new Map<Child, Invocation>();
+  const isFree = (invocation: Invocation): boolean => ![...found.values()].includes(invocation);
+  const claim = (find: (each: Pending) => Invocation | undefined): void => {
+    for (const each of pending) {
+      const invocation = found.has(each.child) ? undefined : find(each);
+      if (invocation && isFree(invocation)) found.set(each.child, invocation);
+    }
+  };
+  claim(({ child }) => all.find(({ name, isNamed }) => isNamed && name === child.name));
+  claim((each) => (each.child.invoked ? byRecord(each, all) : byOldRecord(each, all, pending)));
+  claim(({ child, isMachine }) =>
+    chosen(answers, {
+      reason: `the machine ${states[0]?.machine.id} no longer invokes the pending ${child.name}, or it cannot be told from others`,
+      question: `the pending invocation ${child.name}`,
+      options: all
+        .filter((each) => isFree(each) && 'root' in Object(each.logic) === isMachine)
+        .map((each) => [`it is now ${each.name}`, each]),
+    }),
+  );
+  return found;
+}
+
+function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocation | undefined {
+  const { state, tokens, index } = child.invoked as Invocation['place'];
+  const inState = all.filter(({ place }) => place.state === state);
+  // An inline actor may have got a name in `setup()`.
+  const todaysSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
+  const alike = inState.filter((each) => each.src === todaysSrc);
+  return alike[byName(tokens, alike[0]?.place.tokens ?? [], index) ?? -1];
+}
+
+/** A record of 0.10.0 has only the name, so an invocation that is not pending may be new, or may have ended. */
+function byOldRecord(
+  { child, src }: Pending,
+  all: readonly Invocation[],
+  pending: readonly Pending[],
+): Invocation | undefined {
+  const alike = all.filter((each) => each.src === src);
+  const same = alike.find(({ name }) => name === child.name);
+  const isPending = ({ name }: Invocation): boolean =>
+    pending.some((each) => each.child.name === name && each.src === src);
+  const idle = alike.filter((each) => !isPending(each));
+  if (!same) return idle.length === 1 ? idle[0] : undefined;
+  const isNew = ({ node, name }: Invocation): boolean =>
+    node === same.node && isLeftBy(node, `xstate.done.actor.${name}`);
+  return idle.some(isNew) ? undefined : same;
+}

@@ -1,0 +1,113 @@
+/**
+ * Keeps the pending work of an actor in agreement with its machine. Before a step, it gets today's names, or the instance waits. After
+ * the step, it records what the next deploy will need for that. Pure.
+ */
+import type { AnyStateNode } from 'xstate';
+import type { Actors } from '../actors.ts';
+import type { Actor, Child, Effect } from '../instance.ts';
+import { isMismatch } from '../mismatch.ts';
+import { isDelay, recordedDelay, todaysDelay } from './delays.ts';
+import { type Invocation, invocationsOf, todaysInvocations } from './invocations.ts';
+import { actionOf, logicOf, skipped, sourceOf } from './sources.ts';
+import { activeStatesOf, statesToEnter } from './states.ts';
+
+/** Returns the new states that an operator has chosen to enter. */
+export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
+  const { state, effects } = actors.get(id);
+  const { answers } = actors;
+  const machine = actors.machineOf(id);
+  const states = activeStatesOf(machine.root, state);
+  const pending = actors
+    .childrenOf(id)
+    .filter(({ isInvoked }) => isInvoked)
+    .map((child) => {
+      const isMachine = actors.has(child.id);
+      const logic = logicOf(machine, child.src, isMachine, actors);
+      return { child, isMachine, src: typeof child.src === 'string' ? child.src : logic };
+    });
+  const invocations = todaysInvocations(pending, states, answers);
+  const todaysFields = (child: Child, { name, place, isNamed, src, logic }: Invocation): Partial<Child> => {
+    // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
+    const agrees = isNamed || pending.some((each) => each.child === child && each.src === src);
+    return { name, invoked: place, ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }) };
+  };
+  const delays = effects.filter(isDelay);
+  const renamed = (effect: Effect): Effect => {
+    if (isDelay(effect)) {
+      const others = new Set(delays.map(({ name }) => name).filter((name) => name !== effect.name));
+      return todaysDelay(effect, states, others, answers);
+    }
+    const invocation = effect.kind === 'actor' && invocations.get(effect);
+    return invocation ? { ...effect, ...todaysFields(effect, invocation) } : effect;
+  };
+  actors.update(id, { effects: effects.map(renamed) });
+  for (const [child, invocation] of invocations)
+    if (actors.has(child.id)) actors.update(child.id, todaysFields(child, invocation));
+  return statesToEnter(machine.root, state, actors.snapshotOf(id).value, answers);
+}
+
+/** Records the code that an operator has chosen for pending tasks and children. What is still in doubt stays as it is. */
+export function applyChosenCode(actors: Actors, id: string): void {
+  const machine = actors.machineOf(id);
+  const isInDoubt = (find: () => unknown): boolean => {
+    try {
+      find();
+      return false;
+    } catch (error) {
+      if (isMismatch(error)) return true;
+      throw error;
+    }
+  };
+  const withCode = <E extends Effect | Actor>(work: E): E => {
+    const kind = 'kind' in work ? work.kind : 'machine';
+    if (kind === 'timer') return work;
+    const find = (answers?: Actors['answers']) => (): unknown => {
+      const scope = { holes: actors.holes, ...(answers && { answers }) };
+      return kind === 'action'
+        ? actionOf(machine, work as never, scope)
+        : logicOf(machine, (work as Child).src, kind === 'machine', scope);
+    };
+    if (!isInDoubt(find()) || isInDoubt(find(actors.answers))) return work;
+    const code = find(actors.answers)();
+    return {
+      ...work,
+      src: code ? sourceOf(machine, kind === 'action' ? 'actions' : 'actors', undefined, code, actors) : skipped,
+    };
+  };
+  actors.update(id, { effects: actors.get(id).effects.map(withCode) });
+  for (const child of actors.all) if (child.parent === id) actors.set(withCode(child));
+}
+
+/**
+ * After the step with this number, makes the delays and invocations agree with the active states. So any difference that a later step
+ * finds comes from a deploy.
+ *
+ * XState can enter a state without having left it, as in a transition to its parent's history state. It can also drop a state without
+ * running its exit.
+ */
+export function alignWithStates(actors: Actors, id: string, count: number): void {
+  const { state, effects } = actors.get(id);
+  const states = activeStatesOf(actors.machineOf(id).root, state);
+  actors.update(id, {
+    effects: effects.flatMap((effect) => (isDelay(effect) ? (recordedDelay(effect, states) ?? []) : effect)),
+  });
+  markInvocations(actors, id, count, states);
+}
+
+/** If a state has invoked a child twice, only the newest counts. */
+function markInvocations(actors: Actors, id: string, count: number, states: readonly AnyStateNode[]): void {
+  const { effects } = actors.get(id);
+  const isNew = (actorId: string): boolean => actorId.startsWith(`${count}.`);
+  const places = new Map(states.flatMap(invocationsOf).map(({ name, place }) => [name, place]));
+  // One step can make thousands of machines, and finding the children of each would take quadratic time.
+  if (places.size === 0 && isNew(id)) return;
+  const children = actors.childrenOf(id);
+  const invoked = children.filter((child) => places.has(child.name) && (child.isInvoked || isNew(child.id)));
+  const newest = new Map(invoked.map((child) => [child.name, child]));
+  const marked = <C extends Child>(child: C): C => {
+    if (newest.get(child.name) === child) return { ...child, isInvoked: true, invoked: places.get(child.name) };
+    return child.isInvoked ? { ...child, isInvoked: undefined, invoked: undefined } : child;
+  };
+  actors.update(id, { effects: effects.map((effect) => (effect.kind === 'actor' ? marked(effect) : effect)) });
+  for (const child of children) if (actors.has(child.id)) actors.set(marked(child as Actor));
+}

@@ -1,0 +1,107 @@
+/** After a deploy, pending work finds its own code, or the instance waits until an operator has chosen. These tests need no node. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type AnyStateMachine, enqueueActions, fromPromise, setup } from 'xstate';
+import { isTask } from '../../../client/workflows/instance.ts';
+import { matchType } from '../../../client/workflows/messages.ts';
+import { choicesOf } from '../../../client/workflows/mismatch.ts';
+import { checkContinues } from '../../../client/workflows/snapshots.ts';
+import { PureInstance } from './pureInstance.ts';
+
+const Matching = suite('workflows: matching pending work');
+
+const runs: string[] = [];
+Matching.before.each(() => void runs.splice(0));
+
+const task = (name: string) => fromPromise(async () => void runs.push(name));
+const action = (name: string) => () => void runs.push(name);
+
+/** A machine that begins in the state `open`. */
+const aMachine = (open: object, code: { actors?: object; actions?: object } = {}): AnyStateMachine =>
+  setup({
+    actors: code.actors ?? { charge: task('charge') },
+    actions: code.actions ?? { remind: action('remind') },
+  } as object).createMachine({ initial: 'open', states: { open, paid: {}, late: {}, other: {} } } as object);
+
+const deploy = (instance: PureInstance, machine: AnyStateMachine): PureInstance => Object.assign(instance, { machine });
+
+/** Returns undefined if the instance can go on. */
+function choicesFor({ machine, current }: PureInstance): readonly string[] | undefined {
+  try {
+    return void checkContinues(machine, current, undefined);
+  } catch (error) {
+    assert.is(Object(error).code, 'MACHINE_MISMATCH');
+    return choicesOf(error);
+  }
+}
+function choose(instance: PureInstance, answer: string): PureInstance {
+  const choice = choicesFor(instance)?.find((each) => each.endsWith(answer));
+  assert.ok(choice, `${answer} is not among ${choicesFor(instance)}`);
+  return instance.send({ type: matchType, choice });
+}
+
+Matching('inline actions keep their places when a minifier shifts its names', async () => {
+  const build = (first: string, second: string): unknown =>
+    new Function(first, second, `return [a => ${first}(a), a => ${second}(a)]`)(action('charge'), action('receipt'));
+  const instance = new PureInstance(aMachine({ entry: build('n', 'o') }));
+  await deploy(instance, aMachine({ entry: build('o', 'p') })).endAll();
+  assert.equal(runs, ['charge', 'receipt']);
+});
+
+Matching('a deadline can change after the reminder has fired', async () => {
+  const withDeadline = (ms: number) => aMachine({ after: { 100: { actions: 'remind' }, [ms]: 'late' } });
+  const instance = await new PureInstance(withDeadline(600_000)).end();
+  await deploy(instance, withDeadline(900_000)).endAll();
+  assert.equal([instance.snapshot.value, runs], ['late', ['remind']]);
+});
+
+Matching('a delay that could have become either of two waits for an operator', async () => {
+  const instance = new PureInstance(aMachine({ after: { 500: 'late' } }));
+  deploy(instance, aMachine({ after: { 600: 'paid', 700: 'other' } }));
+  assert.equal(
+    choicesFor(instance),
+    ['it is now 600', 'it is now 700', 'drop it'].map((answer) => `the pending delay 500 in open: ${answer}`),
+  );
+  assert.is((await choose(instance, '700').endAll()).snapshot.value, 'other');
+});
+
+Matching('a new delay that fires at an old worker is kept for a new one, unless its state is left', async () => {
+  const [older, newer] = [{}, { after: { 5: 'late' } }].map((more) => aMachine({ on: { pay: 'paid' }, ...more }));
+  const missed = () => deploy(new PureInstance(newer as AnyStateMachine), older as AnyStateMachine).end();
+  assert.is((await deploy(await missed(), newer as AnyStateMachine).end()).snapshot.value, 'late');
+  assert.equal((await missed()).send({ type: 'pay' }).effects, []);
+});
+
+Matching('an instance does not land in a new state whose task nobody has started', async () => {
+  const instance = new PureInstance(aMachine({}));
+  deploy(instance, aMachine({ initial: 'charging', states: { charging: { invoke: { src: 'charge' } } } }));
+  await choose(instance, 'enter it now').endAll();
+  assert.equal([instance.snapshot.value, runs], [{ open: 'charging' }, ['charge']]);
+});
+
+Matching('a renamed actor waits for an operator, and keeps its key', async () => {
+  const instance = new PureInstance(aMachine({ invoke: { src: 'charge', onDone: 'paid' } }));
+  const ids = (): string[] => instance.effects.filter(isTask).map(({ id }) => id);
+  const before = ids();
+  deploy(instance, aMachine({ invoke: { src: 'bill', onDone: 'paid' } }, { actors: { bill: task('bill') } }));
+  for (let choices = choicesFor(instance); choices; choices = choicesFor(instance))
+    instance.send({ type: matchType, choice: choices[0] });
+  assert.equal(ids(), before);
+  assert.equal([(await instance.endAll()).snapshot.value, runs], ['paid', ['bill']]);
+});
+
+Matching('a pending action that has become `enqueueActions` is skipped only if an operator says so', async () => {
+  const instance = new PureInstance(aMachine({ entry: 'remind' }));
+  deploy(instance, aMachine({ entry: 'remind' }, { actions: { remind: enqueueActions(() => {}) } }));
+  await choose(instance, 'skip it').endAll();
+  assert.equal([choicesFor(instance), runs], [undefined, []]);
+});
+
+Matching('an outcome goes to its own invocation after another of the same actor is put in front', async () => {
+  const own = { src: 'charge', onDone: 'paid' };
+  const instance = new PureInstance(aMachine({ invoke: own }));
+  await deploy(instance, aMachine({ invoke: [{ src: 'charge', onDone: 'other' }, own] })).endAll();
+  assert.is(instance.snapshot.value, 'paid');
+});
+
+Matching.run();
