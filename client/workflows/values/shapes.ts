@@ -1,0 +1,74 @@
+/** Finds out what an object is and which members it has. It never throws for a getter that does. Pure. */
+import { errorClasses } from './forms.ts';
+
+export interface Shape {
+  /** A leaf is a value that devalue stores, such as a Date. */
+  readonly kind: 'object' | 'Array' | 'Map' | 'Set' | 'Error' | 'leaf';
+  /** The built-in prototype that the object inherits from. If that is not its direct prototype, it is an instance of some class. */
+  readonly base: object | null;
+}
+
+const leafTags = /^(Date|RegExp|URL|URLSearchParams|ArrayBuffer|DataView|(Big)?(Int|Uint|Float)\d+\w*Array)$/;
+
+/** What `peek` returns for a getter that throws. */
+export const unreadable = Symbol();
+
+export function peek(value: unknown, key: PropertyKey): unknown {
+  try {
+    return Object(value)[key];
+  } catch {
+    return unreadable;
+  }
+}
+
+export const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+export const hasMethod = (value: object, key: PropertyKey): boolean => typeof peek(value, key) === 'function';
+export const classOf = (value: object): string => nameOf(Object.getPrototypeOf(value));
+
+const nameOf = (prototype: object | null): string => prototype?.constructor?.name ?? '';
+const isNative = (prototype: object): boolean => `${prototype.constructor}`.includes('[native code]');
+
+function prototypesOf(value: object): object[] {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype ? [prototype, ...prototypesOf(prototype)] : [];
+}
+
+/** `instanceof` fails for a value of another realm, as under Jest, and any class can be called Map. So the name and the tag must agree. */
+export function shapeOf(value: object): Shape {
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype || prototype === null) return { kind: 'object', base: prototype };
+  if (prototype === Array.prototype && Array.isArray(value)) return { kind: 'Array', base: prototype };
+
+  const chain = prototypesOf(value);
+  const tag = Array.isArray(value) ? 'Array' : Object.prototype.toString.call(value).slice(8, -1);
+  const error = chain.find((each) => errorClasses.test(nameOf(each)) && isNative(each));
+  if (error) return { kind: 'Error', base: error };
+  const base = chain.findLast((each) => nameOf(each) === tag);
+  if (base && (tag === 'Array' || tag === 'Map' || tag === 'Set') && isNative(base)) return { kind: tag, base };
+  if (leafTags.test(tag) && (base === prototype || nameOf(prototype) === 'Buffer'))
+    return { kind: 'leaf', base: prototype };
+  return { kind: 'object', base: chain.at(-1) as object };
+}
+
+/** The names of an object's own members, without the indexes and the length of an array. */
+export function ownNamesOf(value: object): string[] {
+  const names = Object.getOwnPropertyNames(value);
+  return Array.isArray(value) ? names.slice(names.lastIndexOf('length') + 1) : names;
+}
+
+export const isField = (value: object, key: string): boolean => Object.prototype.propertyIsEnumerable.call(value, key);
+
+/** By convention, these names are private. */
+export const isPrivate = (key: string): boolean => /^(_|\$_)/.test(key);
+
+/** The names of an object's own members, and of those that it inherits from classes other than its built-in base. */
+export function membersOf(value: object, base = shapeOf(value).base): string[] {
+  const chain = prototypesOf(value);
+  const inherited = chain.slice(0, chain.indexOf(base as object)).flatMap(Object.getOwnPropertyNames);
+  // Without its own conversion, an object falls back on these two.
+  const conversions = hasMethod(value, Symbol.toPrimitive) ? ['valueOf', 'toString'] : [];
+  // JavaScript itself looks for `constructor` and `toJSON` in any object.
+  return [...new Set([...ownNamesOf(value), ...inherited, ...conversions])].filter(
+    (key) => (key !== 'constructor' && key !== 'toJSON') || (isField(value, key) && !hasMethod(value, key)),
+  );
+}
