@@ -8,7 +8,7 @@ import { createActor } from '../xstateVersion.ts';
 import { Holes } from './holes.ts';
 import type { Actor, Child, Instance } from './instance.ts';
 import { type CodeScope, logicOf } from './matching/sources.ts';
-import { activeStatesOf, historyOf } from './matching/states.ts';
+import { checkState, historyOf } from './matching/states.ts';
 import { type Answers, mismatch, noAnswers } from './mismatch.ts';
 import type { Program } from './program.ts';
 import type { Classes } from './types.ts';
@@ -137,7 +137,7 @@ export class Actors implements CodeScope {
   #restored(id: string): AnyMachineSnapshot {
     const { state, status, context, output, history } = this.get(id);
     const machine = this.machineOf(id);
-    activeStatesOf(machine.root, state);
+    checkState(machine, this.get(id), this.answers);
     const historyValue = history && status === 'active' ? historyOf(machine, history, this.answers) : {};
     const snapshot = machine.resolveState({ value: state, context: restore(context, this), historyValue } as never);
     if (status === 'active' && snapshot.status === 'done')

@@ -100,6 +100,8 @@ export type Effect = Timer | TaskEffect;
 export interface Actor extends Child {
   readonly parent?: string | undefined;
   readonly state: StateValue;
+  /** After some transitions, XState is in two sibling states at once. This tells that from a parallel state that a deploy has changed. */
+  readonly isCrowded?: true | undefined;
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly context: Stored;
   readonly output?: Stored;

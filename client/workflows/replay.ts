@@ -59,8 +59,9 @@ function withHolesFilled(recorded: Instance, replay: Replay): Instance {
       ? { value: carried.get(id), hole: holeOf(carried.get(id)) }
       : candidates[placeOf(peers, id, candidates, isSameStep) ?? -1];
     // A function with another text has been edited, unless the machine still has the recorded one, and has chosen differently.
-    const mayDiffer = isCode(hole) ? carried.has(id) || !replay.hasText(hole) : isService(found?.value);
-    if (!found || (found.hole.check !== hole.check && !mayDiffer))
+    const mayDiffer = (): boolean =>
+      isCode(hole) ? carried.has(id) || !replay.hasText(hole) : isService(found?.value);
+    if (!found || (found.hole.check !== hole.check && !mayDiffer()))
       throw mismatch(
         `the instance has ${hole.what} that cannot be stored, so its events were taken again, but event ${recorded.count} no longer leads to the same one`,
         isCode(hole) ? advice : `${advice}. Classes that are in the option \`classes\` need none of that`,

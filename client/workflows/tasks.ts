@@ -32,6 +32,7 @@ import { Outbox } from './outbox.ts';
 import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
 import { sealedIfNeeded } from './seal.ts';
+import { restore, store } from './values.ts';
 
 /** A task learns within about this time that it is no longer wanted. */
 const checkEveryMs = 1_000;
@@ -59,6 +60,9 @@ function wantedIn(instance: Instance | null, key: string, isRunning = false): Wa
     ? ({ ...found, instance } as Wanted)
     : undefined;
 }
+
+/** The message of an HTTP error may have a URL with a token, which its stored form leaves out. */
+const harmlessReasonOf = (error: unknown): string => reasonOf(restore(store(error)));
 
 function hasManyTasks(instance: Instance | null): boolean {
   let count = 0;
@@ -179,7 +183,7 @@ export class Tasks {
       const $setback: Setback = {
         cause: causeOf(wanted.instance, wanted.effect),
         kind: 'retry',
-        error: reasonOf(error),
+        error: harmlessReasonOf(error),
       };
       const again = { stream: own, timers: { retry: { afterMs: acceptedWait(error.afterMs), value: null } } };
       return endWith({ $setback }, { more: [again] });
@@ -252,5 +256,5 @@ function outcomeOf(wanted: Wanted, how: 'done' | 'error', value: unknown, actors
   const bytes = byteLength(JSON.stringify(message));
   if (bytes <= maxMessageBytes) return message;
   const reason = `the ${field} of the task ${effect.name} has ${bytes} bytes as JSON, but the limit is ${maxMessageBytes}`;
-  return outcomeOf(wanted, 'error', new RangeError(how === 'done' ? reason : `${reason}: ${reasonOf(value)}`));
+  return outcomeOf(wanted, 'error', new RangeError(how === 'done' ? reason : `${reason}: ${harmlessReasonOf(value)}`));
 }

@@ -9,7 +9,7 @@ import { isMismatch } from '../mismatch.ts';
 import { isDelay, recordedDelay, todaysDelay } from './delays.ts';
 import { type Invocation, invocationsOf, todaysInvocations } from './invocations.ts';
 import { actionOf, logicOf, skipped, sourceOf } from './sources.ts';
-import { activeStatesOf, statesToEnter } from './states.ts';
+import { activeStatesOf, crowdedIn, statesToEnter } from './states.ts';
 
 /** Returns the new states that an operator has chosen to enter. */
 export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
@@ -89,6 +89,7 @@ export function alignWithStates(actors: Actors, id: string, count: number): void
   const { state, effects } = actors.get(id);
   const states = activeStatesOf(actors.machineOf(id).root, state);
   actors.update(id, {
+    isCrowded: crowdedIn(states) && true,
     effects: effects.flatMap((effect) => (isDelay(effect) ? (recordedDelay(effect, states) ?? []) : effect)),
   });
   markInvocations(actors, id, count, states);

@@ -8,14 +8,27 @@ import { isBelow, pathOf, statesOf } from './parts.ts';
 /** The states of a state value. It throws if one of them no longer exists. */
 export function activeStatesOf(node: AnyStateNode, value: StateValue | undefined): AnyStateNode[] {
   const inner = typeof value === 'string' ? [[value, undefined] as const] : Object.entries(value ?? {});
-  if (inner.length > 1 && node.type === 'compound')
-    throw mismatch(`the state "${pathOf(node)}" is no longer parallel in the machine ${node.machine.id}`);
   const below = inner.flatMap(([key, rest]) => {
     const child = node.states[key];
     if (child && Object.hasOwn(node.states, key) && child.type !== 'history') return activeStatesOf(child, rest);
     throw mismatch(`the state "${[...node.path, key].join('.')}" no longer exists in the machine ${node.machine.id}`);
   });
   return [node, ...below];
+}
+
+/** One of these active states that is not parallel, but has several active children. */
+export const crowdedIn = (states: readonly AnyStateNode[]): AnyStateNode | undefined =>
+  states.find((node) => node.type === 'compound' && states.filter(({ parent }) => parent === node).length > 1);
+
+/** Throws if the recorded state no longer exists, or was parallel and no longer is. */
+export function checkState(machine: AnyStateMachine, { state, isCrowded }: Actor, answers: Answers): void {
+  const crowded = crowdedIn(activeStatesOf(machine.root, state));
+  if (!crowded || isCrowded) return;
+  chosen(answers, {
+    reason: `the state "${pathOf(crowded)}" is no longer parallel in the machine ${machine.id}`,
+    question: `the regions of ${pathOf(crowded) || 'the machine'}`,
+    options: [['stay in all of them', undefined]],
+  });
 }
 
 /**
