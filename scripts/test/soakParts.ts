@@ -23,6 +23,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     files:
       /^test\/(?:actors|history|protocol|simulation)\/|\/(?:backupProperty|workflows\/chaos|workflows\/deploys|workflows\/reference)\./,
   },
+  deploys: { about: '100,000 generated deploys of workflows', files: /\/workflows\/deploys\// },
   models: { about: 'the model checker in large worlds', files: /^test\/model\// },
   fuzz: { about: 'every parser on fresh inputs', files: /^test\/fuzz\// },
   torture: {
