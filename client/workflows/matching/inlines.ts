@@ -118,15 +118,20 @@ function byEvidence(machine: AnyStateMachine, all: readonly Inline[], source: In
   const found = inOwnList(all, source);
   // Functions that differ only in their short names have changed places if the list has the same texts as before.
   const isSwapped = found?.source.among.digest === digest && found.source.hash !== source.hash;
-  // A function whose text has left its place, but not the machine, was moved and not edited.
-  const isMoved = found && tokenOf(found.code) !== token && alike.length >= (isShared ? 1 : copies);
+  // A function whose text has left its place, but not the machine, was moved and not edited. A minified text proves no such thing.
+  const isElsewhere = alike.length >= (isShared ? 1 : copies) && alike.some(isDistinctive);
+  const isMoved = found && tokenOf(found.code) !== token && isElsewhere;
   if (found && !isSwapped && !isMoved) return found.code;
   const [sole, ...others] = new Set(alike);
   const isSame = sole && others.length === 0 && (copies === 1 || isShared) && hashOf(textOf(sole)) === source.hash;
-  return isSame && isDistinctive(sole) ? sole : undefined;
+  // The same text in another list may be another function of the same factory.
+  const isInList = all.some((each) => each.code === sole && isInSameList(each.source, source));
+  return isSame && isInList && isDistinctive(sole) ? sole : undefined;
 }
 
-function inOwnList(all: readonly Inline[], { state, index, among }: InlineSource): Inline | undefined {
+const isInSameList = (a: InlineSource, b: InlineSource): boolean => a.state === b.state && a.list === b.list;
+
+function inOwnList(all: readonly Inline[], { state, index, hash, among }: InlineSource): Inline | undefined {
   const { family, branches, branch, delays = [], tokens } = among as Inline['source']['among'];
   const inFamily = all.filter(({ source }) => source.state === state && source.among.family === family);
   const { branches: todaysBranches = [], delays: todaysDelays = [] } = inFamily[0]?.source.among ?? {};
@@ -140,8 +145,13 @@ function inOwnList(all: readonly Inline[], { state, index, among }: InlineSource
   const rank = tokens.slice(0, index).filter(isInline).length;
   const unnamed = isInline(tokens[index] as number) ? inList.filter(({ source }) => source.id === undefined) : [];
   const inOrder = unnamed[byOrder(tokens.filter(isInline), now.filter(isInline), rank) ?? -1];
-  const place = byPosition(tokens, now, index);
-  return inOrder ?? inList.find(({ source }) => source.index === place);
+  // If an inline item has become a named one or the reverse, the others may have moved without their texts showing it.
+  const hasSameKinds = tokens.every((token, i) => isInline(token) === isInline(now[i] ?? 0));
+  const place = hasSameKinds || !isInline(tokens[index] as number) ? byPosition(tokens, now, index) : undefined;
+  // Minified functions are much alike, so one that was added could pass for one that was edited. Only the very text proves which it is.
+  const hasSameCount = tokens.filter(isInline).length === unnamed.length;
+  const isProven = inOrder && (hasSameCount || isDistinctive(inOrder.code) || inOrder.source.hash === hash);
+  return isProven ? inOrder : inList.find(({ source }) => source.index === place);
 }
 
 /** A record of 0.10.0 has only the function's own text, and the length of its list. */
@@ -154,7 +164,6 @@ function byOldRecord(
   if (inPlace?.source.hash === hash) return inPlace.code;
   const alike = all.filter(({ source }) => source.hash === hash);
   if (alike.length === 0) return inPlace?.code;
-  const isSole = new Set(alike.map(({ code }) => code)).size === 1;
-  const found = alike.find((each) => each.source.rank === rank && (isSole || inList.includes(each)));
+  const found = alike.find((each) => each.source.rank === rank && inList.includes(each));
   return found && isDistinctive(found.code) ? found.code : undefined;
 }

@@ -33,9 +33,12 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   const found = node.invoke.map(({ id: name }, i) => {
     const src = sources[i] as Invocation['src'];
     const logic = typeof src === 'string' ? node.machine.implementations.actors[src] : src;
-    const same = [...sources.keys()].filter((other) => sources[other] === src);
+    const isNamed = givenIdOf(node, i) !== undefined;
+    // An id alone identifies its invocation, so those that have one take no place among the others.
+    const isRival = (other: number): boolean => sources[other] === src && givenIdOf(node, other) === undefined;
+    const same = isNamed ? [] : [...sources.keys()].filter(isRival);
     const place = { state: pathOf(node), tokens: same.map((other) => tokens[other] as number), index: same.indexOf(i) };
-    return { node, name, isNamed: givenIdOf(node, i) !== undefined, src, logic, place };
+    return { node, name, isNamed, src, logic, place };
   });
   invocations.set(node, found);
   return found;
@@ -87,7 +90,7 @@ export function todaysInvocations(
 
 function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocation | undefined {
   const { state, tokens, index } = child.invoked as Invocation['place'];
-  const inState = all.filter(({ place }) => place.state === state);
+  const inState = all.filter(({ place, isNamed }) => place.state === state && !isNamed);
   // An inline actor may have got a name in `setup()`.
   const todaysSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
   const alike = inState.filter((each) => each.src === todaysSrc);

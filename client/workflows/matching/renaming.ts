@@ -17,15 +17,22 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
   const { answers } = actors;
   const machine = actors.machineOf(id);
   const states = activeStatesOf(machine.root, state);
-  const pending = actors
-    .childrenOf(id)
-    .filter(({ isInvoked }) => isInvoked)
+  const invoked = actors.childrenOf(id).filter(({ isInvoked }) => isInvoked);
+  // A child that this step has restored may have ended just now, with its outcome still on the way.
+  const hasEnded = (child: Child): boolean =>
+    actors.has(child.id) && actors.get(child.id).status !== 'active' && !actors.isRestored(child.id);
+  const pending = invoked
+    .filter((child) => !hasEnded(child))
     .map((child) => {
       const isMachine = actors.has(child.id);
       const logic = logicOf(machine, child.src, isMachine, actors);
       return { child, isMachine, src: typeof child.src === 'string' ? child.src : logic };
     });
   const invocations = todaysInvocations(pending, states, answers);
+  // A child machine that has ended has no outcome left to deliver. If its name is gone or taken, its state would never stop it.
+  const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
+  for (const child of invoked.filter(hasEnded))
+    if (!free.some(({ name }) => name === child.name)) actors.update(child.id, { isDetached: true });
   const todaysFields = (child: Child, { name, place, isNamed, src, logic }: Invocation): Partial<Child> => {
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
     const agrees = isNamed || pending.some((each) => each.child === child && each.src === src);
@@ -48,6 +55,8 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
 
 /** Records the code that an operator has chosen for pending tasks and children. What is still in doubt stays as it is. */
 export function applyChosenCode(actors: Actors, id: string): void {
+  // A child that has ended and has nothing left to do may have lost its machine.
+  if (actors.get(id).effects.length === 0 && !actors.all.some(({ parent }) => parent === id)) return;
   const machine = actors.machineOf(id);
   const isInDoubt = (find: () => unknown): boolean => {
     try {

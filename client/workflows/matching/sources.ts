@@ -5,6 +5,7 @@
  * has neither, and can be found only by taking that step again (../holes.ts).
  */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { hashOf } from '../../streams/calls.ts';
 import type { ActionTask, InlineSource, Source } from '../instance.ts';
 import { type Answers, chosen, mismatch, noAnswers } from '../mismatch.ts';
 import { isHole, restore, storeExactly, type ValueScope } from '../values.ts';
@@ -46,7 +47,7 @@ export function actionOf(machine: AnyStateMachine, { src, isOptional }: ActionTa
       ? lackOf(machine, src, 'lacks the pending action')
       : `the pending action ${src} has become one of XState's own, such as \`enqueueActions\`, which cannot run after its step`;
   const options = [['skip it', undefined] as const, ...optionsFor(machine, 'actions', src, isInlineAction)];
-  return chosen(scope.answers ?? noAnswers, { reason, question: `the pending ${nameOf('actions', src)}`, options });
+  return chosen(scope.answers ?? noAnswers, { reason, question: questionOf('actions', src), options });
 }
 
 export function logicOf(
@@ -62,7 +63,7 @@ export function logicOf(
     ? `the pending ${nameOf('actors', src)} is no longer a ${isOfMachine ? 'machine' : 'promise'}`
     : lackOf(machine, src, 'no longer has the actor');
   const options = optionsFor(machine, 'actors', src, fits);
-  const question = `the pending ${nameOf('actors', src)}`;
+  const question = questionOf('actors', src);
   return chosen(scope.answers ?? noAnswers, { reason, question, options }) as AnyActorLogic;
 }
 
@@ -85,6 +86,14 @@ function nameOf(kind: Kind, src: Source): string {
   if (typeof src === 'string') return `${noun} ${src}`;
   const { state, index, list } = src as InlineSource;
   return `${noun} number ${index + 1} of ${list} in ${state || 'the machine'}`;
+}
+
+/** Tasks that different builds have started may have had the same place. One answer need not fit both, so a tag tells them apart. */
+function questionOf(kind: Kind, src: Source): string {
+  const question = `the pending ${nameOf(kind, src)}`;
+  if (typeof src === 'string') return question;
+  const { hash, length, among } = src as InlineSource;
+  return `${question} (${hashOf(`${[hash, length, among?.tokens, among?.branches]}`).toString(36)})`;
 }
 
 /** The most likely ones come first. */

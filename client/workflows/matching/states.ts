@@ -43,6 +43,8 @@ export function statesToEnter(
 ): AnyStateNode[] {
   const known = new Set(activeStatesOf(root, recorded));
   const added = activeStatesOf(root, now).filter((node) => !known.has(node));
+  // XState enters states in the order in which they are written, which need not be that of a state value.
+  added.sort((a, b) => a.order - b.order);
   const hasWork = ({ invoke, after, always = [], type }: AnyStateNode): boolean =>
     invoke.length + after.length > 0 || type === 'final' || always.some(({ guard }) => guard === undefined);
   const busy = added.filter(hasWork).map(pathOf);

@@ -104,4 +104,61 @@ Matching('an outcome goes to its own invocation after another of the same actor 
   assert.is(instance.snapshot.value, 'paid');
 });
 
+/** Inline actions as a minifier writes them, by the names that they report. Each has a body such as `n(a)`. */
+const minified = (calls: Record<string, string>): unknown[] =>
+  Object.entries(calls).map(([name, call]) => new Function(call[0]!, `return a=>${call}`)(action(name)));
+
+Matching('a position proves nothing once another item of the list has become a named one', async () => {
+  const instance = await new PureInstance(aMachine({ entry: [action('charge'), action('receipt')] })).end();
+  assert.ok(choicesFor(deploy(instance, aMachine({ entry: ['remind', action('charge')] }))));
+});
+
+Matching('a minified action can be edited while one like it is added elsewhere', async () => {
+  const instance = new PureInstance(aMachine({ entry: minified({ charge: 'n(a)' }) }));
+  const edited = { entry: minified({ charge: 'o(a,1)' }), exit: minified({ refund: 'n(a)' }) };
+  await deploy(instance, aMachine(edited)).endAll();
+  assert.equal(runs, ['charge']);
+});
+
+Matching('a minified action that is added is not taken for one that is edited', () => {
+  const instance = new PureInstance(aMachine({ entry: minified({ charge: 'n(a)' }) }));
+  assert.ok(choicesFor(deploy(instance, aMachine({ entry: minified({ charge: 'n(a,1)', refund: 'o(a)' }) }))));
+});
+
+Matching('a function of the same factory in another list does not stand in for one that is removed', () => {
+  const instance = new PureInstance(aMachine({ entry: action('charge') }));
+  assert.ok(choicesFor(deploy(instance, aMachine({ exit: action('refund') }))));
+});
+
+Matching('a choice does not fit a task that another build has started at the same place', () => {
+  const [first, second] = ['n(a)', 'n(a,1)'].map((call) => {
+    const instance = new PureInstance(aMachine({ entry: minified({ charge: call }) }));
+    return choicesFor(deploy(instance, aMachine({})));
+  });
+  assert.is.not(first?.[0], second?.[0]);
+});
+
+Matching('an invocation can change places with one of the same actor that has an id', async () => {
+  const named = { id: 'deposit', src: 'charge' };
+  const instance = new PureInstance(aMachine({ invoke: [{ src: 'charge', onDone: 'other' }, named] }));
+  await deploy(instance, aMachine({ invoke: [named, { src: 'charge', onDone: 'paid' }] })).endAll();
+  assert.is(instance.snapshot.value, 'paid');
+});
+
+Matching('the invocation of a child machine that has ended can be removed', () => {
+  const child = setup({}).createMachine({ initial: 'done', states: { done: { type: 'final' } } });
+  const instance = new PureInstance(aMachine({ invoke: { src: 'child' } }, { actors: { child } }));
+  deploy(instance, aMachine({ on: { pay: 'paid' } }));
+  assert.is(instance.send({ type: 'pay' }).snapshot.value, 'paid');
+});
+
+Matching('a child machine that ends in the first step after a deploy reaches its own transition', async () => {
+  const states = { busy: { after: { 100: 'done' } }, done: { type: 'final' } };
+  const actors = { charge: task('charge'), child: setup({}).createMachine({ initial: 'busy', states } as object) };
+  const own = { src: 'child', onDone: 'paid' };
+  const instance = new PureInstance(aMachine({ invoke: own }, { actors }));
+  await deploy(instance, aMachine({ invoke: [{ src: 'charge', onDone: 'other' }, own] }, { actors })).endAll();
+  assert.is(instance.snapshot.value, 'paid');
+});
+
 Matching.run();

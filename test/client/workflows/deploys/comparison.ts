@@ -88,13 +88,15 @@ export class Comparison {
     const nameOf = ({ code }: Invocation): string | undefined => (code.form === 'named' ? code.name : undefined);
     const isRenamed = !now || now.id !== own.id || nameOf(now) !== nameOf(own);
     const renamed = isRenamed ? mayWait('an invocation was removed or renamed') : [];
-    if (own.id !== undefined) return renamed;
+    const hasOtherChanges = !isSame(uidsOf(state.invoke), uidsOf(invocations));
+    if (own.id !== undefined && !(this.isOld && nameOf(own) === undefined)) return renamed;
 
     // Its rivals are the invocations without an id that have the same actor, or that are inline as it is.
-    const isRival = (each: Invocation): boolean => each.id === undefined && nameOf(each) === nameOf(own);
+    // An old record finds inline code by its place, even if the invocation has an id.
+    const isRival = (each: Invocation): boolean =>
+      (each.id === undefined || own.id !== undefined) && nameOf(each) === nameOf(own);
     const textsOf = (build: Build, all: readonly Invocation[]): Item[] =>
       all.map((each) => ({ uid: each.uid, text: build.textOf(each.code) }));
-    const hasOtherChanges = !isSame(uidsOf(state.invoke), uidsOf(invocations));
     const before = textsOf(this.before, state.invoke.filter(isRival));
     const after = textsOf(this.after, invocations.filter(isRival));
     const heir = invocations.length === state.invoke.length ? invocations[state.invoke.indexOf(own)] : undefined;

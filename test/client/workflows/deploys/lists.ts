@@ -60,6 +60,11 @@ export function judgeList(change: ListChange): Leeway[] {
   };
   const looksAllowed = isSubsequence(textsOf(before), textsOf(after)) && [before, after].every(areDistinct);
   if (hasOneHeir && !keepsText && (looksAllowed || knowsOnlyOwnText)) return undecidable('inherited');
+  const isAlike = (item: Item): boolean => shapeOf(item) === shapeOf(own);
+  const hasTwin = [before, after].some((items) => items.filter(isAlike).length > 1);
+  const hidesOrder =
+    isSubsequence(before.map(shapeOf), after.map(shapeOf)) && !isSubsequence(uidsOf(before), uidsOf(after));
+  if (hasTwin && hidesOrder) return undecidable('reordered');
   const labelsOf = (items: readonly Item[]): string[] => items.map((item) => `${item.uid} ${item.text}`);
   const isAllowed = keepsText && looksAllowed && isSubsequence(labelsOf(before), labelsOf(after));
   return isAllowed ? ifOld : mayWait('a list has another length, and its texts do not tell its items apart');
