@@ -31,6 +31,8 @@ export interface InlineSource {
     /** One for each item of its list, and a hash of their exact texts in no particular order. */
     readonly tokens: readonly number[];
     readonly digest: number;
+    /** If a state invokes several actors with one text, tokens for what else tells each of its invocations from the others. */
+    readonly traits?: readonly (readonly number[])[] | undefined;
     /** How many functions of the machine have its token, and whether the same function stands in another place too. */
     readonly copies: number;
     readonly isShared?: true;

@@ -32,7 +32,7 @@ import { Outbox } from './outbox.ts';
 import { reportThrow, type Workflow } from './recorder.ts';
 import { runnerOf } from './runner.ts';
 import { sealedIfNeeded } from './seal.ts';
-import { restore, store } from './values.ts';
+import { withoutQueries } from './values/http.ts';
 
 /** A task learns within about this time that it is no longer wanted. */
 const checkEveryMs = 1_000;
@@ -61,8 +61,8 @@ function wantedIn(instance: Instance | null, key: string, isRunning = false): Wa
     : undefined;
 }
 
-/** The message of an HTTP error may have a URL with a token, which its stored form leaves out. */
-const harmlessReasonOf = (error: unknown): string => reasonOf(restore(store(error)));
+/** A reason often repeats the message of an HTTP error, whose URL may have a token. */
+const harmlessReasonOf = (error: unknown): string => withoutQueries(reasonOf(error));
 
 function hasManyTasks(instance: Instance | null): boolean {
   let count = 0;

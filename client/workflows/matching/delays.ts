@@ -69,12 +69,40 @@ export function todaysDelay(
           options: [...candidates.map((each) => [`it is now ${each}`, each] as const), ['drop it', undefined]],
         }));
   if (delay !== undefined) return asDelayOf(node, delay, timer);
+  const moved = candidates.length === 0 && !timer.isForeign && movedDelay(timer, states, others, answers);
+  if (moved) return moved;
   // If the name is taken, an operator has dropped the timer, and it must not fire as the delay that now has its name.
   const foreignName = own in delaysOf(node) ? nameOf(node, `${own} (dropped)`) : name;
   const foreignDelay = foreignName === name ? own : `${own} (dropped)`;
   const event = { type: foreignName };
   const kept = { state: pathOf(node), delay: foreignDelay, all: recorded?.all ?? {} };
   return { ...timer, name: foreignName, type: foreignName, event, after: kept, isForeign: true };
+}
+
+/** Another active state may have got the delay. One that leaves its state, and is not pending, cannot have been there before. */
+function movedDelay(
+  timer: Timer,
+  states: readonly AnyStateNode[],
+  others: ReadonlySet<string>,
+  answers: Answers,
+): Timer | undefined {
+  const { state, delay: own = '', all } = timer.after ?? {};
+  const options = states.flatMap((node) =>
+    Object.entries(delaysOf(node))
+      .filter(
+        ([delay, effect]) =>
+          effect === all?.[own] && !others.has(nameOf(node, delay)) && isLeftBy(node, nameOf(node, delay)),
+      )
+      .map(
+        ([delay]) => [`it is now ${delay} in ${pathOf(node) || 'the machine'}`, asDelayOf(node, delay, timer)] as const,
+      ),
+  );
+  if (options.length === 0) return undefined;
+  return chosen<Timer | undefined>(answers, {
+    reason: `the pending delay ${own} of the state "${state}" may have moved to another state`,
+    question: `the pending delay ${own} in ${state || 'the machine'}`,
+    options: [...options, ['drop it', undefined]],
+  });
 }
 
 interface Match {

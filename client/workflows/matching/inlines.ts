@@ -14,11 +14,13 @@ import {
   givenIdOf,
   invokedBy,
   isInlineAction,
+  isMachine,
   labelOf,
   pathOf,
   statesOf,
+  useOf,
 } from './parts.ts';
-import { isDistinctive, textOf, tokenOf } from './texts.ts';
+import { functionsIn, isDistinctive, textOf, tokenOf } from './texts.ts';
 
 export interface Inline {
   readonly code: object;
@@ -75,6 +77,7 @@ function inlinesIn(node: AnyStateNode, list: ActionList, lists: readonly ActionL
     delays: list.delay === undefined ? undefined : branches.map(({ delay }) => delay as number),
     tokens: tokens.slice(0, own),
     digest: hashOf(`${hashes.filter(Boolean).toSorted()}`),
+    traits: name === invokeList && new Set(tokens).size < tokens.length ? traitsOf(node) : undefined,
     copies: 1,
   };
   return items.flatMap((code, index) => {
@@ -89,6 +92,27 @@ function inlinesIn(node: AnyStateNode, list: ActionList, lists: readonly ActionL
       source: { state: pathOf(node), list: name, index, length: items.length, hash, rank, among, id },
     };
   });
+}
+
+/** Machines without an id all have one text, and so do promises that share a wrapper. */
+const traitsOf = (node: AnyStateNode): number[][] =>
+  invokedBy(node).map((src, i) => {
+    const isChild = typeof src !== 'string' && isMachine(src);
+    return [
+      useOf(node, i),
+      hashOf(
+        isChild ? `${statesOf(src.root).map(pathOf)} ${functionsIn(src).map((code) => tokenOf(code as object))}` : '',
+      ),
+    ];
+  });
+
+/** Whether the invocation that was found has lost a trait of the recorded one to another invocation. */
+function hasTraded({ index, among }: InlineSource, found: InlineSource): boolean {
+  const { traits = [] } = found.among ?? {};
+  const isTraded = (trait: number, i: number): boolean =>
+    traits[found.index]?.[i] !== trait &&
+    traits.some((each, other) => each[i] === trait && among?.traits?.[other]?.[i] !== trait);
+  return among?.traits?.[index]?.some(isTraded) ?? false;
 }
 
 /** Returns the code, or the name in `setup()` that an invocation with the same id now has. */
@@ -116,6 +140,7 @@ function byEvidence(machine: AnyStateMachine, all: readonly Inline[], source: In
     (code) => tokenOf(code) === token,
   );
   const found = inOwnList(all, source);
+  if (found && hasTraded(source, found.source)) return undefined;
   // Functions that differ only in their short names have changed places if the list has the same texts as before.
   const isSwapped = found?.source.among.digest === digest && found.source.hash !== source.hash;
   // A function whose text has left its place, but not the machine, was moved and not edited. A minified text proves no such thing.

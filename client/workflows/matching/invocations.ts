@@ -3,11 +3,10 @@
  * name, to which the outcome must go. Pure.
  */
 import type { AnyActorLogic, AnyStateNode } from 'xstate';
-import { hashOf } from '../../streams/calls.ts';
 import type { Child } from '../instance.ts';
 import { type Answers, chosen } from '../mismatch.ts';
 import { byName } from './lists.ts';
-import { effectOf, givenIdOf, invokedBy, isLeftBy, labelOf, pathOf } from './parts.ts';
+import { givenIdOf, invokedBy, isLeftBy, pathOf, useOf } from './parts.ts';
 
 export interface Invocation {
   readonly node: AnyStateNode;
@@ -25,11 +24,7 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   const known = invocations.get(node);
   if (known) return known;
   const sources = invokedBy(node);
-  // Only its input and its transitions tell an invocation from another of the same actor.
-  const tokens = node.invoke.map(({ id, input }, i) => {
-    const outcomes = ['done', 'error'].map((how) => effectOf(node.transitions.get(`xstate.${how}.actor.${id}`)));
-    return hashOf(JSON.stringify([givenIdOf(node, i), inputLabelOf(input), outcomes]));
-  });
+  const tokens = sources.map((_, i) => useOf(node, i));
   const found = node.invoke.map(({ id: name }, i) => {
     const src = sources[i] as Invocation['src'];
     const logic = typeof src === 'string' ? node.machine.implementations.actors[src] : src;
@@ -42,14 +37,6 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   });
   invocations.set(node, found);
   return found;
-}
-
-function inputLabelOf(input: unknown): unknown {
-  try {
-    return typeof input === 'function' ? labelOf(input) : JSON.stringify(input);
-  } catch {
-    return undefined;
-  }
 }
 
 /** A pending child, with the name or the logic by which an invocation would start it today. */

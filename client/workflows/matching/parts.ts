@@ -24,11 +24,31 @@ export function labelOf(part: unknown): string | number | undefined {
   return typeof Object(part).type === 'string' ? Object(part).type : tokenOf(Object(part));
 }
 
+/** What tells an input or the parameters of an action from others. */
+export function valueLabelOf(value: unknown): unknown {
+  try {
+    return typeof value === 'function' ? labelOf(value) : JSON.stringify(value);
+  } catch {
+    return undefined;
+  }
+}
+
 export const targetsOf = ({ target = [] }: AnyTransitionDefinition): string[] => target.map(pathOf);
 
 /** A token for what these transitions do. */
-export const effectOf = (transitions: readonly AnyTransitionDefinition[] = []): number =>
-  hashOf(JSON.stringify(transitions.map((each) => [targetsOf(each), labelOf(each.guard), each.actions.map(labelOf)])));
+export function effectOf(transitions: readonly AnyTransitionDefinition[] = []): number {
+  const callOf = (part: unknown): unknown => [labelOf(part), valueLabelOf(Object(part).params)];
+  return hashOf(
+    JSON.stringify(transitions.map((each) => [targetsOf(each), callOf(each.guard), each.actions.map(callOf)])),
+  );
+}
+
+/** A token for how a state uses one of its invocations. Only that tells it from another of the same actor. */
+export function useOf(node: AnyStateNode, index: number): number {
+  const { id, input } = node.invoke[index] as AnyStateNode['invoke'][number];
+  const outcomes = ['done', 'error'].map((how) => effectOf(node.transitions.get(`xstate.${how}.actor.${id}`)));
+  return hashOf(JSON.stringify([givenIdOf(node, index), valueLabelOf(input), outcomes]));
+}
 
 /** Whether the state is always left by this event, so that it cannot have happened during the current visit. */
 export function isLeftBy(node: AnyStateNode, eventType: string): boolean {

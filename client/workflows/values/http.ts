@@ -47,6 +47,7 @@ export const isResponse = (value: object): boolean =>
 /** Whether the error itself is that of an HTTP client. */
 const isHttpError = (error: object): boolean =>
   peek(error, 'code') === 'ERR_INVALID_URL' ||
+  peek(error, 'name') === 'FetchError' || // This is the error of node-fetch and ofetch.
   isOpaque(peek(error, 'response')) ||
   requestFields.map((key) => peek(error, key)).some((part) => isOpaque(part) || (isObject(part) && 'headers' in part));
 
@@ -103,7 +104,7 @@ export function errorFieldOf(error: object, key: string, field: unknown): unknow
     return withheld(Object(field));
   if (typeof field === 'string') {
     if (key === 'message') return harmlessMessageOf(error, field);
-    return /^(url|input|base)$/.test(key) && isHttpError(error) ? withoutQueries(field) : field;
+    return /^(url|input|base|request)$/.test(key) && isHttpError(error) ? withoutQueries(field) : field;
   }
   if (!isObject(field) || isOpaque(field) || lossOf(field)) return field;
   if (key === 'headers' && hasStatus(error)) return harmlessHeadersOf(field);
@@ -123,8 +124,10 @@ function comesFromHttp(error: unknown, depth = 0): boolean {
 }
 
 /** A URL with a user name is cut in any message. Other URLs are cut only where an HTTP client may have put them. */
-export const harmlessMessageOf = (error: object, message: string): string =>
-  comesFromHttp(error) ? withoutQueries(message) : message.replace(/\/\/[^\s/?"]*@[^\s"]*/g, withoutQueries);
+function harmlessMessageOf(error: object, message: string): string {
+  const text = message.replace(/".*"(?= is an invalid header value)/s, '"…"');
+  return comesFromHttp(error) ? withoutQueries(text) : text.replace(/\/\/[^\s/?"]*@[^\s"]*/g, withoutQueries);
+}
 
-const withoutQueries = (text: string): string =>
+export const withoutQueries = (text: string): string =>
   text.replace(/\/\/[^\s/?":]*(:[^\s?"]*)?@/g, '//…@').replace(/\?[^\s"]+/g, '?…');

@@ -190,6 +190,12 @@ Http('an error that 0.10.0 has stored stays as it is in a context', () => {
   assert.equal(exactly(restore(stored)), stored);
 });
 
+test('neither a malformed header nor the URL in a FetchError is stored', async ({ url }) => {
+  const malformed = await failureOf(fetch(url(200), { headers: { authorization: `Bearer ${secret}\nx` } }));
+  const shaped = Object.assign(new Error(`request to ${url(500)} failed`), { name: 'FetchError', request: url(500) });
+  assert.not.match(JSON.stringify(store([malformed, shaped])), secrets);
+});
+
 clientTests(Http)('no token reaches the log of a workflow that keeps errors and responses', ({ log }) =>
   withApi(async (api) => {
     const keep = assign({ kept: ({ context, event }) => [...context.kept, event.output ?? event.error] });

@@ -161,4 +161,32 @@ Matching('a child machine that ends in the first step after a deploy reaches its
   assert.is(instance.snapshot.value, 'paid');
 });
 
+Matching("inline actors with one text do not take each other's input when they change places", () => {
+  const child = (state: string) =>
+    aMachine({ on: { go: state }, entry: state === 'paid' ? () => 'pay' : () => 'ship' });
+  for (const invoke of [
+    [
+      { src: task('charge'), input: 'card' },
+      { src: task('mail'), input: 'address' },
+    ],
+    [{ src: child('paid') }, { src: child('late') }],
+  ]) {
+    const instance = new PureInstance(aMachine({ invoke }));
+    assert.ok(choicesFor(deploy(instance, aMachine({ invoke: invoke.toReversed() }))));
+  }
+});
+
+Matching('delays that differ only in the parameters of an action are told apart', () => {
+  const mail = (params: string) => ({ actions: { type: 'remind', params } });
+  const instance = new PureInstance(aMachine({ after: { 400: mail('welcome'), 900: mail('warning') } }));
+  assert.ok(choicesFor(deploy(instance, aMachine({ after: { 200: mail('welcome'), 400: mail('warning') } }))));
+});
+
+Matching('a deadline that has moved to the parent state is not dropped in silence', async () => {
+  const nested = (outer: object, inner: object) => aMachine({ initial: 'in', states: { in: inner }, ...outer });
+  const deadline = { after: { 500: '#(machine).late' } };
+  const instance = deploy(new PureInstance(nested({}, deadline)), nested(deadline, {}));
+  assert.is((await choose(instance, 'it is now 500 in open').endAll()).snapshot.value, 'late');
+});
+
 Matching.run();
