@@ -104,7 +104,7 @@ Steps('count equal tries as one, and never call a retrying instance done', () =>
   };
   const $setback = { cause: 'r*.0.000', kind: 'retry', error: 'busy' };
   const values = [
-    { type: 'xstate.init', $step: after(0) },
+    { type: 'xstate.init', run: 'r*', $step: after(0) },
     null,
     { $step: { instance: 7 } },
     { $setback, $step: after(1) },

@@ -74,7 +74,7 @@ orders/1    2         1  w1      no\\x1bgood
     'dlog_group_lag{group="billing"} 2',
     'dlog_group_leases{group="billing"} 1',
     'dlog_group_dead_letters{group="billing"} 1',
-    ...['replaying', 'backoffs', 'paused', 'paused_streams', 'limited', 'rate_used', 'tenants'].map(
+    ...['replaying', 'backoffs', 'stuck_streams', 'paused', 'paused_streams', 'limited', 'rate_used', 'tenants'].map(
       (name) => `dlog_group_${name}{group="billing"} 0`,
     ),
   ]);
