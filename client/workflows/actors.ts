@@ -20,6 +20,7 @@ export type Send = (to: string, event: AnyEventObject) => void;
 export interface ActorsOptions extends Partial<Omit<Program, 'machineOf'>> {
   readonly send?: Send;
   readonly answers?: Answers | undefined;
+  readonly ignoresClasses?: boolean | undefined;
 }
 
 const refuseSend: Send = (_, { type }) => {
@@ -60,6 +61,7 @@ class Ref {
 export class Actors implements CodeScope {
   readonly send: Send;
   readonly classes: Classes | undefined;
+  readonly ignoresClasses: boolean | undefined;
   readonly holes: Holes;
   readonly answers: Answers;
   readonly warn: Program['warn'];
@@ -74,13 +76,14 @@ export class Actors implements CodeScope {
   constructor(
     root: AnyStateMachine,
     instance: Instance,
-    { send = refuseSend, classes, answers = noAnswers, warn }: ActorsOptions = {},
+    { send = refuseSend, classes, ignoresClasses, answers = noAnswers, warn }: ActorsOptions = {},
   ) {
     this.#root = root;
     this.#records = new Map(instance.actors.map((actor) => [actor.id, actor]));
     this.send = send;
     this.classes = classes;
-    this.holes = new Holes(instance, warn);
+    this.ignoresClasses = ignoresClasses;
+    this.holes = new Holes(instance, ignoresClasses ? undefined : warn);
     this.answers = answers;
     this.warn = warn;
   }

@@ -77,7 +77,7 @@ function hasText({ machineOf }: Program, version: string, { check, length = 0 }:
 }
 
 function take(program: Program, instance: Instance, timed: TimedMessage, actions = { next: 0 }): Instance {
-  const { message, time, answers } = timed;
+  const { message, time, answers, ignoresClasses } = timed;
   const type = message.type as string;
   const found = effectEndedBy(instance, message);
   const isError = type.startsWith('xstate.error.');
@@ -91,6 +91,7 @@ function take(program: Program, instance: Instance, timed: TimedMessage, actions
   const actors: Actors = new Actors(machine, instance, {
     ...program,
     answers,
+    ignoresClasses,
     send: (to, event) => step.send(to, event),
   });
   const step: Step = new Step(actors, { count: instance.count, time, actions });

@@ -196,14 +196,24 @@ export class History {
     return looksAhead ? this.#foldAll(this.#base, [...this.#later, ...next]) : this.#foldAll(this.current, next);
   }
 
-  /** An object of the program is told from one of the instance by its turning up twice (holes.ts). So a replay gets a second chance. */
+  /**
+   * A replay gets two more chances. An object of the program is told from one of the instance only by its turning up twice (holes.ts). And
+   * a deploy may have added the class of a hole to `classes`.
+   */
   #foldAll(from: Instance | null, messages: readonly Later[]): Instance | null {
-    try {
-      return this.#foldOnce(from, messages);
-    } catch (error) {
-      if (!isMismatch(error) || !messages.some(({ check }) => check?.holes)) throw error;
-      return this.#foldOnce(from, messages);
+    const end = messages.findLastIndex(({ check }) => check?.holes);
+    if (end < 0) return this.#foldOnce(from, messages);
+    const withoutClasses = messages.map((each, i): Later => (i <= end ? { ...each, ignoresClasses: true } : each));
+    let problem: unknown;
+    for (const attempt of [messages, messages, withoutClasses]) {
+      try {
+        return this.#foldOnce(from, attempt);
+      } catch (error) {
+        if (!isMismatch(error)) throw error;
+        if (attempt === messages) problem = error;
+      }
     }
+    throw problem;
   }
 
   #foldOnce(from: Instance | null, messages: readonly Later[]): Instance | null {

@@ -48,7 +48,14 @@ export interface Child {
   readonly src: Source;
   readonly isInvoked?: true | undefined;
   /** Its state, and its place among that state's invocations of the same actor. Records of 0.10.0 lack this. */
-  readonly invoked?: { readonly state: string; readonly tokens: readonly number[]; readonly index: number } | undefined;
+  readonly invoked?:
+    | {
+        readonly state: string;
+        readonly tokens: readonly number[];
+        readonly outcomes: readonly number[];
+        readonly index: number;
+      }
+    | undefined;
   readonly systemId?: string | undefined;
 }
 

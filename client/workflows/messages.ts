@@ -84,6 +84,8 @@ export interface TimedMessage {
   readonly offset?: string;
   /** What an operator has chosen in this message or a later one. */
   readonly answers?: Answers;
+  /** It is taken again as a process without `classes` has taken it. */
+  readonly ignoresClasses?: true;
 }
 
 const ownFields = ['$types', '$to', '$step', '$piece', '$setback', '$failed', '$seal', '$waiting'];

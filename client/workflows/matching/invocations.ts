@@ -5,8 +5,8 @@
 import type { AnyActorLogic, AnyStateNode } from 'xstate';
 import type { Child } from '../instance.ts';
 import { type Answers, chosen } from '../mismatch.ts';
-import { byName } from './lists.ts';
-import { givenIdOf, invokedBy, isLeftBy, pathOf, useOf } from './parts.ts';
+import { byName, bySoleToken } from './lists.ts';
+import { givenIdOf, invokedBy, isLeftBy, outcomesOf, pathOf, useOf } from './parts.ts';
 
 export interface Invocation {
   readonly node: AnyStateNode;
@@ -14,6 +14,7 @@ export interface Invocation {
   readonly isNamed: boolean;
   readonly src: string | AnyActorLogic;
   readonly logic: unknown;
+  readonly systemId: string | undefined;
   /** What a child that it starts records. */
   readonly place: NonNullable<Child['invoked']>;
 }
@@ -24,16 +25,20 @@ export function invocationsOf(node: AnyStateNode): readonly Invocation[] {
   const known = invocations.get(node);
   if (known) return known;
   const sources = invokedBy(node);
-  const tokens = sources.map((_, i) => useOf(node, i));
-  const found = node.invoke.map(({ id: name }, i) => {
+  const found = node.invoke.map(({ id: name, systemId }, i) => {
     const src = sources[i] as Invocation['src'];
     const logic = typeof src === 'string' ? node.machine.implementations.actors[src] : src;
     const isNamed = givenIdOf(node, i) !== undefined;
     // An id alone identifies its invocation, so those that have one take no place among the others.
     const isRival = (other: number): boolean => sources[other] === src && givenIdOf(node, other) === undefined;
     const same = isNamed ? [] : [...sources.keys()].filter(isRival);
-    const place = { state: pathOf(node), tokens: same.map((other) => tokens[other] as number), index: same.indexOf(i) };
-    return { node, name, isNamed, src, logic, place };
+    const place = {
+      state: pathOf(node),
+      tokens: same.map((other) => useOf(node, other)),
+      outcomes: same.map((other) => outcomesOf(node, other)),
+      index: same.indexOf(i),
+    };
+    return { node, name, isNamed, src, logic, systemId, place };
   });
   invocations.set(node, found);
   return found;
@@ -76,12 +81,15 @@ export function todaysInvocations(
 }
 
 function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocation | undefined {
-  const { state, tokens, index } = child.invoked as Invocation['place'];
+  const { state, tokens, outcomes, index } = child.invoked as Invocation['place'];
   const inState = all.filter(({ place, isNamed }) => place.state === state && !isNamed);
   // An inline actor may have got a name in `setup()`.
   const todaysSrc = (inState.find((each) => each.src === src) ?? inState.find(({ logic }) => logic === src))?.src;
   const alike = inState.filter((each) => each.src === todaysSrc);
-  return alike[byName(tokens, alike[0]?.place.tokens ?? [], index) ?? -1];
+  const found = byName(tokens, alike[0]?.place.tokens ?? [], index);
+  // A minifier changes the texts of all inputs, but the transitions may still show that the invocations have changed places.
+  const byOutcomes = bySoleToken(outcomes, alike[0]?.place.outcomes ?? [], index) ?? found;
+  return found === byOutcomes ? alike[found ?? -1] : undefined;
 }
 
 /** A record of 0.10.0 has only the name, so an invocation that is not pending may be new, or may have ended. */

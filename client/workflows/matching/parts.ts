@@ -35,20 +35,28 @@ export function valueLabelOf(value: unknown): unknown {
 
 export const targetsOf = ({ target = [] }: AnyTransitionDefinition): string[] => target.map(pathOf);
 
+/** An action or a guard with its arguments. Those of XState's own, such as `assign`, count by their keys, which a minifier leaves alone. */
+function callOf(part: unknown): unknown {
+  const held = typeof part === 'function' ? Object.values(part).filter((each) => typeof each === 'object') : [];
+  return [labelOf(part), valueLabelOf(Object(part).params), held.map((each) => Object.keys(each ?? {}))];
+}
+
 /** A token for what these transitions do. */
 export function effectOf(transitions: readonly AnyTransitionDefinition[] = []): number {
-  const callOf = (part: unknown): unknown => [labelOf(part), valueLabelOf(Object(part).params)];
   return hashOf(
     JSON.stringify(transitions.map((each) => [targetsOf(each), callOf(each.guard), each.actions.map(callOf)])),
   );
 }
 
-/** A token for how a state uses one of its invocations. Only that tells it from another of the same actor. */
-export function useOf(node: AnyStateNode, index: number): number {
-  const { id, input } = node.invoke[index] as AnyStateNode['invoke'][number];
-  const outcomes = ['done', 'error'].map((how) => effectOf(node.transitions.get(`xstate.${how}.actor.${id}`)));
-  return hashOf(JSON.stringify([givenIdOf(node, index), valueLabelOf(input), outcomes]));
+/** A token for what a state does with the outcome of one of its invocations. */
+export function outcomesOf(node: AnyStateNode, index: number): number {
+  const typeOf = (how: string): string => `xstate.${how}.actor.${node.invoke[index]?.id}`;
+  return hashOf(`${['done', 'error'].map((how) => effectOf(node.transitions.get(typeOf(how))))}`);
 }
+
+/** A token for how a state uses one of its invocations. Only that tells it from another of the same actor. */
+export const useOf = (node: AnyStateNode, index: number): number =>
+  hashOf(JSON.stringify([givenIdOf(node, index), valueLabelOf(node.invoke[index]?.input), outcomesOf(node, index)]));
 
 /** Whether the state is always left by this event, so that it cannot have happened during the current visit. */
 export function isLeftBy(node: AnyStateNode, eventType: string): boolean {

@@ -33,10 +33,10 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
   const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
   for (const child of invoked.filter(hasEnded))
     if (!free.some(({ name }) => name === child.name)) actors.update(child.id, { isDetached: true });
-  const todaysFields = (child: Child, { name, place, isNamed, src, logic }: Invocation): Partial<Child> => {
+  const todaysFields = (child: Child, { name, place, isNamed, src, logic, systemId }: Invocation): Partial<Child> => {
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
     const agrees = isNamed || pending.some((each) => each.child === child && each.src === src);
-    return { name, invoked: place, ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }) };
+    return { name, systemId, invoked: place, ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }) };
   };
   const delays = effects.filter(isDelay);
   const renamed = (effect: Effect): Effect => {

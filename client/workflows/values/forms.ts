@@ -63,5 +63,7 @@ export interface ValueScope {
   idOf?(value: object): string | undefined;
   refOf?(id: string): object;
   readonly classes?: Classes | undefined;
+  /** Whether to store values as if there were no `classes`. They can still be read. */
+  readonly ignoresClasses?: boolean | undefined;
   readonly holes?: HoleStore | undefined;
 }

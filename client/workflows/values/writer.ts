@@ -48,7 +48,7 @@ class Writer {
     const first = this.#places.get(value);
     if (first !== undefined) return { $: 'same', path: pathOf(first) };
     this.#places.set(value, place);
-    for (const [name, { type, save }] of Object.entries(this.#scope.classes ?? {}))
+    for (const [name, { type, save }] of Object.entries(this.#scope.ignoresClasses ? {} : (this.#scope.classes ?? {})))
       if (Object.getPrototypeOf(value) === type.prototype)
         return { $: 'class', name, data: this.write(save(value as never), { parent: place, key: 'data' }) };
 

@@ -51,6 +51,13 @@ Holes('a value of one of the `classes` is stored, and a process that lacks the c
   assert.throws(() => instance.send({ type: 'look' }), /a value of the class Money, which this process lacks/);
 });
 
+Holes('an instance goes on when a deploy adds the class of its value, which is then stored', () => {
+  const instance = new PureInstance(atRate(2)).send({ type: 'quote' });
+  instance.settings = { classes };
+  instance.send({ type: 'look' }).machine = atRate(3);
+  assert.equal([instance.snapshot.context.price, instance.tail.length], [new Money(200), 1]);
+});
+
 Holes('an instance that has failed can be retried with the fix', () => {
   const instance = new PureInstance(quoting(() => JSON.parse('{'))).send({ type: 'quote' });
   instance.machine = atRate(2);

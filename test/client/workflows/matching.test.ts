@@ -1,7 +1,7 @@
 /** After a deploy, pending work finds its own code, or the instance waits until an operator has chosen. These tests need no node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type AnyStateMachine, enqueueActions, fromPromise, setup } from 'xstate';
+import { type AnyStateMachine, assign, enqueueActions, fromPromise, sendParent, sendTo, setup } from 'xstate';
 import { isTask } from '../../../client/workflows/instance.ts';
 import { matchType } from '../../../client/workflows/messages.ts';
 import { choicesOf } from '../../../client/workflows/mismatch.ts';
@@ -187,6 +187,27 @@ Matching('a deadline that has moved to the parent state is not dropped in silenc
   const deadline = { after: { 500: '#(machine).late' } };
   const instance = deploy(new PureInstance(nested({}, deadline)), nested(deadline, {}));
   assert.is((await choose(instance, 'it is now 500 in open').endAll()).snapshot.value, 'late');
+});
+
+Matching('delays that differ only in what they assign are told apart', () => {
+  const setting = (key: string) => ({ actions: assign({ [key]: true }) });
+  const instance = new PureInstance(aMachine({ after: { 200: setting('first'), 300: setting('second') } }));
+  assert.ok(choicesFor(deploy(instance, aMachine({ after: { 300: setting('first'), 350: setting('second') } }))));
+});
+
+Matching('invocations of one actor do not trade their outcomes when they change places and inputs', () => {
+  const charging = (onDone: string, input: string) => ({ src: 'charge', input, onDone });
+  const instance = new PureInstance(aMachine({ invoke: [charging('paid', 'a'), charging('other', 'b')] }));
+  assert.ok(choicesFor(deploy(instance, aMachine({ invoke: [charging('other', 'c'), charging('paid', 'd')] }))));
+});
+
+Matching('an invoked child follows its new system id', () => {
+  const child = aMachine({ on: { ping: { actions: sendParent({ type: 'pong' }) } } });
+  const withId = (systemId: string) => {
+    const actions = sendTo(({ system }) => system.get(systemId), { type: 'ping' });
+    return aMachine({ invoke: { src: child, systemId }, on: { go: { actions }, pong: 'paid' } });
+  };
+  assert.is(deploy(new PureInstance(withId('old')), withId('new')).send({ type: 'go' }).snapshot.value, 'paid');
 });
 
 Matching.run();
