@@ -281,6 +281,8 @@ Chaos('a task that keeps crashing its worker fails with TaskCrashed, and those t
         await until('a crash or the end', () => outcomes ?? (hasCrashed || undefined));
         if (!hasCrashed) break;
         assert.ok(++crashes <= 5, 'the task ran too often');
+        // A real kill ends the open claims at once. One that stayed would get a lease that nobody runs, which counts as a crash too.
+        await log.close({ timeoutMs: 0 });
         await cluster.advance(26_000); // The leases run out, and the back-offs end.
       }
       assert.equal([outcomes, crashes], [['TaskCrashed', 'finished', 'finished', 'finished'], 5]);
