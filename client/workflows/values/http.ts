@@ -61,7 +61,7 @@ function withOnly(value: object, fields: readonly (readonly [string, unknown])[]
   return withLoss(kept, { class: name, lost, withheld: true });
 }
 
-/** Of opaque objects, only responses and headers keep anything. */
+/** Responses and headers are the only opaque objects that keep anything. */
 export function opaqueStandInOf(value: object): object {
   if (isHeaders(value)) return harmlessHeadersOf(value);
   if (!hasStatus(value)) return withheld(value);
