@@ -13,6 +13,8 @@ export interface Exception {
    * for something that no longer happens. It gets only ten seconds.
    */
   readonly failure: RegExp | 'hangs';
+  /** The expectation depends on timing, so the test may also pass. */
+  readonly isIntermittent?: true;
   readonly reason: string;
 }
 
@@ -80,6 +82,16 @@ const neverPromised: readonly Exception[] = [
     failure: /Actual:.*"stream":·"bad\*name".*Expected:\s+\+\+··\[\]/s,
     reason:
       "It inspects the body of the library's first `fail` request. The same results are written, and the same message dies.",
+  },
+  {
+    release: '0.9.0',
+    name: 'appends and results are written once, and in order, when sockets and the leader die with calls in flight',
+    // This is its last line, so the checks of the messages must have passed.
+    failure: /to be truthy.*client\/sockets\.test\.ts:75:/s,
+    isIntermittent: true,
+    reason:
+      'It expects the client to have opened three sockets. Since 0.10.0, a client whose new socket breaks uses HTTP for 30 seconds, ' +
+      'so their number depends on how long the test takes, and on the nodes that the client picks.',
   },
   {
     release: '0.10.0',

@@ -86,4 +86,10 @@ Choice('accepts a failure only if an exception has its name and message, and ref
   assert.is(problemsOf([], [exception]).length, 1);
 });
 
+Choice('lets a test with an intermittent exception pass, but not fail in another way', () => {
+  const exception = { release: '0.9.0', name: 'a', failure: /old result/, isIntermittent: true, reason: '' } as const;
+  assert.equal(problemsOf([], [exception]), []);
+  assert.is(problemsOf([{ name: 'a', message: 'a crash' }], [exception]).length, 1);
+});
+
 Choice.run();

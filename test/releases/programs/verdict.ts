@@ -19,7 +19,9 @@ const covers = ({ name, failure }: Exception, found: Failure): boolean =>
 /** Describes each failure that no exception covers, and each exception that covers no failure. */
 export function problemsOf(failures: readonly Failure[], exceptions: readonly Exception[]): string[] {
   const unexpected = failures.filter((failure) => !exceptions.some((exception) => covers(exception, failure)));
-  const unneeded = exceptions.filter((exception) => !failures.some((failure) => covers(exception, failure)));
+  const unneeded = exceptions.filter(
+    (exception) => !exception.isIntermittent && !failures.some((failure) => covers(exception, failure)),
+  );
   return [
     ...unexpected.map(({ name, message }) => `"${name}" no longer works:\n${message}`),
     ...unneeded.map(
