@@ -54,7 +54,7 @@ export const errors = {
   FORMAT_TOO_OLD: {
     status: 409,
     error: 'Log format too old',
-    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. Update all nodes, and then run "distributed-log upgrade".',
+    hint: 'Named streams need log format 5. Timers, job control, truncation and changes of settings need format 6, and shared leases and a single try format 7. The calls below /v1/queues need format 8. Update all nodes, and then run "distributed-log upgrade".',
   },
   ARCHIVE_UNAVAILABLE: {
     status: 503,
@@ -316,6 +316,23 @@ export const errors = {
     error: 'Lease lost',
     hint: 'The lease has ended, so this call changed nothing. Drop its messages, and claim again. After a refused "alone", give the lease back first.',
   },
+  QUEUE_NOT_FOUND: {
+    status: 404,
+    error: 'Queue not found',
+    hint: 'Check the name. A queue is created by its first job, by its first worker, or with PUT.',
+  },
+  QUEUE_NOT_READY: {
+    status: 503,
+    error: 'Queue not ready',
+    hint: 'The queue is being restored, or the leader is still reading its existing jobs. Try again in a moment.',
+    retryAfterMs: 1000,
+  },
+  JOB_NOT_FOUND: {
+    status: 404,
+    error: 'Job not found',
+    hint: 'Check the id and the queue. The job may also have finished and been cleaned up.',
+  },
+  JOB_INVALID: { status: 400, error: 'Job invalid', hint: 'Nothing was changed. See the detail for what is wrong.' },
   CHAOS_REFUSED: {
     status: 409,
     error: 'Fault not possible',

@@ -2,10 +2,8 @@
 import { holdScopes, type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
 import type {
   ClaimRequest,
-  ControlRequest,
   Failure,
   Pacing,
-  PlaceRequest,
   PutGroupRequest,
   ReceiptRequest,
 } from '../../actors/protocol/groups/requests.ts';
@@ -13,12 +11,11 @@ import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/p
 import { maxTextBytes, nameError, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
-import { checkedJson, elementsOf, membersOf, parsed } from '../request/json.ts';
+import { Fields } from '../request/fields.ts';
+import { elementsOf, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
-import { nameIn } from '../request/query.ts';
-import { aTime, parseTime } from '../request/times.ts';
 import { type Choice, lettersInWrite } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
 
@@ -26,64 +23,6 @@ import { parseReceipt } from './receipts.ts';
 export type ReceiptKind = 'ack' | 'fail' | 'renew';
 
 export const defaultLeaseMessages = 100;
-
-/** Reads the fields of a body, and remembers the first error. An empty body has no fields, and `null` counts as absent. */
-class Fields {
-  readonly #members: ReadonlyMap<string, string>;
-  readonly #within: string | undefined;
-  error: HttpError | undefined;
-
-  /** @param within The field whose value this is, unless it is the whole body. */
-  constructor(body: Buffer, known: readonly string[], within?: string) {
-    this.#within = within;
-    const json = checkedJson(body.length > 0 ? body : Buffer.from('{}'));
-    const members = json instanceof HttpError ? undefined : membersOf(json);
-    this.#members = members ?? new Map();
-    if (json instanceof HttpError) this.error = json;
-    if (!members) this.fail(`the ${within ? 'value' : 'body'} must be a JSON object that has no field twice`);
-    for (const name of this.#members.keys())
-      if (!known.includes(name))
-        this.fail(`${nameIn(name)} is not a field of this call, which accepts ${known.join(', ')}`);
-  }
-
-  fail(detail: string): null {
-    this.error ??= invalid(this.#within ? `in "${this.#within}", ${detail}` : detail);
-    return null;
-  }
-  has(name: string): boolean {
-    return this.#members.has(name);
-  }
-  raw(name: string): string | undefined {
-    const json = this.#members.get(name);
-    return json === 'null' ? undefined : json;
-  }
-  text(name: string): string | null {
-    const value = parsed(this.raw(name)) ?? null;
-    return value === null || typeof value === 'string' ? value : this.fail(`"${name}" must be a string`);
-  }
-  boolean(name: string): boolean {
-    const value = parsed(this.raw(name)) ?? false;
-    return (typeof value === 'boolean' ? value : this.fail(`"${name}" must be true or false`)) ?? false;
-  }
-  /** Returns the JSON text of each element. */
-  list(name: string, max: number): readonly string[] {
-    const elements = elementsOf(this.raw(name) ?? '[]');
-    if (elements && elements.length <= max) return elements;
-    return this.fail(`"${name}" must be a list of at most ${max} elements`) ?? [];
-  }
-  /** Here `null` is an error. A stream's name that came out as null must not turn a call into one for all streams. */
-  stream(): string | null {
-    if (!this.has('stream')) return null;
-    const name = this.text('stream') ?? '';
-    const error = nameError(name);
-    return error ? this.fail(`"stream" is invalid: ${error}`) : name;
-  }
-  integer(name: string, min: number, max: number, accepted = `an integer from ${min} to ${max}`): number | null {
-    const value = parsed(this.raw(name)) ?? null;
-    const isValid = typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
-    return value === null || isValid ? value : this.fail(`"${name}" must be ${accepted}`);
-  }
-}
 
 export function putRequestIn(name: string, body: Buffer): PutGroupRequest | HttpError {
   const fields = new Fields(body, [
@@ -146,13 +85,6 @@ export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | Ht
   return fields.error ?? { worker, max };
 }
 
-export function controlledStreamIn(action: ControlRequest['action'], body: Buffer): string | null | HttpError {
-  const fields = new Fields(body, ['stream']);
-  const stream = fields.stream();
-  if (stream === null && action === 'retry') fields.fail('"stream" must name the stream whose back-off is to end');
-  return fields.error ?? stream;
-}
-
 export function choiceIn(body: Buffer): Choice | HttpError {
   const fields = new Fields(body, ['stream', 'letter', 'letters']);
   const offsetIn = (text: unknown, error: string): number =>
@@ -164,68 +96,6 @@ export function choiceIn(body: Buffer): Choice | HttpError {
     letters.push(offsetIn(fields.text('letter'), '"letter" must be the offset of a dead letter'));
   const stream = fields.stream();
   return fields.error ?? { stream, letters: letters.length > 0 ? letters : null };
-}
-
-export const positionsInWrite = 1_000;
-
-/** `acknowledged` leaves out truncated messages, as a listing does. */
-interface NamedPosition extends Omit<PlaceRequest, 'kind' | 'group' | 'stream' | 'count'> {
-  readonly group: string;
-  readonly stream: string;
-  readonly acknowledged: number;
-}
-export interface Restoration {
-  readonly positions: readonly NamedPosition[];
-  readonly resume: readonly string[];
-}
-
-export function restorationIn(body: Buffer): Restoration | HttpError {
-  const fields = new Fields(body, ['positions', 'resume']);
-  const positions: NamedPosition[] = [];
-  for (const json of fields.list('positions', positionsInWrite)) {
-    const position = positionIn(json);
-    if (position instanceof HttpError) return position;
-    positions.push(position);
-  }
-  const places = new Set(positions.map(({ group, stream }) => `${group} ${stream}`));
-  if (places.size < positions.length) fields.fail('"positions" must not have two for the same group and stream');
-  const names = fields.list('resume', groupLimits.groups).map(parsed);
-  const resume = names.filter((name) => typeof name === 'string');
-  if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
-  return fields.error ?? { positions, resume };
-}
-
-const positionFields = [
-  'group',
-  'stream',
-  'offset',
-  'acknowledged',
-  'paused',
-  'failures',
-  'error',
-  'permanent',
-  'retry_at',
-];
-const maxRestoredCount = 2 ** 48;
-
-function positionIn(json: string): NamedPosition | HttpError {
-  const fields = new Fields(Buffer.from(json), positionFields);
-  const group = fields.text('group');
-  const stream = fields.stream();
-  const offset = parseOffset(fields.text('offset') ?? '');
-  const acknowledged = fields.integer('acknowledged', 0, maxRestoredCount);
-  if (group === null || stream === null || offset === undefined || acknowledged === null)
-    return fields.error ?? invalid('a position needs a "group", a "stream", a valid "offset" and "acknowledged"');
-  const isPaused = fields.boolean('paused');
-  const failures = fields.integer('failures', 0, maxRestoredCount) ?? 0;
-  const text = fields.text('error');
-  const error = text && shortened(text);
-  const isDead = fields.boolean('permanent');
-  const time = fields.text('retry_at');
-  const retryAt = time === null ? 0 : (parseTime(time) ?? fields.fail(`"retry_at" must be ${aTime}`) ?? 0);
-  if (failures === 0 && (error !== null || isDead || time !== null))
-    fields.fail('"error", "permanent" and "retry_at" need "failures"');
-  return fields.error ?? { group, stream, offset, acknowledged, isPaused, failures, error, isDead, retryAt };
 }
 
 export interface ReceiptCall extends Required<Failure>, Pacing {

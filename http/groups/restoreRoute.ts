@@ -12,8 +12,8 @@ import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { submit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
-import { type Restoration, restorationIn } from './bodies.ts';
 import { denialToUse, groupFailureOf } from './calls.ts';
+import { type Restoration, restorationIn } from './restoration.ts';
 
 /** A call with an empty body writes nothing. It shows whether the cluster can restore groups. */
 export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void> {

@@ -6,9 +6,10 @@ import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import { Fields } from '../request/fields.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
-import { controlledStreamIn, putRequestIn } from './bodies.ts';
+import { putRequestIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor, sayFormat } from './calls.ts';
 import { settingsOf } from './listing.ts';
 
@@ -42,6 +43,13 @@ export async function postControl(
   const stream = controlledStreamIn(action, call.body);
   if (stream instanceof HttpError) return refuse(ctx, stream);
   if (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'control', group, action, stream }))) sendNothing(ctx);
+}
+
+function controlledStreamIn(action: ControlRequest['action'], body: Buffer): string | null | HttpError {
+  const fields = new Fields(body, ['stream']);
+  const stream = fields.stream();
+  if (stream === null && action === 'retry') fields.fail('"stream" must name the stream whose back-off is to end');
+  return fields.error ?? stream;
 }
 
 /** If the write fails or is refused, this answers the client and resolves to undefined. */

@@ -3,9 +3,10 @@ import { holdScopes, limitBounds } from '../../../actors/protocol/groups/limits.
 import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
 import { namePattern } from '../../auth/tokenFile.ts';
-import { defaultLeaseMessages, positionsInWrite } from '../../groups/bodies.ts';
+import { defaultLeaseMessages } from '../../groups/bodies.ts';
 import { lettersInWrite } from '../../groups/letters.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
+import { positionsInWrite } from '../../groups/restoration.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 import { envelopeContent, envelopePlace, listedRouting, notKept, streamName, tenant, time } from './streamSchemas.ts';
 

@@ -1,0 +1,71 @@
+/** Parses the body of `POST /v1/restore`. Pure. */
+import type { PlaceRequest } from '../../actors/protocol/groups/requests.ts';
+import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { shortened } from '../../actors/protocol/streams/limits.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
+import { Fields } from '../request/fields.ts';
+import { parsed } from '../request/json.ts';
+import { parseOffset } from '../request/offsets.ts';
+import { aTime, parseTime } from '../request/times.ts';
+
+export const positionsInWrite = 1_000;
+
+/** `acknowledged` leaves out truncated messages, as a listing does. */
+interface NamedPosition extends Omit<PlaceRequest, 'kind' | 'group' | 'stream' | 'count'> {
+  readonly group: string;
+  readonly stream: string;
+  readonly acknowledged: number;
+}
+export interface Restoration {
+  readonly positions: readonly NamedPosition[];
+  readonly resume: readonly string[];
+}
+
+export function restorationIn(body: Buffer): Restoration | HttpError {
+  const fields = new Fields(body, ['positions', 'resume']);
+  const positions: NamedPosition[] = [];
+  for (const json of fields.list('positions', positionsInWrite)) {
+    const position = positionIn(json);
+    if (position instanceof HttpError) return position;
+    positions.push(position);
+  }
+  const places = new Set(positions.map(({ group, stream }) => `${group} ${stream}`));
+  if (places.size < positions.length) fields.fail('"positions" must not have two for the same group and stream');
+  const names = fields.list('resume', groupLimits.groups).map(parsed);
+  const resume = names.filter((name) => typeof name === 'string');
+  if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
+  return fields.error ?? { positions, resume };
+}
+
+const positionFields = [
+  'group',
+  'stream',
+  'offset',
+  'acknowledged',
+  'paused',
+  'failures',
+  'error',
+  'permanent',
+  'retry_at',
+];
+const maxRestoredCount = 2 ** 48;
+
+function positionIn(json: string): NamedPosition | HttpError {
+  const fields = new Fields(Buffer.from(json), positionFields);
+  const group = fields.text('group');
+  const stream = fields.stream();
+  const offset = parseOffset(fields.text('offset') ?? '');
+  const acknowledged = fields.integer('acknowledged', 0, maxRestoredCount);
+  if (group === null || stream === null || offset === undefined || acknowledged === null)
+    return fields.error ?? invalid('a position needs a "group", a "stream", a valid "offset" and "acknowledged"');
+  const isPaused = fields.boolean('paused');
+  const failures = fields.integer('failures', 0, maxRestoredCount) ?? 0;
+  const text = fields.text('error');
+  const error = text && shortened(text);
+  const isDead = fields.boolean('permanent');
+  const time = fields.text('retry_at');
+  const retryAt = time === null ? 0 : (parseTime(time) ?? fields.fail(`"retry_at" must be ${aTime}`) ?? 0);
+  if (failures === 0 && (error !== null || isDead || time !== null))
+    fields.fail('"error", "permanent" and "retry_at" need "failures"');
+  return fields.error ?? { group, stream, offset, acknowledged, isPaused, failures, error, isDead, retryAt };
+}
