@@ -42,6 +42,8 @@ export interface Append {
     | undefined;
   /** If the stream has a message already, this append is left out, and the rest of its write goes ahead. */
   readonly ifNew?: boolean | undefined;
+  /** A queue's `prepare` sets this for a job with a `unique` key. */
+  readonly unique?: { readonly key: string; readonly replace: boolean } | undefined;
   /** Further appends, which are left out whenever this one is. In a write, those to the same stream are joined. */
   readonly also?: readonly Append[] | undefined;
 }

@@ -17,6 +17,7 @@ export interface LogErrorDetails extends ErrorOptions {
   readonly stream?: string | undefined;
   readonly tail?: string | undefined;
   readonly proxyStatus?: number | undefined;
+  readonly count?: number | undefined;
 }
 
 /** The error with which the client's calls reject. */
@@ -41,12 +42,14 @@ export class LogError extends Error {
   declare readonly tail?: string;
   /** For UNREACHABLE, the HTTP status with which something other than a node answered. */
   declare readonly proxyStatus?: number;
+  /** For a queue's `retry` and `cancel`, how many jobs are known to have been changed before the failure. */
+  declare readonly count?: number;
 
   constructor(code: string, message: string, details: LogErrorDetails = {}) {
     super(message, 'cause' in details ? { cause: details.cause } : undefined);
     this.name = code === 'ABORTED' ? 'AbortError' : 'LogError';
     this.code = code;
-    for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail', 'proxyStatus'] as const)
+    for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail', 'proxyStatus', 'count'] as const)
       if (details[field] !== undefined) Object.assign(this, { [field]: details[field] });
   }
 }

@@ -81,6 +81,8 @@ export const sliceMs = 1_000;
 export const formatOfSharedLeases = 7;
 /** From this one on, suspects are narrowed down before one runs alone (R87), and a lease can outlast its work (R88). */
 export const formatOfSupervision = 8;
+/** From this one on, the nodes keep the state of each job of a declared queue. */
+export const formatOfQueues = 8;
 
 // ---------------------------------------------------------------------------------------------------------- sockets
 

@@ -50,6 +50,8 @@ export interface RetriedCall<R, Res = Response> {
   readonly firstTryMs?: number | undefined;
   /** The answer to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
   readonly isClaim?: boolean;
+  /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
+  readonly finalCode?: string;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
 }
@@ -158,7 +160,8 @@ export class Nodes {
         continue;
       }
       if (retry === 'elsewhere') refusing = new Set(refusing).add(node.url);
-      if (retry === 'never' || refusing?.size === this.#nodes.length) throw tries.refused(error);
+      if (retry === 'never' || error.code === question.finalCode || refusing?.size === this.#nodes.length)
+        throw tries.refused(error);
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);

@@ -11,6 +11,8 @@ const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
 export class SessionPosition {
   #logId: string | undefined;
   #lamport = 0;
+  /** Whether the time comes from a bookmark that no node has confirmed yet. */
+  #isUnconfirmed = false;
 
   constructor(bookmark = '') {
     if (bookmark === '') return;
@@ -18,6 +20,7 @@ export class SessionPosition {
     if (logId === undefined) throw new TypeError(`${JSON.stringify(bookmark)} is not a session bookmark`);
     this.#logId = logId || undefined;
     this.#lamport = Number(lamport);
+    this.#isUnconfirmed = true;
   }
 
   get lamport(): number {
@@ -26,6 +29,10 @@ export class SessionPosition {
   /** Empty until the first response arrives. */
   get bookmark(): string {
     return this.#logId === undefined && this.#lamport === 0 ? '' : `${this.#logId ?? ''}@${this.#lamport}`;
+  }
+  /** Sessions with the same key can share a request. A bookmark may be made up, and must not make the calls of others fail. */
+  get sharingKey(): string {
+    return this.#isUnconfirmed ? this.bookmark : (this.#logId ?? '');
   }
   get headers(): Record<string, string> {
     const headers: Record<string, string> = {};
@@ -44,6 +51,7 @@ export class SessionPosition {
     this.noteTime(Number(headers.get('lamport-time')));
   }
   noteTime(lamport: number): void {
+    if (lamport >= this.#lamport) this.#isUnconfirmed = false;
     if (lamport > this.#lamport) this.#lamport = lamport;
   }
 }

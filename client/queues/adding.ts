@@ -5,8 +5,8 @@ import { maxJoinedBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import { within } from '../runtime/waiting.ts';
-import { appendAll, isOvertaken, type StreamSource } from '../streams/calls.ts';
-import { appendIfNew, flatten, isConditional } from '../streams/conditional.ts';
+import { appendAll, type Duplicates, isOvertaken, type StreamSource } from '../streams/calls.ts';
+import { appendIfNew, flatten } from '../streams/conditional.ts';
 import type { CallOptions } from '../types.ts';
 import type { PreparedJob } from './types.ts';
 
@@ -14,10 +14,15 @@ const maxStreamsInWrite = 100;
 const maxWritesInFlight = 8;
 
 /** Resolves with whether the job is new. */
-export async function addOne(source: StreamSource, job: PreparedJob, options: CallOptions): Promise<boolean> {
-  if (isConditional(job)) return (await appendIfNew(source, [job], options)).known.size === 0;
-  await appendAll(source, [job], options);
-  return true;
+export async function addOne(
+  source: StreamSource,
+  job: PreparedJob,
+  options: CallOptions,
+  duplicates: Duplicates,
+): Promise<boolean> {
+  if (job.ifNew) return (await appendIfNew(source, [job], options)).known.size === 0;
+  await appendAll(source, [job, ...(job.also ?? [])], options, duplicates);
+  return !(job.unique && job.stream in duplicates);
 }
 
 /** Concurrent writes may be committed in any order, so the calls that add to one sequence wait for each other. */
@@ -43,7 +48,7 @@ async function waitFor({ runtime }: StreamSource, earlier: Promise<true>, option
   const { signal, timeoutMs = Infinity } = options;
   if (await within(runtime, timeoutMs, earlier, signal)) return;
   if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
-  throw new LogError('TIMEOUT', 'an earlier job of the sequence is still being added', { outcome: 'not_done' });
+  throw new LogError('TIMEOUT', 'an earlier job of the sequence or key is still being added', { outcome: 'not_done' });
 }
 
 /** Resolves with whether each job is new. Of two with the same id, the first counts. */
@@ -51,14 +56,15 @@ export async function addMany(
   source: StreamSource,
   jobs: readonly PreparedJob[],
   options: CallOptions,
+  duplicates: Duplicates,
 ): Promise<boolean[]> {
   const taken = new Set<string>();
   const distinct = jobs.filter(({ stream }) => taken.size < taken.add(stream).size);
   const batches = batchesOf(distinct);
-  const width = distinct.some(({ also }) => also) ? 1 : maxWritesInFlight;
+  const width = distinct.some(({ also, unique }) => also ?? unique) ? 1 : maxWritesInFlight;
   const added = new Set<PreparedJob>();
   for (let i = 0; i < batches.length; i += width) {
-    const writes = batches.slice(i, i + width).map((batch) => addBatch(source, batch, added, options));
+    const writes = batches.slice(i, i + width).map((batch) => addBatch(source, batch, added, options, duplicates));
     // Nothing is still being written when the caller hears of a failure.
     const failure = (await Promise.allSettled(writes)).find((result) => result.status === 'rejected');
     if (failure)
@@ -87,22 +93,28 @@ function batchesOf(jobs: readonly PreparedJob[]): PreparedJob[][] {
 }
 
 /** A refusal names only one job that is known, and there may be many. So then each job goes by itself. */
-async function addBatch(source: StreamSource, batch: PreparedJob[], added: Set<PreparedJob>, options: CallOptions) {
+async function addBatch(
+  source: StreamSource,
+  batch: PreparedJob[],
+  added: Set<PreparedJob>,
+  options: CallOptions,
+  duplicates: Duplicates,
+): Promise<void> {
   try {
-    await appendAll(source, flatten(batch, new Set()), options);
-    for (const job of batch) added.add(job);
+    await appendAll(source, flatten(batch, new Set()), options, duplicates);
+    for (const job of batch) if (!(job.unique && job.stream in duplicates)) added.add(job);
   } catch (error) {
     if (!isOvertaken(error as LogError)) throw error;
     const order = new SequenceOrder();
     let failure: unknown;
     const add = async (job: PreparedJob): Promise<void> => {
       try {
-        if (!failure && (await addOne(source, job, options))) added.add(job);
+        if (!failure && (await addOne(source, job, options, duplicates))) added.add(job);
       } catch (error) {
         failure ??= error;
       }
     };
-    if (isWorker) for (const job of batch) await add(job);
+    if (isWorker || batch.some(({ unique }) => unique)) for (const job of batch) await add(job);
     else await Promise.all(batch.map((job) => order.run(source, job.also?.[0]?.stream, {}, () => add(job))));
     if (failure) throw failure;
   }

@@ -6,6 +6,7 @@ import { type JobMessage, type Layout, ownTimer, scheduleTtlSeconds, type WakeMe
 import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
 
 const maxTimerBytes = 4_096;
+const maxUniqueBytes = 255;
 
 /** A job without an id of the caller's cannot be known, so its append needs no condition. */
 export function jobAppend(layout: Layout, value: unknown, options: JobOptions, newId: () => string): PreparedJob {
@@ -14,9 +15,27 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   if (sequence !== undefined) checkKey('sequence', sequence);
   checkHeaders(headers);
   if (at !== undefined && afterMs !== undefined) throw new TypeError('a job can have at or afterMs, not both');
-  const job: JobMessage = { value, headers, id: sequence && id, sequence, at, after_ms: afterMs };
+  const unique = uniqueOf(options);
+  const job: JobMessage = {
+    value,
+    headers,
+    id: sequence && id,
+    sequence,
+    at,
+    after_ms: afterMs,
+    unique: options.unique,
+  };
   const stream = layout.streamOf(id);
-  const record = { id, stream, values: [job], keep: true, tenant, priority, ifNew: options.id !== undefined };
+  const record = {
+    id,
+    stream,
+    values: [job],
+    keep: true,
+    tenant,
+    priority,
+    ifNew: options.id !== undefined,
+    ...unique,
+  };
   if (at === undefined && afterMs === undefined)
     return sequence ? { ...record, finish: {}, also: [copyOf(layout, id, job, options)] } : record;
 
@@ -28,6 +47,15 @@ export function jobAppend(layout: Layout, value: unknown, options: JobOptions, n
   }
   const wake: WakeMessage = { wake: true, priority };
   return { ...record, finish: {}, timers: { [ownTimer]: { ...due, value: fits ? job : wake } } };
+}
+
+function uniqueOf({ id, unique: key, replace = false }: JobOptions): Pick<Append, 'unique'> | undefined {
+  if (typeof replace !== 'boolean') throw new TypeError('replace must be true or false');
+  if (key === undefined && !replace) return undefined;
+  checkKey(replace ? 'with replace, unique' : 'unique', key);
+  if (byteLength(key) > maxUniqueBytes) throw new TypeError(`unique has at most ${maxUniqueBytes} bytes`);
+  if (id !== undefined) throw new TypeError('a job can have id or unique, not both');
+  return { unique: { key, replace } };
 }
 
 /** Appends the copy of a job that a worker gets. */

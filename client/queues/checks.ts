@@ -8,12 +8,15 @@ const ourNames: Readonly<Record<string, string>> = {
   delay: 'afterMs',
   attempts: 'the tries of work()',
   backoff: 'the backoffMs of work()',
+  deduplication: 'unique',
   limiter: 'limit',
   pattern: 'cron',
   every: 'everyMs',
   tz: 'timeZone',
   removeOnComplete: 'the keepFinished of queue()',
 };
+
+export const callOptions: readonly string[] = ['signal', 'timeoutMs'];
 
 export function checkOptions(call: string, options: object, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) throw new TypeError(`the options of ${call} must be an object`);

@@ -1,4 +1,5 @@
 import type { WorkerSource } from '../workers/plan.ts';
+import type { Schema } from './checks.ts';
 import type { Layout } from './layout.ts';
 
 /** What every part of a queue needs: the names of its streams, and the client that reaches them. */
@@ -6,4 +7,10 @@ export interface QueueContext {
   readonly layout: Layout;
   /** Throws once the client is closed. */
   source(): WorkerSource;
+}
+
+export interface WorkerContext extends QueueContext {
+  readonly schema: Schema | undefined;
+  /** It is undefined unless the application has set it. */
+  readonly keepFinished: { readonly seconds: number; readonly count: number } | undefined;
 }

@@ -6,9 +6,10 @@
  * runtime without those traces, there is no warning.
  */
 import type { Runtime } from '../runtime/runtime.ts';
+import { readAll } from '../streams/reader.ts';
 import type { LeaseControl } from '../workers/plan.ts';
 import type { QueueContext } from './context.ts';
-import { readRecord } from './records.ts';
+import type { JobMessage } from './layout.ts';
 import type { Job } from './types.ts';
 import { type WaitWatcher, waitWatchers } from './waits.ts';
 
@@ -109,8 +110,8 @@ export class Deadlocks {
     this.#examinedAt = now;
     const status = await job.status();
     if (status.state !== 'waiting' || status.waitsFor === 'pause') return;
-    const record = areAllWaiting ? undefined : await readRecord(source(), layout.streamOf(job.id), {});
-    if (!areAllWaiting && record?.added?.value.sequence !== sequence) return;
+    const [added] = areAllWaiting ? [] : await readAll<JobMessage>(source(), layout.streamOf(job.id), {});
+    if (!areAllWaiting && added?.value.sequence !== sequence) return;
     if (now < this.#warnedAt + warnEveryMs) return;
     this.#warnedAt = now;
     const why = areAllWaiting

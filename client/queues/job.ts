@@ -1,16 +1,15 @@
 /** Implements a job's handle: `result`, `status`, `progress` and `cancel`. */
 
-import { LogError } from '../errors.ts';
-import { isMissing, withOneDeadline } from '../streams/calls.ts';
-import { readPages } from '../streams/reader.ts';
+import { LogError, withOutcome } from '../errors.ts';
+import { jsonHeaders, withOneDeadline } from '../streams/calls.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
-import { cancel } from './cancelling.ts';
+import { type JobJson, jobCancelled, jobNotFound, statusOf, withAttempts } from './answers.ts';
 import type { QueueContext } from './context.ts';
-import { isOutcome, type Outcome } from './layout.ts';
-import { JobLookup } from './lookup.ts';
-import { type JobRecord, messagesOf, readRecord } from './records.ts';
-import type { Job, JobStatus, Stored } from './types.ts';
+import { type Format7Job, format7Job } from './format7/index.ts';
+import { outcomeOf } from './outcomes.ts';
+import { askQueue, needsStreams, type QueueRequest } from './requests.ts';
+import type { DetailedJobStatus, Job, Stored } from './types.ts';
 import { waitWatchers } from './waits.ts';
 
 export class JobHandle<Result> implements Job<Result> {
@@ -21,85 +20,74 @@ export class JobHandle<Result> implements Job<Result> {
     this.id = id;
     this.#context = context;
   }
-  /** Most handles are never used, so this is made on demand. */
-  get #lookup(): JobLookup {
-    return new JobLookup(this.#context, this.id);
-  }
 
   async result(options: CallOptions = {}): Promise<Stored<Result>> {
-    const { stream } = this.#lookup;
-    const { runtime } = this.#context.source();
-    const ends = [...(waitWatchers.get(runtime) ?? [])].map((watcher) => watcher(this.#context.layout.name, this));
-    const outcome = await waitUntilFinished(runtime, stream, options, (bounds) => this.#waitForOutcome(bounds)).finally(
-      () => {
-        for (const end of ends) end?.();
-      },
-    );
+    const context = this.#context;
+    const stream = context.layout.streamOf(this.id);
+    const { runtime } = context.source();
+    const ends = [...(waitWatchers.get(runtime) ?? [])].map((watcher) => watcher(context.layout.name, this));
+    const waiting = waitUntilFinished(runtime, stream, options, (bounds) => outcomeOf(context, this.id, bounds));
+    const outcome = await waiting.finally(() => {
+      for (const end of ends) end?.();
+    });
     if (outcome.state === 'done') return outcome.result as Stored<Result>;
     if (outcome.state === 'dead') throw new LogError('JOB_DEAD', `${stream} has failed: ${outcome.error}`, { stream });
-    throw new LogError('JOB_CANCELLED', `${stream} has been cancelled`, { stream });
+    throw outcome.state === 'unknown' ? jobNotFound(stream) : jobCancelled(stream);
   }
 
-  async #waitForOutcome(options: CallOptions): Promise<Outcome> {
-    const { stream } = this.#lookup;
+  async status(options: CallOptions = {}): Promise<DetailedJobStatus<Result>> {
     try {
-      for await (const { messages } of readPages(this.#context.source(), stream, options, true)) {
-        const last = messages.map(({ value }) => value).findLast(isOutcome);
-        const outcome =
-          last?.state === 'dead' ? ((await this.#lookup.record(options)) ?? { outcome: last }).outcome : last;
-        if (outcome) return outcome;
-      }
+      return await this.#ask(this.#reading, options, statusOf<Result>, async (job, bounds) =>
+        withAttempts(await job.status(bounds)),
+      );
     } catch (error) {
-      throw isMissing(error) || Object(error).code === 'STREAM_REPLACED' ? this.#lookup.notFound() : error;
+      if (Object(error).code === 'JOB_NOT_FOUND') return withAttempts({ state: 'unknown' });
+      throw error;
     }
-    throw new LogError('CLOSED', `the client was closed before ${stream} had finished`, { stream });
   }
 
-  async status(callOptions: CallOptions = {}): Promise<JobStatus<Result>> {
-    const options = withOneDeadline(this.#context.source(), callOptions);
-    const record = await this.#lookup.record(options);
-    const unfinished = record && !record.outcome ? await this.#unfinishedStatus(record, options) : undefined;
-    // The job may have finished while we asked its group.
-    const now = unfinished?.state === 'waiting' ? await this.#lookup.record(options) : record;
-    if (!now) return { state: 'unknown' };
-    const { outcome } = now;
-    if (!outcome) return unfinished as JobStatus<Result>;
-    if (outcome.state === 'done') return { state: 'done', result: outcome.result as Stored<Result> };
-    if (outcome.state === 'dead') return { state: 'dead', failures: outcome.failures, error: outcome.error };
-    return { state: 'cancelled' };
-  }
-
-  async #unfinishedStatus(record: JobRecord, options: CallOptions): Promise<JobStatus<Result>> {
-    const { at, after_ms: afterMs, sequence } = record.added?.value ?? {};
-    if ((at ?? afterMs) !== undefined && !record.hasMore) {
-      const until = new Date(at ?? Number(record.added?.time) + Number(afterMs));
-      // The timer of a job with a sequence leaves no trace in the record.
-      if (!sequence || +until > this.#context.source().runtime.now()) return { state: 'delayed', until };
-    }
-    const { group, isNext } = await this.#lookup.standing(sequence, options);
-    const { worker, failures = 0, error = '', retry_at: retryAt, paused } = group?.position ?? {};
-    if (isNext && typeof worker === 'string')
-      return { state: 'running', worker, failures, progress: await this.#progressOf(record, options) };
-    if (paused || group?.paused) return { state: 'waiting', waitsFor: 'pause' };
-    if (!isNext) return { state: 'waiting', waitsFor: 'sequence' };
-    if (retryAt) return { state: 'retrying', until: new Date(retryAt), failures, error };
-    return { state: 'waiting', waitsFor: group?.position?.waits_for ? 'limit' : 'worker' };
-  }
-
-  async progress(callOptions: CallOptions = {}): Promise<unknown> {
-    const options = withOneDeadline(this.#context.source(), callOptions);
-    const record = await readRecord(this.#context.source(), this.#lookup.stream, options);
-    if (!record) throw this.#lookup.notFound();
-    return this.#progressOf(record, options);
-  }
-  async #progressOf({ added }: JobRecord, options: CallOptions): Promise<unknown> {
-    const stream = this.#context.layout.streamOf(this.id, 'progress');
-    const [last] = await messagesOf(this.#context.source(), stream, { ...options, last: 1 });
-    // An earlier job may have had the same id.
-    return last && last.offset > (added?.offset ?? '') ? last.value : undefined;
+  progress(options: CallOptions = {}): Promise<unknown> {
+    return this.#ask(
+      this.#reading,
+      options,
+      ({ progress }) => progress,
+      (job, bounds) => job.progress(bounds),
+    );
   }
 
   async cancel(options: CallOptions = {}): Promise<boolean> {
-    return cancel(this.#lookup, withOneDeadline(this.#context.source(), options));
+    const headers = jsonHeaders(this.#context.source());
+    return this.#ask(
+      { route: '/job/cancel', body: { id: this.id }, headers, expects: 'state' },
+      options,
+      ({ state }) => state === 'cancelled',
+      (job, bounds) => job.cancel(bounds),
+    );
+  }
+
+  get #reading(): QueueRequest {
+    return { route: '/job', query: { id: this.id }, expects: 'state' };
+  }
+
+  async #ask<R>(
+    request: QueueRequest,
+    options: CallOptions,
+    fromAnswer: (job: JobJson) => R,
+    fromStreams: (job: Format7Job, options: CallOptions) => Promise<R>,
+  ): Promise<R> {
+    const context = this.#context;
+    const bounds = withOneDeadline(context.source(), options);
+    try {
+      return fromAnswer(await askQueue(context, request, bounds));
+    } catch (error) {
+      const { code, outcome } = error as LogError;
+      // An attempt that got no answer may have cancelled the job.
+      const fail = (failure: LogError): never => {
+        throw outcome === 'unknown' ? withOutcome(failure, outcome) : failure;
+      };
+      if (code === 'JOB_NOT_FOUND') return fail(jobNotFound(context.layout.streamOf(this.id)));
+      if (!needsStreams(error)) throw error;
+      return fromStreams(format7Job(context, this.id), bounds).catch(fail);
+    }
   }
 }

@@ -5,6 +5,7 @@
  *   jobs/NAME/sequences/KEY  copies of the jobs of one sequence, in order
  *   jobs/NAME/schedules/KEY  the runs of one schedule, each followed by its outcome
  *   jobs/NAME/progress/ID    what the job's handler has reported
+ *   jobs/NAME/attempts/ID    its failed tries, which the nodes write
  *
  * Most jobs are delivered from their record. If one is delayed or has a sequence, its record is *finished* from the start, so that the
  * group passes it (R86), and a copy is delivered instead. Every outcome finishes its stream too. That ends a lease on it, and lets the
@@ -18,6 +19,7 @@ export interface JobMessage {
   /** Only a job with a sequence has these two. */
   readonly id?: string | undefined;
   readonly sequence?: string | undefined;
+  readonly unique?: string | undefined;
   /** A delayed job has one of these, as in its timer. */
   readonly at?: Date | string | undefined;
   readonly after_ms?: number | undefined;
@@ -44,7 +46,7 @@ export const scheduleTtlSeconds = 86_400;
 /** The name of the timer in a record or in a schedule's stream. In a sequence, each has the escaped id of its job. */
 export const ownTimer = 'run';
 
-type Folder = 'sequences' | 'schedules' | 'progress';
+type Folder = 'sequences' | 'schedules' | 'progress' | 'attempts';
 export type Place = { readonly folder: Folder | undefined; readonly key: string };
 
 /** Each id is one part of a stream's name, so the characters that a part cannot have are escaped as in a URL. */
@@ -78,12 +80,10 @@ export class Layout {
   }
 }
 
-// Only workers and the dashboard need the rest. These are not methods, so that the bundle for browsers can leave them out.
-
 /** The inverse of `streamOf`. A name in no known folder is that of a record. */
 export function placeOf({ prefix }: Layout, stream: string): Place {
   const rest = stream.slice(prefix.length);
-  const [, folder, part = rest] = /^(sequences|schedules|progress)\/(.*)/s.exec(rest) ?? [];
+  const [, folder, part = rest] = /^(sequences|schedules|progress|attempts)\/(.*)/s.exec(rest) ?? [];
   return { folder: folder as Folder | undefined, key: unescaped(part) };
 }
 

@@ -1,13 +1,15 @@
-/** Implements `queue()`. It is built on streams, timers and two consumer groups; layout.ts shows how. */
+/** Implements `queue()`. It is built on streams, timers and a consumer group; layout.ts shows how. */
 import { randomName } from '../runtime/runtime.ts';
-import { appendAll, cancelTimer, withOneDeadline } from '../streams/calls.ts';
+import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
-import { checkKey, checkOptions, checkValue, type Schema } from './checks.ts';
-import type { QueueContext } from './context.ts';
+import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
+import type { QueueContext, WorkerContext } from './context.ts';
+import { whileDeclaring } from './declaring.ts';
 import { JobHandle } from './job.ts';
-import { Layout, ownTimer } from './layout.ts';
+import { Layout, ownTimer, placeOf } from './layout.ts';
+import { actOnJobs, control, countJobs, listJobs } from './managing.ts';
 import type {
   AddedJob,
   JobHandler,
@@ -18,23 +20,23 @@ import type {
   QueueWorkerOptions,
 } from './types.ts';
 
-const callOptions = ['signal', 'timeoutMs'];
 const settings = ['headers', 'tenant', 'priority'];
-const jobOptions = ['id', 'sequence', 'at', 'afterMs', ...settings];
+const jobOptions = ['id', 'sequence', 'at', 'afterMs', 'unique', 'replace', ...settings];
 const addOptions = [...jobOptions, ...callOptions];
 const scheduleOptions = ['cron', 'timeZone', 'everyMs', 'at', ...settings, ...callOptions];
 
-export interface WorkerContext extends QueueContext {
-  readonly schema: Schema | undefined;
-}
 export type Work = (
   context: WorkerContext,
   handle: JobHandler<never, unknown>,
   options: QueueWorkerOptions<never, never>,
 ) => Consumer;
 
-function layoutOf(name: string, keepFinished: QueueOptions<unknown, unknown>['keepFinished'] = {}): Layout {
-  // The names of its groups are NAME and NAME.dead.
+function contextOf(
+  source: QueueContext['source'],
+  name: string,
+  { schema, keepFinished = {} }: QueueOptions<unknown, unknown>,
+): WorkerContext {
+  // On log format 7, it also needs a group named NAME.dead.
   if (typeof name !== 'string' || !/^[a-z\d][\w.@-]{0,58}$/i.test(name))
     throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');
   checkOptions('keepFinished', keepFinished, ['seconds', 'count']);
@@ -42,7 +44,9 @@ function layoutOf(name: string, keepFinished: QueueOptions<unknown, unknown>['ke
   const isUpTo = (number: number, max: number): boolean => Number.isInteger(number) && number >= 0 && number <= max;
   if (!isUpTo(seconds, 10 * 365 * 86_400) || !isUpTo(count, 5_000_000))
     throw new TypeError('keepFinished takes whole numbers: seconds up to ten years, and a count up to 5,000,000');
-  return new Layout(name, seconds, count);
+  const isSet = (keepFinished.seconds ?? keepFinished.count) !== undefined;
+  const layout = new Layout(name, seconds, count);
+  return { layout, source, schema, keepFinished: isSet ? { seconds, count } : undefined };
 }
 
 export function queueOf<Value, Result, Delivered>(
@@ -55,29 +59,35 @@ export function queueOf<Value, Result, Delivered>(
   const { schema } = options;
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
     throw new TypeError('schema must be a Standard Schema, such as those of Zod 3.24 or later, or Valibot');
-  const layout = layoutOf(name, options.keepFinished);
-  const context = { layout, source, schema };
+  const context = contextOf(source, name, options);
+  const { layout } = context;
   const order = new SequenceOrder();
 
   // Ids begin with the time, so that they sort roughly by age. The other 64 bits are random.
   const newId = (): string => `${source().runtime.now().toString(36)}-${randomName(source().runtime, 2)}`;
-  const added = ({ id }: PreparedJob, isNew: boolean): AddedJob<Result> =>
-    Object.assign(new JobHandle<Result>(context, id), { isNew });
+  const added = ({ id, stream, unique }: PreparedJob, isNew: boolean, duplicates: Duplicates): AddedJob<Result> => {
+    const existing = unique && duplicates[stream];
+    return Object.assign(new JobHandle<Result>(context, existing ? placeOf(layout, existing).key : id), { isNew });
+  };
 
   return {
     async add(value, options = {}) {
       checkOptions('add', options, addOptions);
       const checking = checkValue(value, schema);
       checking?.catch(() => {}); // It is awaited when its turn comes.
+      // Of several calls that replace a job, the last must win.
+      const line = options.sequence ?? (options.replace ? options.unique : undefined);
       // The caller may change the value while the job waits.
-      const mayWait = checking || options.sequence !== undefined;
+      const mayWait = checking || line !== undefined;
       const job = jobAppend(layout, mayWait ? JSON.parse(JSON.stringify(value)) : value, options, newId);
       const bounds = mayWait ? withOneDeadline(source(), options) : options;
-      const isNew = await order.run(source(), options.sequence, bounds, async () => {
-        if (checking) await checking;
-        return addOne(source(), job, bounds);
-      });
-      return added(job, isNew);
+      const duplicates: Duplicates = {};
+      const write = (): Promise<boolean> =>
+        order.run(source(), line, bounds, async () => {
+          if (checking) await checking;
+          return addOne(source(), job, bounds, duplicates);
+        });
+      return added(job, await whileDeclaring(context, bounds, write), duplicates);
     },
 
     async addAll(values, options = {}, bounds = {}) {
@@ -93,8 +103,9 @@ export function queueOf<Value, Result, Delivered>(
         if (checking) await checking;
         jobs.push(jobAppend(layout, value, own, newId));
       }
-      const areNew = await addMany(source(), jobs, bounds);
-      return jobs.map((job, i) => added(job, areNew[i] as boolean));
+      const duplicates: Duplicates = {};
+      const areNew = await whileDeclaring(context, bounds, () => addMany(source(), jobs, bounds, duplicates));
+      return jobs.map((job, i) => added(job, areNew[i] as boolean, duplicates));
     },
 
     prepare(value, options = {}) {
@@ -109,7 +120,7 @@ export function queueOf<Value, Result, Delivered>(
       checkOptions('schedule', options, scheduleOptions);
       const append = scheduleAppend(layout, name, value, options);
       await checkValue(value, schema);
-      await appendAll(source(), [append], options);
+      await whileDeclaring(context, options, () => appendAll(source(), [append], options));
     },
 
     async unschedule(name, options = {}) {
@@ -122,6 +133,12 @@ export function queueOf<Value, Result, Delivered>(
       return new JobHandle(context, id);
     },
 
+    counts: (options = {}) => countJobs(context, options),
+    jobs: (filter = {}, options = {}) => listJobs(context, filter, options),
+    retry: (selection, options = {}) => actOnJobs(context, 'retry', selection, options),
+    cancel: (selection, options = {}) => actOnJobs(context, 'cancel', selection, options),
+    pause: (options = {}) => control(context, 'pause', options),
+    resume: (options = {}) => control(context, 'resume', options),
     work: (handle, options = {}) => work(context, handle, options),
   };
 }

@@ -1,19 +1,30 @@
 /** One call of a handler: what it gets, and what it leaves besides its result. */
 
-import { LogError } from '../errors.ts';
 import { whenAborted } from '../runtime/waiting.ts';
 import { appendAll } from '../streams/calls.ts';
-import { readStream } from '../streams/reader.ts';
 import type { Append, Delivery } from '../types.ts';
 import type { LeaseControl } from '../workers/plan.ts';
+import { jobCancelled } from './answers.ts';
 import { checkJson } from './checks.ts';
 import type { QueueContext } from './context.ts';
-import { isOutcome, type JobMessage, lastAppend, placeOf } from './layout.ts';
+import { type JobMessage, lastAppend } from './layout.ts';
 import type { RunningJob } from './types.ts';
 
 /** A job that has run this long, and has asked for its signal, begins to watch its record for a cancellation. */
 const watchAfterMs = 250;
 const noHeaders = Object.freeze({});
+
+export interface JobFacts {
+  readonly stored: JobMessage;
+  readonly id: string;
+  /** It differs from `id` in the replay of a job whose id a newer job has taken. */
+  readonly recordId: string;
+  /** Only a message from before log format 6 has no time. */
+  readonly addedAt: Date | undefined;
+  readonly due: Date | undefined;
+  /** Resolves with true once the job is cancelled. It is missing if the job has no record. */
+  readonly watch: ((signal: AbortSignal) => Promise<boolean>) | undefined;
+}
 
 export class Run {
   readonly attached: Append[] = [];
@@ -22,9 +33,7 @@ export class Run {
   readonly #context: QueueContext;
   readonly #delivery: Delivery<unknown>;
   readonly #lease: LeaseControl;
-  readonly #id: string;
-  /** The runs of a schedule have no record. */
-  readonly #record: string | undefined;
+  readonly #facts: JobFacts;
   #abort: AbortController | undefined;
   #stopWatching: (() => void) | undefined;
   #isOver = false;
@@ -33,27 +42,23 @@ export class Run {
   #nextReport: Promise<void> | undefined;
   #lastReport: Promise<unknown> | undefined;
 
-  constructor(
-    context: QueueContext,
-    delivery: Delivery<unknown>,
-    lease: LeaseControl,
-    id: string,
-    record: string | undefined,
-  ) {
+  constructor(context: QueueContext, delivery: Delivery<unknown>, lease: LeaseControl, facts: JobFacts) {
     this.#context = context;
     this.#delivery = delivery;
     this.#lease = lease;
-    this.#id = id;
-    this.#record = record;
+    this.#facts = facts;
   }
 
-  jobWith({ value, headers = noHeaders }: JobMessage, addedAt: Date): RunningJob<never> {
-    const { stream, tenant, failures, replayed, time } = this.#delivery;
-    // A dead letter keeps only the time at which its schedule fired.
-    const isReplayedRun = replayed && placeOf(this.#context.layout, stream).folder === 'schedules';
-    const due = this.#delivery.due ?? (isReplayedRun ? time : undefined);
+  get #record(): string {
+    return this.#context.layout.streamOf(this.#facts.recordId);
+  }
+
+  newJob(): RunningJob<never> {
+    const { tenant, failures } = this.#delivery;
+    const { stored, id, due, addedAt = new Date(this.#context.source().runtime.now()) } = this.#facts;
+    const { value, headers = noHeaders } = stored;
     const job = {
-      id: this.#id,
+      id,
       value: value as never,
       headers,
       tenant,
@@ -77,7 +82,7 @@ export class Run {
       throw new TypeError('attach was called after the handler had returned; await the work that calls it');
     if (!appends.every((append) => typeof append?.stream === 'string'))
       throw new TypeError("attach takes appends, such as what a queue's prepare returns");
-    const others = appends.filter(({ stream, ifNew }) => !(ifNew && stream === this.#record));
+    const others = appends.filter(({ stream, ifNew }) => !(ifNew && this.#facts.watch && stream === this.#record));
     if (others.length < appends.length)
       this.#lease.warn(
         'has attached a job with its own id. That id is taken, so nothing is added; give each round a new id',
@@ -99,7 +104,8 @@ export class Run {
     this.#newestProgress = progress ?? null;
     const write = async (): Promise<void> => {
       this.#nextReport = undefined;
-      await appendAll(source(), [lastAppend(layout, layout.streamOf(this.#id, 'progress'), this.#newestProgress)], {});
+      const stream = layout.streamOf(this.#facts.recordId, 'progress');
+      await appendAll(source(), [lastAppend(layout, stream, this.#newestProgress)], {});
     };
     this.#nextReport ??= Promise.resolve(this.#lastReport).then(write).catch(warn);
     this.#lastReport = this.#nextReport;
@@ -111,11 +117,10 @@ export class Run {
     const abort = new AbortController();
     const { signal } = this.#delivery;
     this.#abort = abort;
-    const record = this.#record;
-    if (record && !this.#isOver)
+    if (this.#facts.watch && !this.#isOver)
       this.#stopWatching = this.#context.source().runtime.setTimer(watchAfterMs, () => {
         // If this fails, the result is still refused.
-        this.#watch(record, abort).catch(() => {});
+        this.#watch(abort).catch(() => {});
       });
     whenAborted(signal, () => {
       this.#stopWatching?.(); // The handler may ignore its signal, and never end.
@@ -124,15 +129,13 @@ export class Run {
     return abort.signal;
   }
 
-  async #watch(stream: string, abort: AbortController): Promise<void> {
+  async #watch(abort: AbortController): Promise<void> {
     const watching = new AbortController();
     this.#stopWatching = () => watching.abort();
     whenAborted(abort.signal, this.#stopWatching);
-    for await (const { value } of readStream(this.#context.source(), stream, { signal: watching.signal }, true)) {
-      if (!isOutcome(value) || value.state !== 'cancelled') continue;
-      this.isCancelled = true;
-      return abort.abort(new LogError('JOB_CANCELLED', `${stream} has been cancelled`, { stream }));
-    }
+    if (!(await this.#facts.watch?.(watching.signal))) return;
+    this.isCancelled = true;
+    abort.abort(jobCancelled(this.#record));
   }
 }
 

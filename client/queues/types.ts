@@ -1,6 +1,6 @@
 /** The public types of job queues. ../types.ts exports them. See docs/jobs.md. */
 import type { Append, CallOptions, Due, Schedule } from '../commonTypes.ts';
-import type { Consumer, WorkerOptions } from '../workers/types.ts';
+import type { Consumer, StoredError, WorkerOptions } from '../workers/types.ts';
 
 /** What a value of type `T` is after it has been stored as JSON. For example, a `Date` becomes a string. */
 export type Stored<T> = T extends string | number | boolean
@@ -31,8 +31,8 @@ export interface QueueOptions<Value, Delivered> {
   /** Checks each value when it is added, and again before a handler gets it. The handler gets the schema's output. */
   readonly schema?: StandardSchema<Value, Delivered> | undefined;
   /**
-   * A finished job is deleted after `seconds`, or once `count` jobs have finished after it, but never within five seconds. The process
-   * that finishes a job decides that, so set it in the workers. Default: one day, and 100,000.
+   * A finished job is deleted after `seconds`, or once `count` jobs have finished after it, but never within five seconds. The queue
+   * stores these limits, and only `work()` changes them, so set them in the workers. Default: one day, and 100,000.
    */
   readonly keepFinished?: { readonly seconds?: number | undefined; readonly count?: number | undefined } | undefined;
 }
@@ -50,6 +50,10 @@ export type JobOptions = JobSettings &
     readonly id?: string | undefined;
     /** Jobs with the same sequence run one at a time, in the order in which they were added or, if delayed, became due. */
     readonly sequence?: string | undefined;
+    /** Adds nothing while a job with this key has yet to start. It has at most 255 bytes, and cannot be combined with `id`. */
+    readonly unique?: string | undefined;
+    /** Cancels the job that has the key `unique`, and adds this one in the same write. */
+    readonly replace?: boolean | undefined;
   };
 
 /** A job queue, as returned by `queue()`. `Value` is what you add, and `Delivered` is what a handler gets. */
@@ -74,8 +78,51 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   unschedule(name: string, options?: CallOptions): Promise<boolean>;
   /** Returns a handle for the job with this id, without contacting a node. */
   job(id: string): Job<Result>;
+  /** Counts the jobs in each state. Like the next five calls, it needs log format 8. */
+  counts(options?: CallOptions): Promise<JobCounts>;
+  /** Iterates over the jobs that match the filter, by default over all. The timeout applies to each page. */
+  jobs(filter?: JobFilter, options?: CallOptions): AsyncIterable<ListedJob<Value, Result>>;
+  /**
+   * Lets the chosen jobs run now, and resolves with their number. It works in steps, to each of which the timeout applies. If one
+   * fails, the error's `count` says how many jobs the earlier steps have changed.
+   */
+  retry(selection: JobSelection<'delayed' | 'retrying' | 'dead'>, options?: CallOptions): Promise<number>;
+  /** Cancels the chosen jobs, in steps like `retry`. It discards dead jobs only if `state` is `dead`. */
+  cancel(selection: JobSelection<Exclude<JobState, 'done' | 'cancelled'>>, options?: CallOptions): Promise<number>;
+  /** Gives no further jobs to any worker. Jobs can still be added, and those that workers hold go on. */
+  pause(options?: CallOptions): Promise<void>;
+  /** Ends a pause. */
+  resume(options?: CallOptions): Promise<void>;
   /** Runs jobs until it is stopped. Any number of processes may do that. */
   work(handle: JobHandler<Delivered, Result>, options?: QueueWorkerOptions<Delivered, Result>): Consumer;
+}
+
+export type JobState = 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'dead' | 'cancelled';
+export type JobCounts = Readonly<Record<JobState, number>>;
+
+/** A job must match all fields. A field that is present but undefined is an error, so that a mistake does not choose every job. */
+export interface JobFilter<State extends JobState = JobState> {
+  readonly state?: State;
+  readonly tenant?: string;
+}
+/** Chooses the jobs for `retry` or `cancel`. It needs at least one field. An empty `ids` matches nothing. */
+export interface JobSelection<State extends JobState = JobState> extends JobFilter<State> {
+  readonly ids?: readonly string[];
+}
+
+/** A job in a listing. Its value is the stored one, which no schema has seen. */
+export interface ListedJob<Value, Result = unknown> {
+  readonly id: string;
+  readonly value: Stored<Value>;
+  readonly status: DetailedJobStatus<Result>;
+  readonly addedAt: Date;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly tenant: string | undefined;
+  readonly priority: number | undefined;
+  readonly sequence: string | undefined;
+  /** For a run of a schedule, the schedule's name. */
+  readonly schedule: string | undefined;
+  readonly unique: string | undefined;
 }
 
 export interface PreparedJob extends Append {
@@ -88,7 +135,7 @@ export interface Job<Result> {
   /** Waits for what the handler returns, by default without a timeout. Rejects with JOB_DEAD or JOB_CANCELLED. */
   result(options?: CallOptions): Promise<Stored<Result>>;
   /** Says where the job is now. It does not fail for a missing job, but has the state `unknown`. */
-  status(options?: CallOptions): Promise<JobStatus<Result>>;
+  status(options?: CallOptions): Promise<DetailedJobStatus<Result>>;
   /** Resolves with what a handler has last passed to `progress`, or with undefined. */
   progress(options?: CallOptions): Promise<unknown>;
   /**
@@ -98,7 +145,7 @@ export interface Job<Result> {
   cancel(options?: CallOptions): Promise<boolean>;
 }
 export interface AddedJob<Result> extends Job<Result> {
-  /** False if a job with this id was known, so that nothing was added. */
+  /** False if nothing was added, because the `id` or the `unique` key was taken. This is then the job that has it. */
   readonly isNew: boolean;
 }
 
@@ -112,6 +159,20 @@ export type JobStatus<Result = unknown> =
   | { readonly state: 'retrying'; readonly until: Date; readonly failures: number; readonly error: string }
   | { readonly state: 'done'; readonly result: Stored<Result> }
   | { readonly state: 'dead'; readonly failures: number; readonly error: string };
+
+export type DetailedJobStatus<Result = unknown> = JobStatus<Result> & {
+  /** The last five tries that have ended, oldest first. It is not enumerable, so JSON leaves it out. Before log format 8, it is empty. */
+  readonly attempts: readonly JobAttempt[];
+};
+
+/** One try of a job. Its times are by the leader's clock. */
+export interface JobAttempt {
+  readonly worker: string;
+  readonly startedAt: Date;
+  readonly endedAt: Date;
+  /** A try that has succeeded has none. */
+  readonly error?: StoredError;
+}
 
 /** Options for `work()`. If you omit a setting of the queue's consumer group, that keeps its value. */
 export interface QueueWorkerOptions<Delivered = unknown, Result = unknown>

@@ -1,18 +1,16 @@
-/**
- * Implements a queue's `work()`, with two consumer groups. Only the full client has it.
- *
- *   jobs/NAME/*  --the group NAME-->       the handler, and the job's outcome (runner.ts)
- *   dead/NAME    --the group NAME.dead-->  the outcome of a job that has become a dead letter (deaths.ts)
- */
+/** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
 import type { Consumer } from '../types.ts';
-import { groupOf } from '../workers/group.ts';
 import { workerOptions } from '../workers/options.ts';
+import { Completion, type Handled, type LeasedJob } from '../workers/plan.ts';
 import { checkOptions } from './checks.ts';
+import type { QueueContext } from './context.ts';
 import { Deadlocks } from './deadlocks.ts';
-import { noteDeath } from './deaths.ts';
+import { format7Worker } from './format7/index.ts';
+import { Handover } from './handover.ts';
 import { placeOf } from './layout.ts';
+import { outcomeOf } from './outcomes.ts';
 import type { Work } from './queue.ts';
-import { Runner } from './runner.ts';
+import { jobIn, Runner, type Turn, turnOf } from './runner.ts';
 
 const defaultConcurrency = 10;
 const callbacks = ['onDone', 'onFailed'] as const;
@@ -27,11 +25,12 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
   const { layout, source } = context;
   const { name, prefix } = layout;
   const { concurrency = defaultConcurrency, onDone, onFailed, ...settings } = options;
-  const { leaseMs, worker, limit, tenantLimit } = settings;
+  const { limit, tenantLimit } = settings;
   const slots = Math.min(concurrency, limit?.concurrency ?? Infinity, tenantLimit?.concurrency ?? Infinity);
   const deadlocks = new Deadlocks(context, slots);
   const runner = new Runner(context, { handle, onDone, onFailed }, deadlocks);
-  const group = groupOf(source, name);
+  const format7 = format7Worker(context, runner, settings, () => handover.isDone);
+  const handover: Handover = new Handover(context, format7.deaths);
   const consumer = source().startWorkers({
     title: `queue ${name}`,
     groups: [
@@ -41,18 +40,32 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
         isSingle: true,
         // Any other job is the only one in its stream.
         keepsOrder: (stream) => placeOf(layout, stream).folder !== undefined,
-        handle: (message, lease) => runner.handle(message, lease),
-      },
-      {
-        group: `${name}.dead`,
-        // This group never gives up on a letter, because the job's `result()` would wait for ever.
-        options: { streams: `dead/${name}`, tries: 0, maxBackoffMs: 5_000, leaseMs, worker },
-        isSingle: true,
-        handle: (message, lease) => noteDeath(context, group, message, lease),
+        noteFormat: (format, crew) => handover.noteFormat(format, crew),
+        handle: (message, lease) => {
+          const { job } = lease;
+          if (!job) return format7.handle(message, lease);
+          const running = runJob(context, runner, turnOf(message, lease), job);
+          return handover.pending ? running.finally(() => handover.pending) : running;
+        },
       },
     ],
   });
   const stopWatching = deadlocks.watch();
   consumer.done.then(stopWatching, stopWatching);
   return consumer;
+}
+
+/** Handles a message that the nodes have marked as a job. They refuse its result if it has been cancelled, so nothing is read. */
+async function runJob(context: QueueContext, runner: Runner, turn: Turn, job: LeasedJob): Promise<Handled> {
+  const { id, record: recordId = id, added_at: addedAt, due } = job;
+  const { message } = turn;
+  const success = await runner.run(turn, {
+    stored: jobIn(message),
+    id,
+    recordId,
+    addedAt: addedAt ? new Date(addedAt) : message.time,
+    due: due ? new Date(due) : message.due,
+    watch: async (signal) => (await outcomeOf(context, recordId, { signal })).state === 'cancelled',
+  });
+  return success ? new Completion(success.result, success.attached) : [];
 }

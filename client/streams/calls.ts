@@ -43,8 +43,8 @@ export function pathOf(name: string): string {
   return `/v1/stream/${encodeURIComponent(name).replaceAll('%2F', '/')}`;
 }
 
-/** How nodes of 0.8.0 and 0.9.0 refuse the fields of an append, a timer or a change of settings that came later. */
-const newFieldRefusal = /(expected, keep|ttl_seconds, timers|"at" or "after_ms"|keep, ttl_seconds)$/;
+/** How nodes of 0.8.0 to 0.10.0 refuse the fields of an append, a timer or a change of settings that came later. */
+const newFieldRefusal = /(expected, keep|ttl_seconds, timers|priority, finish|"at" or "after_ms"|keep, ttl_seconds)$/;
 
 export const tooOld = (outcome?: Outcome): LogError =>
   new LogError('FORMAT_TOO_OLD', 'the node is too old: it has no streams, or lacks this feature', {
@@ -112,10 +112,19 @@ export const jsonType = { 'Content-Type': 'application/json' };
 export const jsonHeaders = ({ nodes, memory }: StreamSource, key = nodes.newKey()): Record<string, string> =>
   Object.assign(keyHeaders(key, memory.lamport), jsonType);
 
-export function appendAll(source: StreamSource, appends: readonly Append[], options: AppendOptions): Promise<string[]> {
+/** For each job that was left out because of its `unique` key, the record of the job that has the key, by its own record. */
+export type Duplicates = Record<string, string>;
+
+/** The write's duplicates are added to `duplicates`. */
+export function appendAll(
+  source: StreamSource,
+  appends: readonly Append[],
+  options: AppendOptions,
+  duplicates?: Duplicates,
+): Promise<string[]> {
   const { key = source.nodes.newKey() } = options;
   const headers = jsonHeaders(source, key);
-  const request = appendRequest(source, appends, headers);
+  const request = appendRequest(source, appends, headers, duplicates);
   const expectedEmpty = appends
     .filter(({ ifNew, expected }) => ifNew || expected === noOffset)
     .map(({ stream }) => stream);
@@ -138,13 +147,15 @@ function appendRequest(
   source: StreamSource,
   appends: readonly Append[],
   headers: Record<string, string>,
+  duplicates: Duplicates = {},
 ): Pick<RetriedCall<string[], Reply>, 'call' | 'read'> {
   const { length } = appends;
   const body = `{${appendsJson(appends.map(encodeAppend))}}`;
   return {
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body, canJoin: true }),
     read: async ({ response }) => {
-      const { offsets, not_kept: notKept } = Object(await response.json());
+      const { offsets, not_kept: notKept, duplicates: dropped } = Object(await response.json());
+      Object.assign(duplicates, dropped);
       noticeNotKept(source, notKept);
       if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
       throw new InvalidAnswer('a confirmation of this write');
@@ -210,6 +221,7 @@ export function encodeAppend({
   priority,
   ifNew,
   finish,
+  unique,
 }: Append): EncodedAppend {
   const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
   const isBinary = base64.length > 0;
@@ -223,6 +235,7 @@ export function encodeAppend({
     tenant,
     priority,
     finish: finish && { keep_seconds: finish.keepSeconds, keep_streams: finish.keepStreams },
+    unique,
   });
   const head = `${fields.slice(0, -1)},"${isBinary ? 'base64' : 'values'}":[`;
   // Each value is encoded alone, because in an array JSON.stringify would turn undefined into null.

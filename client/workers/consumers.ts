@@ -1,9 +1,11 @@
 /** Starts the workers of a plan as one consumer, and stops all workers of a client when it closes. */
-import { LogError } from '../errors.ts';
+
+import type { LogError } from '../errors.ts';
 import { within } from '../runtime/waiting.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Consumer, Handler, WorkerOptions } from '../types.ts';
 import { Callbacks } from './callbacks.ts';
+import { startCrew } from './crew.ts';
 import { checkGroupOptions, checkOwnOptions, unknownOptionsIn, workerOptions } from './options.ts';
 import type { StartWorkers, WorkerSource, WorkPlan } from './plan.ts';
 import { Reporter } from './reporter.ts';
@@ -13,6 +15,7 @@ export function consume<V>(source: WorkerSource, group: string, options: WorkerO
   if (typeof handle !== 'function') throw new TypeError('consume needs a handler');
   return source.startWorkers({
     title: `group ${group}`,
+    isPlainGroup: true,
     groups: [{ group, options, handle: (delivery) => (handle as Handler<unknown>)(delivery) }],
     warnings: unknownOptionsIn(options, workerOptions),
   });
@@ -25,30 +28,7 @@ export const startWorkersAs =
     for (const { options } of plan.groups) checkOwnOptions(options);
     const reporter = new Reporter(source, plan);
     for (const warning of plan.warnings ?? []) reporter.warn(warning);
-    const refused = refusedIn(plan, reporter);
-    if (refused) return refused;
-    const workers = plan.groups.map((work) => {
-      const options = { ...work.options, worker: work.options.worker ?? nameOf() };
-      return new Worker(source, { ...work, options }, reporter, plan.isInTestKit);
-    });
-    const drain = (): void => {
-      for (const worker of workers) worker.drain();
-    };
-    // When one of them ends, the others are stopped.
-    const done = Promise.allSettled(workers.map((worker) => worker.idle.finally(drain))).then((ends) => {
-      const failure = ends.find((end) => end.status === 'rejected');
-      const error = failure && explained(failure.reason, plan);
-      reporter.end(error);
-      if (error) throw error;
-    });
-    done.catch(() => {}); // The error has been reported.
-    return {
-      done,
-      stop: () => {
-        drain();
-        return done;
-      },
-    };
+    return refusedIn(plan, reporter) ?? startCrew(source, plan, reporter, nameOf);
   };
 
 /** If a group has a bad setting, no worker starts. The consumer has ended then, just as if a node had refused the setting. */
@@ -64,16 +44,6 @@ function refusedIn({ groups }: WorkPlan, reporter: Reporter): Consumer | undefin
       return { done, stop: () => done };
     }
   return undefined;
-}
-
-/** The nodes know only groups, so their error says nothing of the queue or the workflow whose name is taken. */
-function explained(error: LogError, { title, groups }: WorkPlan): LogError {
-  if (error.code !== 'GROUP_DIFFERS' || groups.length === 1) return error;
-  const names = groups.map(({ group }) => JSON.stringify(group)).join(' and ');
-  return new LogError(error.code, `${error.message}, so the name of the ${title} clashes with another`, {
-    ...error,
-    hint: `It needs the groups ${names}. A queue NAME also uses NAME.dead, and a workflow NAME.tasks. Rename one of the two.`,
-  });
 }
 
 /**

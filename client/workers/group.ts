@@ -1,10 +1,10 @@
 /** Implements `group()`: an operator's calls to a consumer group. Only the full client has them. */
 
 import { InvalidAnswer } from '../errors.ts';
-import { confirmed, jsonHeaders, jsonType, type StreamSource, write } from '../streams/calls.ts';
+import { confirmed, jsonHeaders, jsonType, type StreamSource, tooOld, write } from '../streams/calls.ts';
 import { askLines } from '../streams/lines.ts';
 import { envelopeOf } from '../streams/reader.ts';
-import type { DeadLetter, Group, LetterChoice } from '../types.ts';
+import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
 import { groupPathOf } from './groupCalls.ts';
 
 /** A name that is present but undefined is a mistake, and must not choose everything. The node refuses it as null. */
@@ -43,6 +43,24 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
       });
     };
 
+  async function retry(options: CallOptions = {}): Promise<void> {
+    // A `stream` that is misspelt or undefined must not choose all streams.
+    if ('stream' in options || Object.keys(options).some((name) => name !== 'signal' && name !== 'timeoutMs'))
+      return control('retry')(options);
+    const source = sourceNow();
+    const { timeoutMs = source.timeoutMs } = options;
+    return write(source, options, {
+      firstTryMs: timeoutMs / 2,
+      call: (tryMs) => ({ path: `${path}/retry?timeout=${tryMs}`, headers: jsonType, body: '{"all":true}' }),
+      read: async ({ response }) => {
+        if (!Number.isInteger(Object(await response.json()).streams))
+          throw new InvalidAnswer('a confirmation of this write');
+      },
+    }).catch((error) => {
+      throw /"all" is not a field/.test(error.message) ? tooOld(error.outcome) : error;
+    });
+  }
+
   async function* deadLetters<V>(options: LetterChoice = {}): AsyncIterable<DeadLetter<V>> {
     const query = new URLSearchParams(options.stream === undefined ? {} : { stream: options.stream });
     for (;;) {
@@ -63,7 +81,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
   return {
     pause: control('pause'),
     resume: control('resume'),
-    retry: control('retry'),
+    retry,
     replay: take('replay'),
     discard: take('discard'),
     deadLetters,

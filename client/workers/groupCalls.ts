@@ -15,7 +15,8 @@ import {
   type StreamSource,
   tooOld,
 } from '../streams/calls.ts';
-import type { GroupSummary, Limit, WorkerOptions } from '../types.ts';
+import type { GroupSummary, Limit, StoredError, WorkerOptions } from '../types.ts';
+import type { LeasedJob } from './plan.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
@@ -28,6 +29,7 @@ export interface LeasedMessage {
   readonly stream: string;
   readonly offset: string;
   readonly receipt: string;
+  readonly job?: LeasedJob;
 }
 
 export interface Lease {
@@ -59,6 +61,8 @@ export interface Lease {
 /** The fields of `fail`. */
 export interface FailureFields {
   readonly error: string;
+  /** Only the failure of a leased job has this. */
+  readonly thrown?: StoredError | undefined;
   readonly retry_after_ms?: number | undefined;
   readonly permanent?: true | undefined;
   readonly hold?: 'group' | 'tenant' | undefined;
@@ -165,6 +169,9 @@ export class GroupCalls {
     return !!(limit?.concurrency || (tenant !== undefined && tenantLimit?.concurrency));
   }
 
+  get format(): number {
+    return this.#format;
+  }
   get sharesLeases(): boolean {
     return this.#format >= formatOfSharedLeases;
   }
@@ -224,11 +231,13 @@ export class GroupCalls {
     results: readonly EncodedAppend[],
     failure?: FailureFields,
     startedMsAgo?: number,
+    outcomeJson?: string,
   ): Promise<unknown> {
+    const written = `${outcomeJson ? `"outcome":${outcomeJson},` : ''}${appendsJson(results)}`;
     const send = (action: string, fields?: object): Promise<unknown> =>
       this.#call(
         action,
-        `${JSON.stringify({ receipt, ...fields, started_ms_ago: startedMsAgo }).slice(0, -1)},${appendsJson(results)}}`,
+        `${JSON.stringify({ receipt, ...fields, started_ms_ago: startedMsAgo }).slice(0, -1)},${written}}`,
         'offsets',
       );
     if (!failure) return send('/ack');

@@ -7,8 +7,8 @@ import { type Signal, within } from '../runtime/waiting.ts';
 import type { Callbacks } from './callbacks.ts';
 import { deliveryOf } from './delivery.ts';
 import type { FailureFields, GroupCalls, Lease, LeasedMessage } from './groupCalls.ts';
-import type { GroupWork, LeaseControl, Observer } from './plan.ts';
-import { readable } from './reasons.ts';
+import type { GroupWork, LeaseControl, LeasedJob, Observer } from './plan.ts';
+import { readable, storedErrorOf } from './reasons.ts';
 import { refusalOf } from './refusals.ts';
 import { Renewals } from './renewals.ts';
 import type { Reporter } from './reporter.ts';
@@ -89,7 +89,7 @@ export class HeldLease implements LeaseControl {
   }
   /** Whether the next handler may read what this one has written, and must wait for that. */
   get hasConditions(): boolean {
-    return this.#settlement.results.hasConditions && !this.#settlement.hooks;
+    return this.#settlement.hasConditions;
   }
   /** The group or the tenant that the handler has asked to hold back. */
   get hold(): FailureFields['hold'] {
@@ -101,6 +101,9 @@ export class HeldLease implements LeaseControl {
 
   // --------------------------------------------------------------------------------------------- what handlers can do
 
+  get job(): LeasedJob | undefined {
+    return this.lease.messages[0]?.job;
+  }
   get provenCrashes(): number {
     const { supervised, alone } = this.lease;
     // Without supervision, a message is marked after its second crash, and the lease does not say whether it ran alone (R70).
@@ -385,7 +388,7 @@ export class HeldLease implements LeaseControl {
         if (refusal === 'noRoom' && !stopping.aborted) {
           this.#reportNoRoom(error);
           await pause();
-        } else if (refusal === 'noRoom' || refusal === 'other' || settlement.results.isEmpty) {
+        } else if (refusal === 'noRoom' || refusal === 'other' || settlement.isEmpty) {
           await this.#reportStartsBeyond(0);
           await calls.settle(this.lease.receipt, []);
           throw error;
@@ -407,18 +410,20 @@ export class HeldLease implements LeaseControl {
   async #send(lingers: boolean): Promise<unknown> {
     const { calls } = this.#context;
     const { lease } = this;
-    const { results, failure } = this.#settlement;
+    const { results, failure, outcomeJson } = this.#settlement;
     const settled = results.messages + (failure && !lingers ? 1 : 0);
     const reporting = this.#reportStartsBeyond(settled);
     if (reporting) await reporting;
     const last = lease.messages[settled - 1];
     if (lingers) return calls.linger((last ?? lease).receipt, results.joined());
     if (!last) return calls.giveBack(lease, this.returnsTo);
+    const fields = failure && this.#fieldsOf(failure);
+    return calls.settle(last.receipt, results.joined(), fields, lease.rate_ms && this.#startedMsAgo, outcomeJson);
+  }
+
+  #fieldsOf(failure: Failure): FailureFields {
+    const fields = { ...failure.fields, thrown: this.job && storedErrorOf(failure.cause) };
     // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
-    const fields =
-      failure && this.#observer?.failed && this.#isLast(failure)
-        ? { ...failure.fields, permanent: true as const }
-        : failure?.fields;
-    return calls.settle(last.receipt, results.joined(), fields, lease.rate_ms && this.#startedMsAgo);
+    return this.#observer?.failed && this.#isLast(failure) ? { ...fields, permanent: true } : fields;
   }
 }

@@ -7,6 +7,8 @@ import type { Append, Consumer, Delivery, WorkerOptions } from '../types.ts';
 export interface WorkPlan {
   /** What reports call them, such as `queue mails`. */
   readonly title: string;
+  /** Whether the application has named the group itself, instead of a queue or a workflow. */
+  readonly isPlainGroup?: boolean;
   readonly groups: readonly GroupWork[];
   /** Mistakes in the options that do not keep the workers from starting. */
   readonly warnings?: readonly string[];
@@ -21,16 +23,44 @@ export interface GroupWork {
   readonly isSingle?: boolean;
   /** Whether two handlers for this stream must not run at once (R88). Default: true. */
   keepsOrder?(stream: string): boolean;
+  /** Hears the log format once the group exists, and again after each claim. The first claim waits for it. It must not reject. */
+  noteFormat?(format: number, crew: Crew): Promise<unknown> | undefined;
   /** The result is checked, because it may come straight from the application. A valid one is `Handled`, a boolean or nothing. */
   handle(delivery: Delivery<unknown>, lease: LeaseControl): unknown;
 }
 
-export type Handled = readonly Append[] | Settling;
+/** The running workers of a plan. */
+export interface Crew {
+  /** Aborts when they begin to stop. */
+  readonly signal: AbortSignal;
+  /** Starts a further worker, and returns the function that stops only that one. */
+  add(work: GroupWork): () => void;
+  warn(text: string): void;
+  /** Stops all of them with this error, unless they are stopping already. */
+  fail(error: unknown): void;
+}
+
+/** What the nodes say about the message of a job in an active queue. */
+export interface LeasedJob {
+  readonly id: string;
+  /** The id of its record, if that differs. */
+  readonly record?: string;
+  /** It is missing if it is the message's time. */
+  readonly added_at?: string;
+  readonly due?: string;
+}
+
+export type Handled = readonly Append[] | Settling | Completion;
 export const isValidResult = (result: unknown): result is Handled | boolean | null | undefined =>
-  result == null || Array.isArray(result) || result instanceof Settling || typeof result === 'boolean';
+  result == null ||
+  Array.isArray(result) ||
+  result instanceof Settling ||
+  result instanceof Completion ||
+  typeof result === 'boolean';
 
 /** What a handler can learn about its lease, and do with it. */
 export interface LeaseControl {
+  readonly job: LeasedJob | undefined;
   /** If the last run crashed its worker and is to blame, the least number of crashes that the message has been through. Otherwise 0. */
   readonly provenCrashes: number;
   /** Whether the last run crashed its worker while nothing else ran. Before log format 8, that is not known. */
@@ -80,6 +110,17 @@ export class Settling {
   constructor(appends: readonly Append[], hooks: SettlingHooks) {
     this.appends = appends;
     this.hooks = hooks;
+  }
+}
+
+/** The success of a leased job. The nodes store its result, in one write with the appends. */
+export class Completion {
+  readonly result: unknown;
+  readonly appends: readonly Append[];
+
+  constructor(result: unknown, appends: readonly Append[]) {
+    this.result = result;
+    this.appends = appends;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Turns what a handler threw into the text that is stored with the failure, and the one that is printed. Pure. */
+import type { StoredError } from '../types.ts';
 
 /** Nodes store at most 255 bytes, and mark where they cut a text. They need a little more than that to see that it is too long. */
 const maxLength = 256;
@@ -9,7 +10,7 @@ const maxStackLength = 4_000;
 export function readable(thrown: unknown): unknown {
   try {
     const { code, name } = Object(thrown);
-    void [reasonOf(thrown), stackOf(thrown), code, name];
+    void [reasonOf(thrown), stackOf(thrown), storedErrorOf(thrown), code, name];
     return thrown;
   } catch {
     return new Error('something was thrown that cannot be read, because one of its getters throws too');
@@ -37,6 +38,20 @@ export function stackOf(thrown: unknown, depth = 0): string {
   const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
   const more = inner === undefined || depth === maxCauses ? '' : `\nCaused by: ${stackOf(inner, depth + 1)}`;
   return `${own.slice(0, maxStackLength)}${more}`;
+}
+
+/** What a job's attempt keeps of an error. As in `stackOf`, other fields are left out. The nodes cut it further. */
+export function storedErrorOf(thrown: unknown, depth = 0): StoredError {
+  const { name, message, stack, cause, errors } = Object(thrown);
+  const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
+  // Many subclasses of Error do not set their name.
+  const className = name === 'Error' && typeof stack === 'string' ? Object(thrown).constructor?.name : name;
+  return {
+    name: typeof className === 'string' && className !== '' ? className.slice(0, maxLength) : 'Error',
+    message: (typeof message === 'string' ? message : textOf(thrown)).slice(0, maxStackLength),
+    ...(typeof stack === 'string' && { stack: stack.slice(0, maxStackLength) }),
+    ...(inner !== undefined && depth < maxCauses && { cause: storedErrorOf(inner, depth + 1) }),
+  };
 }
 
 /** Errors that were thrown in the same place are of one kind, even if their messages name different things. */

@@ -40,6 +40,11 @@ export class Results {
     return this.#appends.length === 0;
   }
 
+  /** Leaves room for other JSON in the same write. */
+  reserve(json: string): void {
+    this.#bytes += byteLength(json);
+  }
+
   /** Adds all results of one message. If they do not fit, it adds none and returns false, and must not be called again. */
   add(returned: readonly Append[]): boolean {
     if (returned.some(isConditional)) this.#taken ??= new Set(this.#known);

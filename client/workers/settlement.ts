@@ -1,7 +1,7 @@
 /** What a lease is to be settled with: the results of the messages that have succeeded, and the failure of the next one. Pure. */
 import { acceptedWait, isPermanentFailure, isRetryLater, type LogError } from '../errors.ts';
 import type { FailureFields } from './groupCalls.ts';
-import { isValidResult, Settling, type SettlingHooks } from './plan.ts';
+import { Completion, isValidResult, Settling, type SettlingHooks } from './plan.ts';
 import { reasonOf } from './reasons.ts';
 import type { Refusal } from './refusals.ts';
 import { Results } from './results.ts';
@@ -14,10 +14,14 @@ export interface Failure {
   readonly hasRun: boolean;
 }
 
+const tooLarge = 'the results do not fit in one write';
+
 export class Settlement {
   results = new Results();
   failure: Failure | undefined;
   hooks: SettlingHooks | undefined;
+  /** The `outcome` of a job that has succeeded. */
+  outcomeJson: string | undefined;
   /** Whether the group ever gives up on a message by itself. */
   readonly #limitsTries: boolean;
 
@@ -25,19 +29,36 @@ export class Settlement {
     this.#limitsTries = limitsTries;
   }
 
+  get isEmpty(): boolean {
+    return this.results.isEmpty && !this.outcomeJson;
+  }
+  /** Whether the application's own results expect an offset. */
+  get hasConditions(): boolean {
+    return this.results.hasConditions && !this.hooks && !this.outcomeJson;
+  }
+
   /** Takes what a handler has returned. Returns false if the lease cannot take these results. */
   keep(returned: unknown): boolean {
     try {
       if (!isValidResult(returned)) throw new TypeError('a handler must return a list of appends, or nothing');
+      if (returned instanceof Completion) return this.#complete(returned);
       if (returned instanceof Settling) this.hooks ??= returned.hooks;
       // A handler that ends with a call such as `cancel()` returns a boolean without meaning to.
       const appends = returned instanceof Settling ? returned.appends : Array.isArray(returned) ? returned : [];
       if (this.results.add(appends)) return true;
-      if (!new Results().add(appends)) throw new Error('the results do not fit in one write');
+      if (!new Results().add(appends)) throw new Error(tooLarge);
     } catch (error) {
       this.#failResults(error, true);
     }
     return false;
+  }
+
+  #complete({ result, appends }: Completion): true {
+    const json = JSON.stringify({ result });
+    this.results.reserve(json);
+    if (!this.results.add(appends)) throw new Error(tooLarge);
+    this.outcomeJson = json;
+    return true;
   }
 
   fail(cause: unknown): void {
@@ -86,7 +107,9 @@ export class Settlement {
     }
     // A node checks a stream against the first result for it.
     const [inConflict] = refusal === 'conflict' ? results.writers(error.stream ?? '') : [];
-    results.keepBefore(inConflict ?? (writers.at(-1) as number));
+    // A job's outcome may be all that its lease writes.
+    results.keepBefore(inConflict ?? writers.at(-1) ?? 0);
+    this.outcomeJson = undefined;
     this.#failResults(error, refusal !== 'conflict' && error.proxyStatus === undefined);
   }
 }

@@ -147,8 +147,8 @@ export interface Group {
   pause(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one. */
   resume(options?: CallOptions & { readonly stream?: string }): Promise<void>;
-  /** Ends a stream's back-off now. */
-  retry(options: CallOptions & { readonly stream: string }): Promise<void>;
+  /** Ends a stream's back-off now. Without a stream it ends all back-offs, which needs log format 8. */
+  retry(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Iterates over the dead letters that have been neither replayed nor discarded, oldest first. */
   deadLetters<V = unknown>(options?: Omit<LetterChoice, 'letter'>): AsyncIterable<DeadLetter<V>>;
   /** Delivers dead letters again, to this group only. Resolves with their number, which misses some if the call had to be retried. */
@@ -169,4 +169,11 @@ export interface DeadLetter<V> extends Partial<Envelope<V>> {
   readonly failures?: number;
   readonly error?: string | null;
   readonly lost?: number;
+}
+/** What a job's handler has thrown, cut to 4 KiB. */
+export interface StoredError {
+  readonly name: string;
+  readonly message: string;
+  readonly stack?: string;
+  readonly cause?: StoredError;
 }

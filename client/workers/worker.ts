@@ -14,14 +14,14 @@ import { Attempts } from '../connection/attempts.ts';
 import type { LogError } from '../errors.ts';
 import type { Busy } from '../messages/writer.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
-import { onAbort, repeat, Stop, sleep, within } from '../runtime/waiting.ts';
+import { onAbort, repeat, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import { type StreamSource, tooOld } from '../streams/calls.ts';
 import { Blocking } from './blocking.ts';
 import { Callbacks } from './callbacks.ts';
 import { GroupCalls, type Lease } from './groupCalls.ts';
 import { HeldLease, type LeaseContext } from './heldLease.ts';
 import { LookAhead, maxWaitingMs } from './lookAhead.ts';
-import type { GroupWork } from './plan.ts';
+import type { Crew, GroupWork } from './plan.ts';
 import type { Reporter } from './reporter.ts';
 import { needsShare, Shares } from './shares.ts';
 import { type Neighbour, Suspects } from './suspects.ts';
@@ -42,6 +42,7 @@ const closed = (): LogError => new Attempts('read').aborted(new Error('the clien
 export class Worker implements Busy, Neighbour {
   readonly idle: Promise<void>;
   readonly #source: StreamSource;
+  readonly #crew: Crew;
   readonly #concurrency: number;
   readonly #context: LeaseContext;
   readonly #lookAhead: LookAhead;
@@ -80,7 +81,7 @@ export class Worker implements Busy, Neighbour {
   #ended: (() => void) | undefined;
 
   /** With `skipsGrace`, `close()` does not wait for leases to be given back. */
-  constructor(source: StreamSource, work: GroupWork, reporter: Reporter, skipsGrace = false) {
+  constructor(source: StreamSource, work: GroupWork, reporter: Reporter, crew: Crew, skipsGrace = false) {
     const { runtime, closing, busy } = source;
     const { concurrency = 1, handlerMs = 300_000, max } = work.options;
     const stopping = this.#stopping;
@@ -96,6 +97,7 @@ export class Worker implements Busy, Neighbour {
     const callbacks = Callbacks.of(source);
     this.#context = { runtime, calls, work, handlerMs, stopping, closing, yielding, reporter, callbacks, pause };
     this.#source = source;
+    this.#crew = crew;
     this.#concurrency = concurrency;
     this.#lookAhead = new LookAhead(concurrency, max);
     this.#shares = new Shares(concurrency);
@@ -111,6 +113,10 @@ export class Worker implements Busy, Neighbour {
       unsubscribe();
     });
     this.idle.catch((error) => reporter.notice(work.group, error)); // This also keeps the rejection from being unhandled.
+  }
+
+  get stopping(): Signal {
+    return this.#stopping;
   }
 
   /** Stops claiming. Returns a promise for each lease that has begun, and so may still need an open client. */
@@ -153,6 +159,7 @@ export class Worker implements Busy, Neighbour {
     const settings = await calls.put(work.options);
     if (!settings) return;
     if (work.isSingle && !calls.sharesLeases) throw tooOld();
+    if (work.noteFormat) await work.noteFormat(calls.format, this.#crew);
     const { backoff_ms: backoffMs, max_backoff_ms: maxBackoffMs = Infinity } = settings;
     if (work.options.backoffMs && backoffMs > maxBackoffMs)
       reporter.warn(`backoffMs is ${backoffMs}, but no wait is longer than maxBackoffMs, which is ${maxBackoffMs}`);
@@ -241,6 +248,7 @@ export class Worker implements Busy, Neighbour {
     this.#asked += leases;
     try {
       const first = await calls.claim({ worker, max, leases }, this.#claiming);
+      void work.noteFormat?.(calls.format, this.#crew);
       if (!first) return;
       yielding.noteLoopRan();
       this.#lookAhead.noteAnswer(first);

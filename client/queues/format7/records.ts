@@ -1,8 +1,8 @@
 /** Reads a job's record. */
-import { isMissing, type StreamSource } from '../streams/calls.ts';
-import { readAll } from '../streams/reader.ts';
-import type { CallOptions, Envelope, StreamReadOptions } from '../types.ts';
-import { isJob, isOutcome, type JobMessage, type Outcome } from './layout.ts';
+import { isMissing, type StreamSource } from '../../streams/calls.ts';
+import { readAll } from '../../streams/reader.ts';
+import type { CallOptions, Envelope, StreamReadOptions } from '../../types.ts';
+import { isJob, isOutcome, type JobMessage, type Outcome } from '../layout.ts';
 
 export interface JobRecord {
   /** It is missing if the job was cleaned up as a dead one, and then replayed. */

@@ -1,6 +1,6 @@
 /** What a queue's workers write with an acknowledgement, and what they do if one of its conditions fails. Pure. */
-import type { Append } from '../types.ts';
-import { Settling } from '../workers/plan.ts';
+import type { Append } from '../../types.ts';
+import { Settling } from '../../workers/plan.ts';
 
 /**
  * `appends` may begin with a conditional outcome. If that is refused, the record has changed since it was read, so the message is given

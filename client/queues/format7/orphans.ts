@@ -4,10 +4,10 @@
  * comes into a new stream of the same name must wait for it. No further letter becomes an orphan while that stream exists.
  */
 
-import { lifetime } from '../streams/lifetime.ts';
-import { askLines } from '../streams/lines.ts';
-import type { CallOptions, DeadLetter, Delivery } from '../types.ts';
-import type { QueueContext } from './context.ts';
+import { lifetime } from '../../streams/lifetime.ts';
+import { askLines } from '../../streams/lines.ts';
+import type { CallOptions, DeadLetter, Delivery } from '../../types.ts';
+import type { QueueContext } from '../context.ts';
 
 /** Whether the message's stream has orphans, and the message is not one of them. */
 export async function isBehindOrphans(

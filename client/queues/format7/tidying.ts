@@ -1,6 +1,6 @@
 /** Keeps the streams of sequences and schedules small, which many jobs pass through. */
-import { hashOf, type StreamSource, truncateStream } from '../streams/calls.ts';
-import type { Append, CallOptions } from '../types.ts';
+import { hashOf, type StreamSource, truncateStream } from '../../streams/calls.ts';
+import type { Append, CallOptions } from '../../types.ts';
 import { messagesOf } from './records.ts';
 
 /** On average, one in this many messages removes those before it. */

@@ -3,19 +3,17 @@
  * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
  */
 
-import { isMissing, lacksRight } from '../streams/calls.ts';
-import { readStream } from '../streams/reader.ts';
-import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../types.ts';
-import type { Handled, LeaseControl } from '../workers/plan.ts';
-import type { QueueContext } from './context.ts';
-import { isOutcome, isWake, lastAppend, type Outcome, placeOf } from './layout.ts';
+import { isMissing, lacksRight } from '../../streams/calls.ts';
+import { readStream } from '../../streams/reader.ts';
+import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../../types.ts';
+import type { Handled, LeaseControl } from '../../workers/plan.ts';
+import type { QueueContext } from '../context.ts';
+import { crashError } from '../crashes.ts';
+import { isOutcome, isWake, lastAppend, type Outcome, placeOf } from '../layout.ts';
 import { isRecordOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
 import { boundsOf, endOfRun } from './runner.ts';
 import { endOfSequence } from './tidying.ts';
-
-/** The nodes begin the error of a crash with this. */
-const crashError = 'the lease ran out';
 
 export async function noteDeath(
   context: QueueContext,

@@ -1,10 +1,11 @@
 /** What the nodes know about one job: its record, its place in the group, and its dead letters. */
-import { LogError } from '../errors.ts';
-import { isMissing, lacksRight } from '../streams/calls.ts';
-import { askLines } from '../streams/lines.ts';
-import { readPages } from '../streams/reader.ts';
-import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../types.ts';
-import type { QueueContext } from './context.ts';
+import type { LogError } from '../../errors.ts';
+import { isMissing, lacksRight } from '../../streams/calls.ts';
+import { askLines } from '../../streams/lines.ts';
+import { readPages } from '../../streams/reader.ts';
+import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../../types.ts';
+import { jobNotFound } from '../answers.ts';
+import type { QueueContext } from '../context.ts';
 import { isRecordOf, type JobRecord, readRecord } from './records.ts';
 
 type Reader = GroupSummary & {
@@ -91,10 +92,6 @@ export class JobLookup {
   }
 
   notFound(): LogError {
-    return new LogError('JOB_NOT_FOUND', `${this.stream} was never added, or has finished and been cleaned up`, {
-      stream: this.stream,
-      outcome: 'not_done',
-      hint: "To keep finished jobs longer, raise keepFinished in the workers' queue().",
-    });
+    return jobNotFound(this.stream);
   }
 }

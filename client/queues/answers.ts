@@ -1,0 +1,76 @@
+/** What the nodes say about jobs, and what the library makes of it. Pure. */
+import { LogError } from '../errors.ts';
+import type { DetailedJobStatus, JobAttempt, JobStatus, ListedJob } from './types.ts';
+
+/** How a job has ended. */
+export type Ending =
+  | { readonly state: 'done'; readonly result?: unknown }
+  | { readonly state: 'dead'; readonly error: string }
+  | { readonly state: 'cancelled' | 'skipped' | 'unknown' };
+
+interface AttemptJson extends Pick<JobAttempt, 'worker' | 'error'> {
+  readonly started_at: string;
+  readonly ended_at: string;
+}
+
+/** A job as the routes below /v1/queues describe it. Its state decides which of the fields it has. */
+export interface JobJson extends Omit<ListedJob<unknown>, 'status' | 'addedAt'> {
+  readonly state: JobStatus['state'];
+  readonly until: string;
+  readonly waits_for: Extract<JobStatus, { state: 'waiting' }>['waitsFor'];
+  readonly worker: string;
+  readonly failures?: number;
+  readonly error?: string;
+  readonly result?: unknown;
+  readonly progress?: unknown;
+  readonly attempts: readonly AttemptJson[];
+  readonly added_at: string;
+}
+
+function plainStatusOf(job: JobJson): JobStatus {
+  const { state, failures = 0, error = '' } = job;
+  if (state === 'delayed') return { state, until: new Date(job.until) };
+  if (state === 'waiting') return { state, waitsFor: job.waits_for };
+  if (state === 'running') return { state, worker: job.worker, failures, progress: job.progress };
+  if (state === 'retrying') return { state, until: new Date(job.until), failures, error };
+  if (state === 'done') return { state, result: job.result };
+  return state === 'dead' ? { state, failures, error } : { state };
+}
+
+const attemptOf = ({ worker, started_at: startedAt, ended_at: endedAt, error }: AttemptJson): JobAttempt => ({
+  worker,
+  startedAt: new Date(startedAt),
+  endedAt: new Date(endedAt),
+  ...(error && { error }),
+});
+
+/** `attempts` is not enumerable. Programs compare a status as a whole, and send it to browsers, which must not get stack traces. */
+export const withAttempts = <Result>(status: JobStatus, attempts: JobAttempt[] = []): DetailedJobStatus<Result> =>
+  Object.defineProperty(status, 'attempts', {
+    value: attempts,
+    writable: true,
+    configurable: true,
+  }) as DetailedJobStatus<Result>;
+
+export const statusOf = <Result>(job: JobJson): DetailedJobStatus<Result> =>
+  withAttempts(plainStatusOf(job), job.attempts.map(attemptOf));
+
+export function listedJobOf<Value, Result>(job: JobJson): ListedJob<Value, Result> {
+  const { id, headers = {}, tenant, priority, sequence, schedule, unique } = job;
+  const value = job.value as ListedJob<Value>['value'];
+  const addedAt = new Date(job.added_at);
+  return { id, value, status: statusOf(job), addedAt, headers, tenant, priority, sequence, schedule, unique };
+}
+
+export const jobNotFound = (stream: string): LogError =>
+  new LogError('JOB_NOT_FOUND', `${stream} was never added, or has finished and been cleaned up`, {
+    stream,
+    outcome: 'not_done',
+    hint: "To keep finished jobs longer, raise keepFinished in the workers' queue().",
+  });
+
+export const jobCancelled = (stream: string): LogError =>
+  new LogError('JOB_CANCELLED', `${stream} has been cancelled`, { stream });
+
+export const closedBefore = (stream: string): LogError =>
+  new LogError('CLOSED', `the client was closed before ${stream} had finished`, { stream });

@@ -1,0 +1,47 @@
+/** Declares a queue, which tells the nodes that its streams hold jobs. */
+import type { Nodes } from '../connection/nodes.ts';
+import { firstTryMs } from '../limits.ts';
+import { askLines } from '../streams/lines.ts';
+import type { CallOptions } from '../types.ts';
+import type { QueueContext } from './context.ts';
+import { askQueue } from './requests.ts';
+
+/** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
+const repeatAfterMs = 10_000;
+/** Applications can make up any number of names, but a cluster has far fewer queues than this. */
+const maxRemembered = 1_000;
+
+/** For each client and queue, the time from which a producer declares it again. */
+const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
+
+export const declareQueue = (context: QueueContext, options: CallOptions, settings: object = {}): Promise<unknown> =>
+  askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
+
+/** Resolves with false, and creates nothing, if the queue has no streams. */
+export async function declareIfUsed(context: QueueContext, options: CallOptions): Promise<boolean> {
+  const query = new URLSearchParams({ prefix: context.layout.prefix, limit: '1', consistency: 'linearizable' });
+  const streams = await askLines(context.source(), `/v1/streams?${query}`, options, 'stream');
+  if (streams.length > 0) await declareQueue(context, options);
+  return streams.length > 0;
+}
+
+/**
+ * Runs a producer's write. A client's first one declares the queue at the same time. The write neither waits for that nor depends on
+ * it, because the nodes also take over the jobs that were added earlier.
+ */
+export function whileDeclaring<R>(context: QueueContext, options: CallOptions, write: () => Promise<R>): Promise<R> {
+  const { nodes, runtime, timeoutMs } = context.source();
+  const { name } = context.layout;
+  const times = nextTimes.get(nodes) ?? new Map<string, number>();
+  const now = runtime.monotonicNow();
+  if (now < (times.get(name) ?? now)) return write();
+  if (times.size === maxRemembered) times.clear();
+  nextTimes.set(nodes, times.set(name, now + repeatAfterMs));
+  const bounds = { ...options, timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs) };
+  const declaring = declareQueue(context, bounds).then(
+    () => times.set(name, Infinity),
+    () => {},
+  );
+  // The program may end as soon as its call has.
+  return write().then((result) => declaring.then(() => result));
+}

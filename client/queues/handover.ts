@@ -1,0 +1,49 @@
+/**
+ * Hands a worker's queue over to the nodes as soon as the log format allows it, which may be while the worker runs. Until then, the
+ * worker records the queue's deaths itself.
+ */
+import { formatOfQueues } from '../limits.ts';
+import type { Crew, GroupWork } from '../workers/plan.ts';
+import type { WorkerContext } from './context.ts';
+import { reportCrashes } from './crashes.ts';
+import { declareQueue } from './declaring.ts';
+
+export class Handover {
+  isDone = false;
+  /** It is set while the queue is being declared. A job that finished before that would miss the worker's `keepFinished`. */
+  pending: Promise<unknown> | undefined;
+  readonly #context: WorkerContext;
+  readonly #deaths: GroupWork;
+  #stopDeaths: (() => void) | undefined;
+
+  constructor(context: WorkerContext, deaths: GroupWork) {
+    this.#context = context;
+    this.#deaths = deaths;
+  }
+
+  noteFormat(format: number, crew: Crew): Promise<unknown> | undefined {
+    if (this.isDone) return undefined;
+    if (format < formatOfQueues) this.#stopDeaths ??= crew.add(this.#deaths);
+    else
+      this.pending ??= this.#declare(crew).finally(() => {
+        this.pending = undefined;
+      });
+    return this.pending;
+  }
+
+  async #declare(crew: Crew): Promise<void> {
+    const context = this.#context;
+    const { signal, warn, fail } = crew;
+    try {
+      await declareQueue(context, { signal, timeoutMs: Infinity }, { keep_finished: context.keepFinished });
+    } catch (error) {
+      // This node may not have heard of the upgrade yet. The next claim brings another try.
+      if (Object(error).code === 'FORMAT_TOO_OLD') this.#stopDeaths ??= crew.add(this.#deaths);
+      else fail(error);
+      return;
+    }
+    this.isDone = true;
+    this.#stopDeaths?.();
+    reportCrashes(context, warn, signal, this.#deaths.options.leaseMs).catch(fail);
+  }
+}

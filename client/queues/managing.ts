@@ -1,0 +1,120 @@
+/** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
+import { Attempts } from '../connection/attempts.ts';
+import { LogError } from '../errors.ts';
+import { sleep } from '../runtime/waiting.ts';
+import { jsonHeaders, withOneDeadline } from '../streams/calls.ts';
+import type { CallOptions } from '../types.ts';
+import { type JobJson, listedJobOf } from './answers.ts';
+import { callOptions, checkOptions } from './checks.ts';
+import type { QueueContext } from './context.ts';
+import { declareIfUsed } from './declaring.ts';
+import { checkFilter, jobStates } from './filters.ts';
+import { askQueue, maxIds, type QueueRequest } from './requests.ts';
+import type { JobCounts, JobFilter, JobSelection, JobState, ListedJob } from './types.ts';
+
+const pauseMs = 200;
+
+interface Step {
+  readonly count: number;
+  readonly cursor: string | null;
+}
+interface Page {
+  readonly jobs: readonly JobJson[];
+  readonly cursor: string | null;
+}
+
+/** Repeats a request until the queue can take it, within one timeout. Resolves with undefined if there is no such queue. */
+async function askPatiently<Answer>(
+  context: QueueContext,
+  request: QueueRequest,
+  options: CallOptions,
+): Promise<Answer | undefined> {
+  const source = context.source();
+  const bounds = withOneDeadline(source, options);
+  const tries = new Attempts(request.body ? 'write' : 'read');
+  const headers = jsonHeaders(source);
+  for (let hasDeclared = false; ; ) {
+    try {
+      return await askQueue<Answer>(context, { ...request, headers, tries }, bounds);
+    } catch (error) {
+      const { code } = error as LogError;
+      if (code === 'QUEUE_NOT_FOUND' && !hasDeclared) {
+        // Prepared jobs and those of other programs do not declare their queue.
+        hasDeclared = await declareIfUsed(context, bounds);
+        if (hasDeclared) continue;
+        return undefined;
+      }
+      // Workers make room for more letters by running those that wait.
+      const willPass = code === 'QUEUE_NOT_READY' || code === 'LETTER_LIMIT';
+      if (!willPass || (bounds.timeoutMs as number) < 2 * pauseMs) throw error;
+      await sleep(source.runtime, pauseMs, options.signal);
+    }
+  }
+}
+
+export async function countJobs(context: QueueContext, options: CallOptions): Promise<JobCounts> {
+  checkOptions('counts', options, callOptions);
+  const answer = await askPatiently<{ counts: JobCounts }>(context, { route: '', expects: 'counts' }, options);
+  return answer?.counts ?? (Object.fromEntries(jobStates.map((state) => [state, 0])) as JobCounts);
+}
+
+export async function* listJobs<Value, Result>(
+  context: QueueContext,
+  filter: JobFilter,
+  options: CallOptions,
+): AsyncIterable<ListedJob<Value, Result>> {
+  checkFilter('jobs', filter);
+  checkOptions('jobs', options, callOptions);
+  const query: Record<string, string> = { ...filter };
+  for (;;) {
+    const page = await askPatiently<Page>(context, { route: '/jobs', query, expects: 'jobs' }, options);
+    for (const job of page?.jobs ?? []) yield listedJobOf(job);
+    if (!page?.cursor) return;
+    query.cursor = page.cursor;
+  }
+}
+
+export async function control(context: QueueContext, action: 'pause' | 'resume', options: CallOptions): Promise<void> {
+  checkOptions(action, options, callOptions);
+  await askPatiently(context, { route: `/${action}`, body: {} }, options);
+}
+
+export async function actOnJobs(
+  context: QueueContext,
+  action: 'retry' | 'cancel',
+  selection: JobSelection<JobState>,
+  options: CallOptions,
+): Promise<number> {
+  checkFilter(action, selection);
+  checkOptions(action, options, callOptions);
+  const { state, tenant, ids } = selection;
+  let count = 0;
+  try {
+    for (const part of ids ? partsOf([...new Set(ids)]) : [undefined]) {
+      let cursor: string | undefined;
+      do {
+        const body = { state, tenant, ids: part, cursor };
+        const step = await askPatiently<Step>(context, { route: `/${action}`, body, expects: 'count' }, options);
+        if (!step) return count;
+        count += step.count;
+        cursor = step.cursor ?? undefined;
+      } while (cursor);
+    }
+    return count;
+  } catch (error) {
+    throw error instanceof LogError ? withCount(error, count, action) : error;
+  }
+}
+
+const partsOf = (ids: readonly string[]): string[][] =>
+  Array.from({ length: Math.ceil(ids.length / maxIds) }, (_, i) => ids.slice(i * maxIds, (i + 1) * maxIds));
+
+function withCount(error: LogError, count: number, action: string): LogError {
+  const done = ` (at least ${count} jobs have been ${action === 'retry' ? 'retried' : 'cancelled'})`;
+  return new LogError(error.code, error.message + (count > 0 ? done : ''), {
+    ...error,
+    cause: error.cause,
+    outcome: count > 0 ? 'unknown' : error.outcome,
+    count,
+  });
+}

@@ -1,0 +1,156 @@
+/**
+ * Lets any number of waits for outcomes share a few long polls.
+ *
+ * A new wait is sent at once, together with the others of its tick. If many polls are open, it takes over those of about its own size.
+ * So the polls double in size until they are full, and an id is sent again only a few times.
+ */
+import { Attempts } from '../connection/attempts.ts';
+import type { ReplyHeaders } from '../connection/request.ts';
+import { SessionPosition } from '../connection/sessionPosition.ts';
+import { Watchdog } from '../connection/watchdog.ts';
+import { InvalidAnswer } from '../errors.ts';
+import { longPollMs } from '../limits.ts';
+import { sameRequest } from '../runtime/cloudflare.ts';
+import { Stop, sleep } from '../runtime/waiting.ts';
+import { ask, jsonType, type StreamSource } from '../streams/calls.ts';
+import type { Ending } from './answers.ts';
+import type { QueueContext } from './context.ts';
+import { declareIfUsed } from './declaring.ts';
+import { maxIds } from './requests.ts';
+
+const maxUnmergedPolls = 8;
+/** With more waits than this, it is better to wait for the queue than to let each of them follow its job's stream. */
+const maxFollowers = 100;
+const maxRefusals = 30;
+/** If their answers bring few outcomes, all polls together repeat at most this many ids in a millisecond. */
+const repeatedIdsPerMs = 100;
+/** A node may answer only when the timeout is over, so that is shorter than the attempt. */
+const pollMs = 20_000;
+
+export interface Wait {
+  readonly id: string;
+  readonly memory: SessionPosition;
+  /** Both must remove the wait. */
+  resolve(ending: Ending): void;
+  reject(error: unknown): void;
+}
+
+interface Poll {
+  readonly waits: Set<Wait>;
+  readonly stop: Stop;
+}
+interface Answer {
+  readonly outcomes: readonly (Ending & { readonly id: string })[];
+  readonly headers: ReplyHeaders;
+}
+
+export class Polls {
+  readonly isOfThisRequest = sameRequest();
+  readonly #context: QueueContext;
+  readonly #source: StreamSource;
+  readonly #pollOf = new Map<Wait, Poll>();
+  readonly #open = new Set<Poll>();
+  #unsent: Poll | undefined;
+
+  constructor(context: QueueContext) {
+    this.#context = context;
+    const source = context.source();
+    this.#source = { ...source, memory: new SessionPosition(source.memory.bookmark) };
+  }
+
+  get isEmpty(): boolean {
+    return this.#pollOf.size === 0;
+  }
+
+  add(wait: Wait): void {
+    // The answer must be at least as new as what any of the sessions has seen.
+    this.#source.memory.noteTime(wait.memory.lamport);
+    if (!this.#unsent || this.#unsent.waits.size === maxIds) {
+      const poll = { waits: new Set<Wait>(), stop: new Stop() };
+      this.#unsent = poll;
+      queueMicrotask(() => this.#send(poll));
+    }
+    this.#move(wait, this.#unsent);
+  }
+
+  remove(wait: Wait): void {
+    const poll = this.#pollOf.get(wait);
+    this.#pollOf.delete(wait);
+    if (poll?.waits.delete(wait) && poll.waits.size === 0 && this.#open.delete(poll)) poll.stop.abort();
+  }
+
+  #move(wait: Wait, poll: Poll): void {
+    this.remove(wait);
+    this.#pollOf.set(wait, poll);
+    poll.waits.add(wait);
+  }
+
+  #send(poll: Poll): void {
+    const { waits } = poll;
+    if (this.#unsent === poll) this.#unsent = undefined;
+    if (waits.size === 0) return;
+    if (this.#open.size >= maxUnmergedPolls)
+      for (const { waits: others } of [...this.#open].sort((a, b) => a.waits.size - b.waits.size)) {
+        if (others.size > Math.min(2 * waits.size, maxIds - waits.size)) break;
+        for (const wait of others) this.#move(wait, poll);
+      }
+    this.#open.add(poll);
+    this.#run(poll).catch((error) => {
+      for (const wait of waits) wait.reject(error);
+    });
+  }
+
+  async #run(poll: Poll): Promise<void> {
+    const { waits, stop } = poll;
+    for (let refusals = 0; waits.size > 0; ) {
+      const asked = waits.size;
+      try {
+        settle(waits, await this.#ask(poll));
+      } catch (error) {
+        if (++refusals > maxRefusals || !(await this.#becomesReady(error))) throw error;
+      }
+      const restMs = Math.floor(this.#pollOf.size / repeatedIdsPerMs);
+      if (restMs > 0 && waits.size > 0.9 * asked) await sleep(this.#source.runtime, restMs, stop);
+    }
+  }
+
+  async #becomesReady(error: unknown): Promise<boolean> {
+    const { code } = Object(error);
+    if (this.#pollOf.size <= maxFollowers) return false;
+    if (code !== 'QUEUE_NOT_FOUND') return code === 'QUEUE_NOT_READY';
+    return declareIfUsed(this.#context, {}).catch(() => false);
+  }
+
+  #ask({ waits, stop }: Poll): Promise<Answer> {
+    const watchdog = new Watchdog(this.#source.nodes);
+    const path = `/v1/queues/${this.#context.layout.name}/outcomes?timeout=${pollMs}`;
+    const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] });
+    return ask(this.#source, {
+      until: Infinity,
+      signal: stop,
+      tries: new Attempts('read'),
+      firstTryMs: longPollMs,
+      finalCode: 'QUEUE_NOT_READY',
+      watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
+      call: () => ({ path, headers: jsonType, body }),
+      read: async ({ response }) => {
+        const { outcomes } = Object(await response.json());
+        if (!Array.isArray(outcomes)) throw new InvalidAnswer('from a queue');
+        return { outcomes, headers: response.headers };
+      },
+    });
+  }
+}
+
+function settle(waits: ReadonlySet<Wait>, { outcomes, headers }: Answer): void {
+  const endings = new Map(outcomes.map((outcome) => [outcome.id, outcome]));
+  const given = new Set<Ending>();
+  for (const wait of waits) {
+    const ending = endings.get(wait.id);
+    if (!ending) continue;
+    wait.memory.noteAnswer(headers);
+    // Each caller may change its result.
+    wait.resolve(given.has(ending) ? JSON.parse(JSON.stringify(ending)) : ending);
+    given.add(ending);
+  }
+}

@@ -1,0 +1,53 @@
+/** The requests to the routes below /v1/queues. */
+import { Attempts } from '../connection/attempts.ts';
+import type { Call } from '../connection/nodes.ts';
+import { InvalidAnswer } from '../errors.ts';
+import { firstReadTryMs } from '../limits.ts';
+import { ask, jsonType, lacksRight, tracked } from '../streams/calls.ts';
+import type { CallOptions } from '../types.ts';
+import type { QueueContext } from './context.ts';
+
+/** The most ids that nodes take in one request. */
+export const maxIds = 1_000;
+
+export interface QueueRequest extends Pick<Call, 'method' | 'headers'> {
+  /** The part of the path that follows the queue's name. */
+  readonly route: string;
+  readonly query?: Readonly<Record<string, string>>;
+  /** A request with a body is a write. */
+  readonly body?: object;
+  /** A field that the answer must have. Without it, the answer's body is ignored. */
+  readonly expects?: string;
+  /** If the caller repeats the request, this carries its outcome from one round to the next. */
+  readonly tries?: Attempts;
+}
+
+export function askQueue<Answer>(context: QueueContext, request: QueueRequest, options: CallOptions): Promise<Answer> {
+  const { route, query, body, expects, method = 'POST', headers = jsonType } = request;
+  const source = context.source();
+  const path = `/v1/queues/${context.layout.name}${route}`;
+  const written = body && { method, headers, body: JSON.stringify(body) };
+  return tracked(source, options, (bounds) =>
+    ask(source, {
+      ...bounds,
+      tries: request.tries ?? new Attempts(body ? 'write' : 'read'),
+      firstTryMs: body ? undefined : firstReadTryMs,
+      finalCode: 'QUEUE_NOT_READY',
+      call: (tryMs) => ({ path: `${path}?${new URLSearchParams({ ...query, timeout: `${tryMs}` })}`, ...written }),
+      read: async ({ response }) => {
+        const answer = Object(await (expects ? response.json() : response.text()));
+        if (expects && !(expects in answer)) throw new InvalidAnswer('from a queue');
+        return answer;
+      },
+    }),
+  );
+}
+
+/**
+ * Whether a call to one job must go to the job's streams instead. Besides old nodes and queues that are not active, that covers the
+ * proxies and tokens that let only those requests through.
+ */
+export function needsStreams(error: unknown): boolean {
+  const { code, proxyStatus } = Object(error);
+  return /^(FORMAT_TOO_OLD|QUEUE_NOT_|PARAMETER_INVALID)/.test(code) || lacksRight(error) || proxyStatus < 408;
+}
