@@ -11,6 +11,7 @@
 import { hashOf, noOffset } from '../streams/calls.ts';
 import type { Envelope } from '../types.ts';
 import { type Failure, type Hole, type Instance, isComplete, isOver, liveValues } from './instance.ts';
+import { EndedInvocations } from './matching/endedInvocations.ts';
 import {
   cancelType,
   isEvent,
@@ -60,6 +61,7 @@ export class History {
   readonly waiting = new Map<string, Waiting>();
   /** The run and the number of the newest event. They are unknown until there is a start or a record. */
   #tip: Pick<Instance, 'run' | 'count'> | undefined;
+  readonly #ended = new EndedInvocations();
   #isSealed = false;
   /** Whether readers can trust the last whole record without reading what is before it. */
   #hasPlace = false;
@@ -109,6 +111,7 @@ export class History {
     if (message.$waiting) this.#noteWaiting(message.$waiting);
     if (isEvent(message) || isSetback(message)) {
       this.#later.push({ message, offset: this.offset, time });
+      this.#ended.add(message);
       this.unrecordedCount++;
     }
     if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;
@@ -145,10 +148,11 @@ export class History {
       this.#hasPlace = head.after !== undefined;
     }
     const last = this.#later.at(-1);
+    const noted = this.#ended.notedIn(recorded);
     if (isComplete(recorded)) {
-      this.#base = recorded;
+      this.#base = noted;
       this.#later = [];
-    } else if (last) last.check = recorded;
+    } else if (last) last.check = noted;
   }
 
   /** Whether the messages so far include the start or a complete record. */

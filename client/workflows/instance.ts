@@ -56,6 +56,8 @@ export interface Child {
         readonly index: number;
       }
     | undefined;
+  /** Without `invoked`, the names of the promises that began in the same step and have ended (matching/endedInvocations.ts). */
+  readonly endedBeside?: readonly string[] | undefined;
   readonly systemId?: string | undefined;
 }
 

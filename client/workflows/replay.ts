@@ -13,6 +13,7 @@ import {
   machineStatusOf,
 } from './instance.ts';
 import { byOrder, byPosition } from './matching/lists.ts';
+import { isDistinctive } from './matching/texts.ts';
 import { mismatch } from './mismatch.ts';
 import { isUnstored, type Stored, unstoredOf } from './values.ts';
 
@@ -74,13 +75,17 @@ function withHolesFilled(recorded: Instance, replay: Replay): Instance {
 function placeOf(
   peers: readonly (readonly [string, Hole])[],
   id: string,
-  candidates: readonly { readonly hole: Hole }[],
+  candidates: readonly { readonly value: unknown; readonly hole: Hole }[],
   isSameStep: boolean,
 ): number | undefined {
   const before = peers.map(([, { check }]) => check);
   const now = candidates.map(({ hole }) => hole.check);
   const index = peers.findIndex(([other]) => other === id);
-  return byOrder(before, now, index) ?? (isSameStep ? byPosition(before, now, index) : undefined);
+  const inOrder = byOrder(before, now, index);
+  const found = candidates[inOrder ?? -1];
+  // Minified functions are much alike, so one that was added could pass for one that was edited.
+  if (before.length !== now.length && found?.hole.length !== undefined && !isDistinctive(found.value)) return undefined;
+  return inOrder ?? (isSameStep ? byPosition(before, now, index) : undefined);
 }
 
 // ---------------------------------------------------------------------------------------------------- whole values

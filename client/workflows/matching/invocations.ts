@@ -51,9 +51,10 @@ export interface Pending {
   readonly isMachine: boolean;
 }
 
-/** Returns the invocation of each child. No two get the same. */
+/** Returns the invocation of each child. No two get the same. `ended` are the invoked machines that are no longer pending. */
 export function todaysInvocations(
   pending: readonly Pending[],
+  ended: readonly Child[],
   states: readonly AnyStateNode[],
   answers: Answers,
 ): Map<Child, Invocation> {
@@ -67,7 +68,7 @@ export function todaysInvocations(
     }
   };
   claim(({ child }) => all.find(({ name, isNamed }) => isNamed && name === child.name));
-  claim((each) => (each.child.invoked ? byRecord(each, all) : byOldRecord(each, all, pending)));
+  claim((each) => (each.child.invoked ? byRecord(each, all) : byOldRecord(each, all, pending, ended)));
   claim(({ child, isMachine }) =>
     chosen(answers, {
       reason: `the machine ${states[0]?.machine.id} no longer invokes the pending ${child.name}, or it cannot be told from others`,
@@ -92,19 +93,46 @@ function byRecord({ child, src }: Pending, all: readonly Invocation[]): Invocati
   return found === byOutcomes ? alike[found ?? -1] : undefined;
 }
 
-/** A record of 0.10.0 has only the name, so an invocation that is not pending may be new, or may have ended. */
+/** A record of 0.10.0 has only the name, which is a position. That proves nothing if another invocation may have moved into it. */
 function byOldRecord(
   { child, src }: Pending,
   all: readonly Invocation[],
   pending: readonly Pending[],
+  ended: readonly Child[],
 ): Invocation | undefined {
   const alike = all.filter((each) => each.src === src);
   const same = alike.find(({ name }) => name === child.name);
   const isPending = ({ name }: Invocation): boolean =>
     pending.some((each) => each.child.name === name && each.src === src);
   const idle = alike.filter((each) => !isPending(each));
-  if (!same) return idle.length === 1 ? idle[0] : undefined;
-  const isNew = ({ node, name }: Invocation): boolean =>
-    node === same.node && isLeftBy(node, `xstate.done.actor.${name}`);
-  return idle.some(isNew) ? undefined : same;
+  const endedNames = [...(child.endedBeside ?? []), ...ended.map(({ name }) => name)];
+  if (!same) return movedInState(child, idle, endedNames);
+
+  const { node } = same;
+  const before = [...endedNames, ...pending.map((each) => each.child.name)];
+  const now = invocationsOf(node).map(({ name }) => name);
+  const rivals = idle.filter((each) => each.node === node && !each.isNamed);
+  const hasGrown = now.some((name) => !before.includes(name));
+  const hasShrunk = endedNames.some((name) => stateIdIn(name) === node.id && !now.includes(name));
+  const isNew = ({ name }: Invocation): boolean =>
+    hasGrown ||
+    !endedNames.includes(name) ||
+    ['done', 'error'].every((how) => isLeftBy(node, `xstate.${how}.actor.${name}`));
+  return hasShrunk || rivals.some(isNew) ? undefined : same;
+}
+
+const stateIdIn = (name: string): string | undefined => /^\d+\.(.*)/s.exec(name)?.[1];
+
+/** Its position or its machine's id has changed. If another invocation of its state has ended, that may be the one that is left. */
+function movedInState(
+  { name }: Child,
+  idle: readonly Invocation[],
+  endedNames: readonly string[],
+): Invocation | undefined {
+  const stateId = stateIdIn(name);
+  const [sole, rival] = idle;
+  if (!sole || rival || stateId === undefined) return undefined;
+  const isInState = stateId === sole.node.id || stateId.split('.').slice(1).join('.') === sole.place.state;
+  const mayHaveEnded = endedNames.some((each) => each === sole.name || stateIdIn(each) === stateId);
+  return isInState && !mayHaveEnded ? sole : undefined;
 }

@@ -28,7 +28,7 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
       const logic = logicOf(machine, child.src, isMachine, actors);
       return { child, isMachine, src: typeof child.src === 'string' ? child.src : logic };
     });
-  const invocations = todaysInvocations(pending, states, answers);
+  const invocations = todaysInvocations(pending, invoked.filter(hasEnded), states, answers);
   // A child machine that has ended has no outcome left to deliver. If its name is gone or taken, its state would never stop it.
   const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
   for (const child of invoked.filter(hasEnded))
@@ -36,7 +36,13 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
   const todaysFields = (child: Child, { name, place, isNamed, src, logic, systemId }: Invocation): Partial<Child> => {
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
     const agrees = isNamed || pending.some((each) => each.child === child && each.src === src);
-    return { name, systemId, invoked: place, ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }) };
+    return {
+      name,
+      systemId,
+      invoked: place,
+      endedBeside: undefined,
+      ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }),
+    };
   };
   const delays = effects.filter(isDelay);
   const renamed = (effect: Effect): Effect => {

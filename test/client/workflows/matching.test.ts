@@ -125,6 +125,14 @@ Matching('a minified action that is added is not taken for one that is edited', 
   assert.ok(choicesFor(deploy(instance, aMachine({ entry: minified({ charge: 'n(a,1)', refund: 'o(a)' }) }))));
 });
 
+Matching('an enqueued minified function that is added is not taken for one that is edited', () => {
+  const enqueuing = (calls: Record<string, string>) =>
+    aMachine({ entry: minified(calls).map((code) => enqueueActions(({ enqueue }) => enqueue(code as never))) });
+  const instance = new PureInstance(enqueuing({ charge: 'n(a)' }));
+  deploy(instance, enqueuing({ charge: 'n(a,1)', refund: 'o(a)' }));
+  assert.throws(() => instance.current, /no longer leads to the same one/);
+});
+
 Matching('a function of the same factory in another list does not stand in for one that is removed', () => {
   const instance = new PureInstance(aMachine({ entry: action('charge') }));
   assert.ok(choicesFor(deploy(instance, aMachine({ exit: action('refund') }))));

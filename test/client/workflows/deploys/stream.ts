@@ -13,7 +13,7 @@ export class Stream {
   /** Called just before the library takes a message for the first time. */
   #onNewMessage: (() => void) | undefined;
 
-  /** A new worker takes over. It reads from the last message at which a reader may begin. */
+  /** A new worker takes over. It reads from the last message at which a reader may begin, which is never a record of 0.10.0. */
   handTo({ History, foldWith }: Library, machine: AnyStateMachine): void {
     const fold = foldWith(() => machine);
     const watched: Fold = (instance, timed) => {
@@ -21,7 +21,10 @@ export class Stream {
       return fold(instance, timed);
     };
     this.#history = new History(Object.assign(watched, fold));
-    const first = this.#entries.findLastIndex(({ text }) => isAnchor(JSON.parse(text)));
+    const first = this.#entries.findLastIndex(({ text }) => {
+      const message: Message = JSON.parse(text);
+      return isAnchor(message) && message.$step?.after !== undefined;
+    });
     this.#read(Math.max(first, 0));
   }
 
