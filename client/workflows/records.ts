@@ -31,9 +31,12 @@ export function withRecord(events: readonly Message[], instance: Instance, optio
   const open = bodyOf(instance, options);
   // Older libraries read the events only if the record lacks a value.
   const isReplayed = !isComplete(open.body.instance ?? instance);
+  // The previous record of an unsealed instance has no new forms, so it is enough to look at a patch.
   const seals =
     !options.isSealed &&
-    (hasNewForms(instance) || events.some(({ type }) => type === matchType) || (isReplayed && needSeal(events)));
+    (hasNewForms(isReplayed ? instance : open.body) ||
+      events.some(({ type }) => type === matchType) ||
+      (isReplayed && needSeal(events)));
   const messages = seals ? withSeal(events, instance.run) : events;
   const { body, text } =
     seals || options.isSealed ? { body: { sealed: open.body }, text: `{"sealed":${open.text}}` } : open;

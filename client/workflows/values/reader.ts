@@ -5,6 +5,7 @@ import { isMismatch, mismatch } from '../mismatch.ts';
 import type { Classes } from '../types.ts';
 import { errorClasses, errorFields, type Pairs, type Stored, type Tagged, type ValueScope } from './forms.ts';
 import { define, type Loss, recordedErrors, withLoss } from './losses.ts';
+import { minNotedLength, restoredArrays } from './shapes.ts';
 
 /** Returns a new copy of the value, which the caller may change. Only the values of holes are shared. It throws if this process cannot read it. */
 export function restore(root: Stored, scope: ValueScope = {}): unknown {
@@ -24,6 +25,7 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
     if (Array.isArray(stored)) {
       const items = known(stored, [] as unknown[]);
       for (const item of stored) items.push(read(item));
+      if (items.length >= minNotedLength) restoredArrays.add(items);
       return items;
     }
     if ('$' in stored) return readTagged(stored as Tagged);
@@ -74,6 +76,7 @@ export function restore(root: Stored, scope: ValueScope = {}): unknown {
       }
       case 'extended': {
         const base = read(stored.base) as object;
+        restoredArrays.delete(base);
         if (stored.length) Object.assign(base, { length: stored.length });
         return fill(withLoss(base, lossIn(stored)), stored.entries);
       }

@@ -56,6 +56,18 @@ export function ownNamesOf(value: object): string[] {
   return Array.isArray(value) ? names.slice(names.lastIndexOf('length') + 1) : names;
 }
 
+/** Finding an array's hidden members takes a string for each index. So the reader notes the long arrays that it has made without any. */
+export const restoredArrays = new WeakSet<object>();
+export const minNotedLength = 32;
+
+/** Whether it is an array without gaps and without other members. */
+export function isPlainArray(value: object): value is unknown[] {
+  if (!Array.isArray(value) || Object.getPrototypeOf(value) !== Array.prototype) return false;
+  if (restoredArrays.has(value) && !value.includes(undefined)) return Object.values(value).length === value.length;
+  const names = Object.getOwnPropertyNames(value);
+  return names.length === value.length + 1 && names.at(-1) === 'length';
+}
+
 export const isField = (value: object, key: string): boolean => Object.prototype.propertyIsEnumerable.call(value, key);
 
 /** By convention, these names are private. */

@@ -1,5 +1,6 @@
 /** Turns a value into its stored form (forms.ts). Pure. */
 import { stringify } from 'devalue';
+import type { Classes } from '../types.ts';
 import {
   errorFields,
   type HoleStore,
@@ -10,7 +11,7 @@ import {
   type ValueScope,
 } from './forms.ts';
 import { lossOf } from './losses.ts';
-import { classOf, isField, ownNamesOf, peek, type Shape, shapeOf } from './shapes.ts';
+import { classOf, isField, isPlainArray, ownNamesOf, peek, type Shape, shapeOf } from './shapes.ts';
 import { isData, isIntact, jsonOf, needsCare, standInOf } from './standIns.ts';
 
 type Place = { readonly parent: Place; readonly key: Key } | null;
@@ -31,11 +32,13 @@ class Writer {
   readonly #scope: ValueScope;
   /** Only a writer that is exact has this. */
   readonly #exact: Exact | undefined;
+  readonly #classes: readonly [string, Classes[string]][];
   readonly #places = new Map<object, Place>();
 
   constructor(scope: ValueScope, exact?: Exact) {
     this.#scope = scope;
     this.#exact = exact;
+    this.#classes = Object.entries(scope.ignoresClasses ? {} : (scope.classes ?? {}));
   }
 
   write(value: unknown, place: Place): Stored {
@@ -48,10 +51,11 @@ class Writer {
     const first = this.#places.get(value);
     if (first !== undefined) return { $: 'same', path: pathOf(first) };
     this.#places.set(value, place);
-    for (const [name, { type, save }] of Object.entries(this.#scope.ignoresClasses ? {} : (this.#scope.classes ?? {})))
+    for (const [name, { type, save }] of this.#classes)
       if (Object.getPrototypeOf(value) === type.prototype)
         return { $: 'class', name, data: this.write(save(value as never), { parent: place, key: 'data' }) };
 
+    if (isPlainArray(value)) return value.map((item, key) => this.write(item, { parent: place, key }));
     const shape = shapeOf(value);
     if (this.#exact) {
       // A method may use its object as `this`, so the two stay together. But a whole context or input is never given up for one field.
@@ -71,13 +75,13 @@ class Writer {
   #writeObject(value: object, shape: Shape, place: Place): Stored {
     if (shape.kind === 'leaf') return leafOf(value);
     if (shape.kind !== 'object') return this.#writeBuiltIn(value, shape, place);
-    const fields = Object.entries(value);
     const loss = lossOf(value);
-    if (Object.getPrototypeOf(value) === null) return { $: 'dictionary', entries: this.#writePairs(fields, place) };
+    if (Object.getPrototypeOf(value) === null)
+      return { $: 'dictionary', entries: this.#writePairs(Object.entries(value), place) };
     if (loss || Object.hasOwn(value, '$') || Object.hasOwn(value, '__proto__'))
-      return { $: 'object', ...loss, entries: this.#writePairs(fields, place) };
+      return { $: 'object', ...loss, entries: this.#writePairs(Object.entries(value), place) };
     const stored: Record<string, Stored> = {};
-    for (const [key, field] of fields) stored[key] = this.write(field, { parent: place, key });
+    for (const key of Object.keys(value)) stored[key] = this.write(Reflect.get(value, key), { parent: place, key });
     return stored;
   }
 

@@ -304,4 +304,13 @@ Values('have a small patch for a small change to a long list', () => {
     assert.ok(JSON.stringify(diff(list, after)).length < 150);
 });
 
+Values('a long array that was read keeps the fields, gaps and losses that it has or gets', () => {
+  const long = (): number[] => [...Array(100).keys()];
+  const named = Object.assign(restore(long()) as number[], { total: 7 });
+  deepStrictEqual(restore(exactly(named)), named);
+  delete named[3];
+  deepStrictEqual(restore(exactly(named)), named);
+  assert.throws(() => arrived(Object.defineProperty(long(), 'columns', { value: {} })).columns, /is gone/);
+});
+
 Values.run();
