@@ -38,6 +38,8 @@ export interface Message {
   readonly $seal?: true;
   /** A worker says that the work in the stream `by` waits for other code, or without a `problem`, that it no longer does. */
   readonly $waiting?: { readonly by: string } & Partial<Waiting>;
+  /** In a message that is not an event, it asks whether any worker can continue the instance (patrol.ts). */
+  readonly $probe?: true;
   readonly [field: string]: unknown;
 }
 

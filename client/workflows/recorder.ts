@@ -5,6 +5,7 @@
  * - It starts effects that did not fit in one write, and all effects of an instance that 0.9.0 has started.
  * - It reports each recorded state to `snapshots/NAME/ID`, and gives a finished instance its time to live.
  * - It makes a failed instance a dead letter, and retries the instance when an operator replays that.
+ * - It fails a probe for as long as the instance waits (patrol.ts).
  */
 
 import { InstanceFailed } from '../errors.ts';
@@ -19,6 +20,7 @@ import { type History, thrownIn } from './history.ts';
 import { causeOf, type Effect, type Instance, inProgress, isLegacy, isTask, type Timer } from './instance.ts';
 import type { Instances } from './instances.ts';
 import { cancelType, isEvent, isSetback, type Message, retryType, type StepRecord, startType } from './messages.ts';
+import { checkFits } from './patrol.ts';
 import type { Program } from './program.ts';
 import { messagesOf } from './reading.ts';
 import { instanceIn } from './records.ts';
@@ -44,6 +46,7 @@ export class Recorder {
     const message: Message = Object(delivery.value);
     const { type } = message;
     if (message.$failed && !isEvent(message)) return this.#handleFailure(delivery);
+    if (message.$probe && !isEvent(message)) return this.#handleProbe(delivery, lease);
     if (type === retryType || type === cancelType) await log.group(instances.name).discard({ stream });
 
     // Only the history can tell whether a patch is well formed, and whether a record of 0.10.0 was copied from another instance.
@@ -146,6 +149,15 @@ export class Recorder {
       .catch((error) => (error.code === 'STREAM_NOT_FOUND' ? log.appendAll([expiring]) : Promise.reject(error)));
     await log.stream(stream).configure({ ttlSeconds });
     return expiring;
+  }
+
+  /** The messages behind a probe wait for it, so this records them. One of them may be an operator's choice. */
+  async #handleProbe(delivery: Delivery<unknown>, lease: LeaseControl): Promise<Append[]> {
+    const { instances } = this.#workflow;
+    const { stream, signal } = delivery;
+    checkFits(this.#workflow, await this.#recorded(delivery, lease));
+    await instances.noteWaiting(stream, stream, undefined, instances.boundsOf({ signal }));
+    return [];
   }
 
   async #handleFailure({ stream, replayed, signal }: Delivery<unknown>): Promise<Append[]> {

@@ -13,6 +13,7 @@ import { Instances } from './instances.ts';
 import { messageOf, startType } from './messages.ts';
 import { mismatch } from './mismatch.ts';
 import { Operator } from './operator.ts';
+import { patrol, patrolAfterMs } from './patrol.ts';
 import { publishStructures } from './publishing.ts';
 import { InstanceReplica } from './replica.ts';
 import { resultOf } from './result.ts';
@@ -138,7 +139,14 @@ export function workflows(
     work(options = {}) {
       const consumer = work({ ...program, log, instances, finishedTtlSeconds }, options);
       const ended = new AbortController();
-      const end = (): void => ended.abort();
+      const { runtime } = source;
+      const startPatrol = (): void => void patrol(instances, program, ended.signal);
+      // The test kit has no alerts, and would fail a test for an instance that the test has left alone.
+      const cancelPatrol = runtime.workflowThrew ? undefined : runtime.setTimer(patrolAfterMs, startPatrol, true);
+      const end = (): void => {
+        cancelPatrol?.();
+        ended.abort();
+      };
       consumer.done.then(end, end);
       void publishStructures(instances, machines, ended.signal);
       return consumer;
