@@ -102,14 +102,15 @@ const neverPromised: readonly Exception[] = [
   },
 ];
 
-/** Correct programs that a later release broke. Each is a bug that is still to be fixed. */
+/** Correct programs of 0.9.0 that 0.10.0 broke. Its manual promises the opposite for the same calls, so no library can serve both. */
 const knownBreaks: readonly Exception[] = [
   {
     release: '0.9.0',
     name: 'leaves no stream behind if finished instances have a time to live',
     failure: /snapshots\/brief\/\$machine\/v1/,
     reason:
-      "Since 0.10.0, workers publish the machine's structure below `snapshots/NAME/`, among the records of the instances.",
+      "Since 0.10.0, workers publish the machine's structure below `snapshots/NAME/`, among the records of the instances. " +
+      'The same test of 0.10.0 requires that stream in the same listing.',
   },
   {
     release: '0.9.0',
@@ -117,13 +118,16 @@ const knownBreaks: readonly Exception[] = [
     // The test takes the structure for the record that it waits for, so it may also read that record too early.
     failure: /snapshots\/quick\/(?:\$machine\/v1|a\b)/,
     reason:
-      "Since 0.10.0, workers publish the machine's structure below `snapshots/NAME/`, among the records of the instances.",
+      "Since 0.10.0, workers publish the machine's structure below `snapshots/NAME/`, among the records of the instances. " +
+      'The same test of 0.10.0 requires that stream in the same listing.',
   },
   {
     release: '0.9.0',
     name: 'a workflow on a node agrees with XState',
     failure: /status: 'error'/,
-    reason: 'Since 0.10.0, a failed instance keeps its timers for a retry. In 0.9.0 they were cancelled, as in XState.',
+    reason:
+      'Since 0.10.0, a failed instance keeps its timers for a retry. In 0.9.0 they were cancelled, as in XState. ' +
+      'A retry by a process of 0.10.0 does not set them again, so cancelling them would lose its deadlines.',
   },
 ];
 
