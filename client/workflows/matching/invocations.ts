@@ -68,7 +68,12 @@ export function todaysInvocations(
     }
   };
   claim(({ child }) => all.find(({ name, isNamed }) => isNamed && name === child.name));
-  claim((each) => (each.child.invoked ? byRecord(each, all) : byOldRecord(each, all, pending, ended)));
+  claim((each) => {
+    if (each.child.invoked) return byRecord(each, all);
+    const invocation = byOldRecord(each, all, pending, ended);
+    // An operator's choice proves that the machine has changed, and an old record cannot show that rivals have kept their order.
+    return answers.size > 0 && invocation && invocation.place.tokens.length > 1 ? undefined : invocation;
+  });
   claim(({ child, isMachine }) =>
     chosen(answers, {
       reason: `the machine ${states[0]?.machine.id} no longer invokes the pending ${child.name}, or it cannot be told from others`,

@@ -33,16 +33,16 @@ export function renameForToday(actors: Actors, id: string): AnyStateNode[] {
   const free = states.flatMap(invocationsOf).filter((each) => ![...invocations.values()].includes(each));
   for (const child of invoked.filter(hasEnded))
     if (!free.some(({ name }) => name === child.name)) actors.update(child.id, { isDetached: true });
-  const todaysFields = (child: Child, { name, place, isNamed, src, logic, systemId }: Invocation): Partial<Child> => {
+  const todaysFields = (child: Child, invocation: Invocation): Partial<Child> => {
+    const { node, name, place, isNamed, src, logic, systemId } = invocation;
+    const fields = { name, systemId, invoked: place, endedBeside: undefined };
+    const agrees = pending.some((each) => each.child === child && each.src === src);
     // Unless it has an id, the next deploy finds the invocation through the child's code, so the two must agree.
-    const agrees = isNamed || pending.some((each) => each.child === child && each.src === src);
-    return {
-      name,
-      systemId,
-      invoked: place,
-      endedBeside: undefined,
-      ...(!agrees && { src: sourceOf(machine, 'actors', src, logic, actors) }),
-    };
+    if (!agrees && !isNamed) return { ...fields, src: sourceOf(machine, 'actors', src, logic, actors) };
+    if (!agrees || typeof src === 'string' || !actors.has(child.id)) return fields;
+    // An inline machine may outlast many deploys. It gets today's place, or else their changes would add up until it is in doubt.
+    const inlineName = node.invoke[invocationsOf(node).indexOf(invocation)]?.src;
+    return { ...fields, src: sourceOf(machine, 'actors', inlineName, logic, actors) };
   };
   const delays = effects.filter(isDelay);
   const renamed = (effect: Effect): Effect => {

@@ -218,4 +218,12 @@ Matching('an invoked child follows its new system id', () => {
   assert.is(deploy(new PureInstance(withId('old')), withId('new')).send({ type: 'go' }).snapshot.value, 'paid');
 });
 
+Matching('the changes of two deploys do not add up for an inline child machine', () => {
+  const child = (id: string) => ({ src: setup({}).createMachine({ id }) });
+  const mail = { src: task('mail') };
+  const instance = new PureInstance(aMachine({ invoke: child('shipping') }));
+  deploy(instance, aMachine({ invoke: [mail, child('shipping')] })).send({ type: 'look' });
+  assert.is(choicesFor(deploy(instance, aMachine({ invoke: [mail, child('delivery')] }))), undefined);
+});
+
 Matching.run();

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, fromPromise, setup } from 'xstate';
 import { causeOf, inProgress } from '../../../client/workflows/instance.ts';
-import { outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
+import { matchType, outcomeTypeOf, startType } from '../../../client/workflows/messages.ts';
 import { loadOldLibrary, today } from './deploys/libraries.ts';
 import { Stream } from './deploys/stream.ts';
 
@@ -13,8 +13,8 @@ const own = { src: 'charge', onDone: 'paid' };
 const rival = { src: 'charge' };
 const inDoubt = /cannot be told from others/;
 
-const invoking = (invoke: readonly object[]): AnyStateMachine =>
-  setup({ actors: { charge: fromPromise(async () => {}) } }).createMachine({
+const invoking = (invoke: readonly object[], actor = 'charge'): AnyStateMachine =>
+  setup({ actors: { [actor]: fromPromise(async () => {}) } }).createMachine({
     initial: 'open',
     states: { open: { invoke, entry: () => {} }, paid: {} },
   } as object);
@@ -58,6 +58,15 @@ OldRecords('one that has ended does not stand in for one that was removed', asyn
     const stream = await deployed(before, [before[ended]!], ended);
     assert.throws(() => end(stream, 'actor'), inDoubt);
   }
+});
+
+OldRecords('choosing the code of a renamed actor does not say which of its invocations is which', async () => {
+  const stream = await deployed([own, rival], [own, rival]);
+  stream.handTo(today, invoking([{ src: 'bill' }, { ...own, src: 'bill' }], 'bill'));
+  assert.throws(
+    () => stream.append({ type: matchType, choice: 'the pending actor charge: run the actor bill' }, 0),
+    inDoubt,
+  );
 });
 
 OldRecords.run();
