@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { firingOf } from '../../../actors/protocol/streams/decide.ts';
-import { nextTimeOf } from '../../../actors/protocol/streams/schedules.ts';
+import { cronError, nextTimeOf } from '../../../actors/protocol/streams/schedules.ts';
 import type { Schedule, Timer } from '../../../actors/protocol/streams/timers.ts';
 import { append, json, StreamWorld } from '../../support/streamWorld.ts';
 
@@ -11,6 +11,7 @@ const Schedules = suite('schedules');
 /**
  * The times follow from the rules for 2027. Berlin changes at 01:00 UTC on 28 March and 31 October, and New York at 02:00 on 14 March and
  * 7 November. Santiago changes at midnight, on 4 April and 5 September. Lord Howe changes by half an hour at 02:00 on 4 April and 3 October.
+ * Nuuk skips the last hour of 27 March.
  */
 const changes = [
   ['Europe/Berlin', '30 2 * * *', '03-27T01:30', '03-28T01:00', '03-29T00:30'],
@@ -23,6 +24,8 @@ const changes = [
   ['America/Santiago', '30 23 * * *', '04-03T02:30', '04-04T02:30', '04-05T03:30'],
   ['Australia/Lord_Howe', '15 2 * * *', '10-01T15:45', '10-02T15:30', '10-03T15:15'],
   ['Australia/Lord_Howe', '45 1 * * *', '04-02T14:45', '04-03T14:45', '04-04T15:15'],
+  ['America/Nuuk', '30 23 * * *', '03-27T01:30', '03-28T01:00', '03-29T00:30'],
+  ['America/Nuuk', '30 23 * * 6', '03-21T01:30', '03-28T01:00', '04-04T00:30'],
 ] as const;
 
 Schedules(
@@ -42,6 +45,13 @@ Schedules(
     }
   },
 );
+
+Schedules('are refused if all their times are skipped or do not exist, but not if they are only rare', () => {
+  for (const cron of ['* * 2 * 3 0#L', '0 0 1 * +0-6#5', '0 0 30 2 *'])
+    assert.match(`${cronError(cron, 'Europe/Berlin', Date.UTC(2020, 0))}`, 'never matches');
+  const leapMonday = Date.UTC(2072, 1, 29);
+  assert.is(nextTimeOf({ cron: '0 0 29 2 +MON', timeZone: 'UTC' }, leapMonday, 0), Date.UTC(2112, 1, 29));
+});
 
 class ScheduleWorld extends StreamWorld {
   set(schedule: Schedule, value = '1'): this {
