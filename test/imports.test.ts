@@ -80,6 +80,7 @@ const rules: readonly Rule[] = [
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
   { of: 'client/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
+  { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
