@@ -167,6 +167,19 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
       for (const page = this.#pages[at] as Page; slot < page.size; slot++) yield this.#read(page, slot);
   }
 
+  /** The values from `low` up to but not including `high` that add to one of the sums, other than the first. */
+  *weighing(low: K, high: K, sum: number): Iterable<V> {
+    this.#search(high);
+    const last = { ...this.#found };
+    this.#search(low);
+    for (let { at, slot } = this.#found; at <= last.at; at++, slot = 0) {
+      const page = this.#pages[at] as Page;
+      if (page.sums.length <= sum || page.sums[sum] === 0) continue;
+      for (const end = at === last.at ? last.slot : page.size; slot < end; slot++)
+        if (this.#weightsAt(page, slot)?.[sum - 1]) yield this.#read(page, slot);
+    }
+  }
+
   /** Only the pages at both ends are decoded. */
   sum(low: K, high: K): number[] {
     this.#search(low);

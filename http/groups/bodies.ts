@@ -98,11 +98,15 @@ export function choiceIn(body: Buffer): Choice | HttpError {
   return fields.error ?? { stream, letters: letters.length > 0 ? letters : null };
 }
 
-export interface ReceiptCall extends Required<Failure>, Pacing {
+export interface ReceiptCall extends Failure, Pacing {
   /** Some fields turn a call into a request of another kind. */
   readonly kind: Exclude<ReceiptRequest['kind'], 'postpone'>;
   readonly receipt: Receipt;
   readonly restMs: number;
+  readonly retryAfterMs: number | null;
+  readonly isPermanent: boolean;
+  /** Completes the lease's job. The result is JSON. */
+  readonly outcome?: { readonly result: string | undefined } | undefined;
   readonly isAlone: boolean;
   readonly keepsPlace: boolean;
   readonly appends: readonly Step<AppendRequest>[];

@@ -1,15 +1,13 @@
 /** Reads a group's open dead letters, and prepares the writes that replay or discard them (R74). The simulator runs this too. */
+
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { type Letter, letterOf, originalOf } from '../../actors/protocol/groups/deadLetters.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { nameError } from '../../actors/protocol/streams/limits.ts';
-import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
-import { checkedJson, membersOf, parsed } from '../request/json.ts';
-import { parseOffset } from '../request/offsets.ts';
 import { type Reading, StreamReader } from '../streams/reader.ts';
 
 /** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */
@@ -20,29 +18,6 @@ export interface Choice {
   readonly withReplaying?: boolean;
 }
 
-export interface Letter {
-  readonly message: StreamMessage;
-  /** Its members as JSON. Anyone with the right may append to `dead/GROUP`, so there may be none. */
-  readonly members: ReadonlyMap<string, string>;
-  readonly stream: string | null;
-}
-
-export function letterOf(message: StreamMessage): Letter {
-  const json = checkedJson(message.value);
-  const members = (json instanceof HttpError ? undefined : membersOf(json)) ?? new Map<string, string>();
-  const stream = parsed(members.get('stream'));
-  return { message, members, stream: typeof stream === 'string' && nameError(stream) === null ? stream : null };
-}
-
-/** The members of the envelope that the letter was made from. Returns null if it has none, as a note of lost messages does. */
-export function originalOf({ members, stream }: Letter): string | null {
-  const offset = parsed(members.get('offset'));
-  const hasContent = members.has('value') !== members.has('base64');
-  if (stream === null || typeof offset !== 'string' || parseOffset(offset) === undefined || !hasContent) return null;
-  const names = ['stream', 'offset', 'time', 'value', 'base64'].filter((name) => members.has(name));
-  return names.map((name) => `"${name}":${members.get(name)}`).join();
-}
-
 export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group): StreamRow | undefined {
   const dead = table.named(deadLettersOf(row.name));
   return dead?.isDeleted ? undefined : dead;
@@ -50,10 +25,7 @@ export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group)
 
 /** The number of dead letters and notes of lost messages that have been neither replayed nor discarded. */
 export function openCountOf(view: Pick<StreamsView, 'table'>, group: Group): number {
-  const { passed, taken } = group.letters;
-  const dead = deadRowOf(view, group);
-  if (!dead || dead.cut.count <= passed.count) return (dead?.count ?? 0) - passed.count - taken.size;
-  return dead.count - dead.cut.count - [...taken.keys()].filter((count) => count > dead.cut.count).length;
+  return group.letters.countOpenIn(deadRowOf(view, group));
 }
 
 /** The offsets of the letters that are replayed under the leases of `dead/GROUP`, because their own stream was gone. */
@@ -110,3 +82,5 @@ export function requestsFor({ row }: Group, letters: readonly Letter[], replays:
       .map(({ message: { offset, count }, stream }) => ({ offset, count, origin: replays ? stream : null })),
   }));
 }
+
+export { type Letter, letterOf, originalOf };

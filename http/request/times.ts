@@ -27,9 +27,4 @@ export function parseTime(text: unknown): number | undefined {
 /** In a query, the unescaped plus of a time's zone arrives as a space. */
 export const restoreZonePlus = (text: string | undefined): string | undefined => text?.replace(/ (?=\d\d:?\d\d$)/, '+');
 
-/** The messages of a write share their time, and formatting it takes longer than the rest of an envelope. */
-let last = { ms: 0, text: new Date(0).toISOString() };
-export function timeText(ms: number): string {
-  if (ms !== last.ms) last = { ms, text: new Date(ms).toISOString() };
-  return last.text;
-}
+export { timeText } from '../../actors/protocol/streams/envelopes.ts';

@@ -99,6 +99,18 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   tooManyTimers: ['TIMER_LIMIT', 'cannot have more timers, because the cluster has reached its limit of timers'],
   partlyGone: ['STREAM_CONFLICT', 'cannot be kept, because retention has already removed some of its messages'],
   hasForks: ['STREAM_CONFLICT', 'is a fork or has forks, so it cannot be truncated, and "keep" cannot change'],
+  queueNotReady: [
+    'QUEUE_NOT_READY',
+    'belongs to a queue that is being restored, or whose older jobs the nodes are still reading',
+  ],
+  queueUnavailable: [
+    'GROUP_DIFFERS',
+    'cannot have a unique key, because another group has the name of its queue, or there is no room for one more',
+  ],
+  notJob: [
+    'JOB_INVALID',
+    'is a queue\'s sequence or schedule, and this is no job for it: one in a sequence needs an "id", and a run has at most 4 KiB',
+  ],
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };
 

@@ -1,16 +1,12 @@
 /** Turns a request body into a stream's messages, and messages back into a response body. */
+
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import { envelopeFieldsOf, isJson } from '../../actors/protocol/streams/envelopes.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
-import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { checkedJson, elementsOf } from '../request/json.ts';
-import { offsetText } from '../request/offsets.ts';
-import { timeText } from '../request/times.ts';
 
 const jsonType = 'application/json';
-export const isJson = (contentType: string): boolean =>
-  contentType === jsonType || mediaTypeOf(contentType) === jsonType;
-
 /** One place in a write is taken by its operation. */
 const maxValues = maxMessagesInWrite - 1;
 
@@ -45,8 +41,4 @@ export function bodyOf(form: Form, messages: readonly StreamMessage[], { isFirst
 
 const envelopeOf = (message: StreamMessage): Buffer => Buffer.from(`{${envelopeFieldsOf(message)}}`);
 
-/** The members of a message's envelope as JSON, without the braces around them. */
-export function envelopeFieldsOf({ row, offset, time, due, value }: StreamMessage): string {
-  const content = isJson(row.settings.contentType) ? `"value":${value}` : `"base64":"${value.toString('base64')}"`;
-  return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${time > 0 ? `"time":"${timeText(time)}",` : ''}${due ? `"due":"${timeText(due)}",` : ''}${content}`;
-}
+export { envelopeFieldsOf, isJson };

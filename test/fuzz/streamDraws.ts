@@ -7,6 +7,8 @@ import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { holdScopes } from '../../actors/protocol/groups/limits.ts';
 import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { crashError, groupLimits, sharings } from '../../actors/protocol/groups/rows.ts';
+import { jobStates, storedStates } from '../../actors/protocol/jobs/marks.ts';
+import { jobActions } from '../../actors/protocol/jobs/requests.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
@@ -69,6 +71,19 @@ const finish = maybe(
     at: Math.max(drawn.at, drawn.offset),
   })),
 );
+const mark = sometimes(
+  record({ state: fc.constantFrom(...storedStates) }),
+  fc.oneof(
+    record({ since: number, line: number, copy: record(point), unique: text, digest: number }),
+    record({
+      letter: record(point),
+      oldAttempts: record(point),
+      hasAttempts: fc.constant(true),
+      hasProgress: fc.constant(true),
+    }),
+  ),
+);
+const queue = record({ phase: fc.constantFrom('active', 'suspended'), since: number, keep: record(finishLimits) });
 const row = record({
   id: number,
   name: text,
@@ -77,13 +92,14 @@ const row = record({
   ...state,
   cut,
   finish,
+  job: maybe(mark),
   time: number,
   usedAt: number,
 });
 const waits = { leaseMs: number, backoffMs: number, maxBackoffMs: fc.oneof(number, fc.constant(600_000)) };
 const group = sometimes(
   record({ id: number, name: text, streams: text, ...waits, tries: fc.nat(100), isPaused: flag }),
-  record({ limits: record({ limit, tenantLimit: limit }) }),
+  fc.oneof(record({ limits: record({ limit, tenantLimit: limit }) }), record({ queue })),
 );
 const takenLetters = {
   group: number,
@@ -98,7 +114,7 @@ const position = record({
   count: number,
   failures: number,
   singleTo: number,
-  isBackingOff: fc.constantFrom(false, true, 'forArchive' as const),
+  isBackingOff: fc.constantFrom(false, true, 'forArchive' as const, 'forLetter' as const),
   error: maybe(fc.oneof(text, fc.constant(crashError))),
   hasCrashed: fc.constantFrom(false, true, 'alone' as const),
   unchargedCrashes: fc.nat(4),
@@ -110,6 +126,7 @@ const position = record({
         isSupervised: true,
         isCharged: true,
         isRevoked: true,
+        startedAt: 1,
       } as const),
     ),
   ),
@@ -129,7 +146,7 @@ export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map
 const producers = list(record({ ...producerFields, writtenAt: number }));
 /** Format 5 lists rows without the newer fields. Format 6 packs them. */
 const listed = record({
-  row: row.map((all) => ({ ...all, cut: uncut, finish: null, time: 0, usedAt: 0 })),
+  row: row.map((all) => ({ ...all, cut: uncut, finish: null, job: null, time: 0, usedAt: 0 })),
   producers,
   positions: list(position),
 });
@@ -169,7 +186,7 @@ const operations: Draws<Operation> = {
       keeps: flag,
       timers: list(sometimes(record({ name: text, dueAt: number, value: maybe(text) }), repeating)),
     }),
-    record({ routing, due: positive, finish: record(finishLimits) }),
+    fc.oneof(record({ routing, due: positive, finish: record(finishLimits) }), record({ job: mark })),
   ),
   delete: record({ kind: kind('delete'), id: number, removed: list(number), time: number }),
   truncate: record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
@@ -183,6 +200,8 @@ const operations: Draws<Operation> = {
     stream: maybe(record({ id: number, tail: number, isClosed: flag })),
     producer,
   }),
+  mark: record({ kind: kind('mark'), id: number, job: mark }),
+  reply: record({ kind: kind('reply') }),
   copy: record({ kind: kind('copy') }),
   copied: record({ kind: kind('copied'), id: number, copy }),
   checkpoint: sometimes(
@@ -250,7 +269,12 @@ const requests: Draws<StreamRequest> = {
         ),
       ),
     }),
-    fc.oneof(record({ routing }), record({ expectedTimers: fc.tuple(text) }), record({ finish: record(finishLimits) })),
+    fc.oneof(
+      record({ routing }),
+      record({ expectedTimers: fc.tuple(text) }),
+      record({ finish: record(finishLimits) }),
+      record({ unique: record({ key: text, replaces: flag }) }),
+    ),
   ),
   delete: record({ kind: kind('delete'), name: text, idleSince: number }),
   change: record({
@@ -304,8 +328,20 @@ const requests: Draws<StreamRequest> = {
       isPermanent: flag,
       retryAfterMs: maybe(number),
     }),
-    pacing,
+    fc.oneof(pacing, record({ thrown: text })),
   ),
+  putQueue: record({ kind: kind('putQueue'), name: text, keep: maybe(record(finishLimits)), isRestoring: maybe(flag) }),
+  complete: record({ kind: kind('complete') }),
+  actOnJobs: record({
+    kind: kind('actOnJobs'),
+    group: number,
+    action: fc.constantFrom(...jobActions),
+    state: maybe(fc.constantFrom(...jobStates)),
+    upTo: number,
+    jobs: list(number),
+    letters: list(record({ ...point, record: number, contents: text.map((each) => Buffer.from(each)) })),
+    cursor: maybe(text),
+  }),
   control: record({
     kind: kind('control'),
     group: number,

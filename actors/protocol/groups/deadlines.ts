@@ -36,7 +36,7 @@ export class Deadlines {
   /** Call this for every `position` operation. */
   replace(settings: GroupSettings, position: Position, now: number): void {
     const { group, stream, lease, isBackingOff } = position;
-    if (!lease && !isBackingOff) return this.#forget(position);
+    if (!lease && (!isBackingOff || isBackingOff === 'forLetter')) return this.#forget(position);
     const deadline = { group, stream, at: now + (lease ? settings.leaseMs : this.#restMsOf(settings, position)) };
     this.#current.set(group, (this.#current.get(group) ?? new Map()).set(stream, deadline));
     this.#heap.add(deadline);

@@ -2,6 +2,7 @@
 
 import type { Lamport } from '../epoch.ts';
 import type { StreamTable } from '../streams/table.ts';
+import { withoutBackoff } from './failures.ts';
 import type { Group } from './group.ts';
 import { grant, settle } from './leases.ts';
 import { noStream } from './letters.ts';
@@ -54,6 +55,7 @@ function put(groups: GroupTable, request: PutGroupRequest, at: Lamport): Decisio
       settings.maxBackoffMs ?? (hasOwnLimit ? maxBackoffMs : usualMaxBackoffMs(settings.backoffMs ?? backoffMs)),
     isPaused: known?.isPaused ?? false,
     ...((isLimit(limit) || isLimit(tenantLimit)) && { limits: { limit, tenantLimit } }),
+    ...(known?.queue && { queue: known.queue }),
   };
   return { kind: 'group', row, isFromNow: request.isFromNow && !known };
 }
@@ -84,10 +86,8 @@ function control(
   if (!row || row.isDeleted || !table.groups.covering(stream).includes(group)) return 'streamNotInGroup';
   const position = group.positionIn(row.id);
   if (action !== 'retry') return { kind: 'position', position: { ...position, isPaused } };
-  return {
-    kind: 'position',
-    position: position.isBackingOff ? { ...position, isBackingOff: false, backoff: { ms: 0, until: now } } : position,
-  };
+  const waitsForTime = position.isBackingOff && position.isBackingOff !== 'forLetter';
+  return { kind: 'position', position: waitsForTime ? withoutBackoff(position, now) : position };
 }
 
 /** Only open letters are taken, so each is replayed or discarded once, however many operators ask (R74). */

@@ -54,6 +54,21 @@ function backingOff(
   };
 }
 
+/** The stream is ready at once, and goes ahead of others as a retry (R72). */
+export const withoutBackoff = (position: Position, now: number): Position => ({
+  ...position,
+  isBackingOff: false,
+  backoff: { ms: 0, until: now },
+});
+
+/** The stream stays out of the ready queue until the leader has written the dead letter (R90). */
+export const dying = (position: Position): Position => ({
+  ...position,
+  isDead: true,
+  isBackingOff: 'forLetter',
+  backoff: null,
+});
+
 /** Uncharged crashes cost no try, but they lengthen the back-off and raise suspicion just as failures do. */
 const setbacksOf = ({ failures, unchargedCrashes }: Position): number => failures + unchargedCrashes;
 

@@ -89,6 +89,7 @@ export class Group {
   readonly #deadLetters: string;
   readonly limiter: Limiter;
   readonly #held = new Map<StreamId, Position>();
+  readonly #dying = new Set<StreamId>();
   readonly #lags = new Map<StreamId, number>();
   readonly #ready = new ReadyQueue();
   readonly #counts = { lag: 0, untracked: 0, leased: 0, reserved: 0, backingOff: 0, postponed: 0, paused: 0 };
@@ -170,6 +171,10 @@ export class Group {
   /** The positions that have a lease, a back-off or a pause. */
   get held(): ReadonlyMap<StreamId, Position> {
     return this.#held;
+  }
+  /** The streams whose next message waits for its dead letter (R90). */
+  get dying(): ReadonlySet<StreamId> {
+    return this.#dying;
   }
   /** The lag of each tracked stream. */
   get lags(): ReadonlyMap<StreamId, number> {
@@ -331,8 +336,10 @@ export class Group {
     }
     if (laneBefore.backlog) this.#refill(laneBefore, 0);
   }
-  #countHeld({ lease, isBackingOff, isPaused }: Position, tenant: Tenant, sign: 1 | -1): void {
-    if (isBackingOff) this.#counts.backingOff += sign;
+  #countHeld({ stream, lease, isBackingOff, isPaused }: Position, tenant: Tenant, sign: 1 | -1): void {
+    if (isBackingOff === 'forLetter' && sign > 0) this.#dying.add(stream);
+    else if (isBackingOff === 'forLetter') this.#dying.delete(stream);
+    else if (isBackingOff) this.#counts.backingOff += sign;
     if (isBackingOff === 'forArchive') this.#counts.postponed += sign;
     if (isPaused) this.#counts.paused += sign;
     if (!lease) return;

@@ -16,25 +16,24 @@ const noLease = { lease: null, place: 0 } as const;
 /** After a repeated hold, less urgent streams get at least this long to be claimed. */
 const minTurnMs = 100;
 
-/** A replayed letter goes before the stream's next message, unless that has already failed and so holds the count of failures. */
 export function grant(
   group: Group,
   { worker, max, isShared, isSupervised }: ClaimRequest,
-  { at, clock }: Moment,
+  { at, now, clock }: Moment,
 ): Decision {
   const turn = group.nextTurn(clock);
   if (!turn) return 'nothingReady';
   const { stream, allowance } = turn;
   let position = group.positionIn(stream);
   if (position.letter && !group.letters.isReplaying(position.letter)) position = { ...position, ...noLetter };
-  const [next] = group.letters.waiting.get(stream) ?? [];
-  const hasFailed = position.failures + position.unchargedCrashes > 0 || position.hasCrashed;
-  const letter = hasFailed ? position.letter : next ? { offset: next.offset, count: next.count } : null;
+  const letter = group.letters.nextAt(position);
   const lag = (group.lags.get(stream) ?? 1) - (group.letters.waiting.get(stream)?.size ?? 0);
-  const size = letter || position.count < position.singleTo ? 1 : Math.min(max, lag, allowance);
+  const { queue } = group.row;
+  const size = letter || queue || position.count < position.singleTo ? 1 : Math.min(max, lag, allowance);
   const lease: Lease = isSupervised
     ? { number: at, size, worker, sharing: 'shared', isSupervised }
     : { number: at, size, worker, sharing: isShared ? 'shared' : 'unstated' };
+  if (queue) Object.assign(lease, { startedAt: now });
   const granted = { ...position, lease, letter, backoff: null };
   if (!group.hasRate) return placed(granted);
   // If the stream is deleted during the lease, its messages are charged from this reading of the clock.
@@ -62,6 +61,13 @@ export function settle(table: StreamTable, group: Group, request: ReceiptRequest
   const coversAll =
     request.kind === 'renew' ? request.startedMsAgo !== undefined : request.kind === 'fail' && handled === 0;
   return charged(group, stream, position, decision, coversAll ? lease.size : handled, moment, request);
+}
+
+/** Moves a dying position past its message, which has become a dead letter (R90). */
+export function buried(position: Position, message: Point): PositionOperation {
+  const { letter } = position;
+  const passed = letter ? { ...position, ...noLetter } : movedTo(position, message);
+  return { kind: 'position', position: { ...passed, isBackingOff: false }, finished: letter ?? undefined };
 }
 
 /** Adds what a lease's messages cost its group's rates, and the hold that its worker asks for (R84). */

@@ -11,8 +11,8 @@
  * letters that are not finished, and `replaying` counts them.
  */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { readList, type StreamId, writeList } from '../streams/rows.ts';
-import { type GroupId, type Point, readPoint, writePoint } from './rows.ts';
+import { readList, type StreamId, type StreamRow, writeList } from '../streams/rows.ts';
+import { type GroupId, type Point, type Position, readPoint, writePoint } from './rows.ts';
 
 /** A letter that is no longer open. A finished one waits in `noStream`. */
 export interface TakenLetter extends Point {
@@ -61,16 +61,29 @@ export class Letters {
   isOpen(count: number): boolean {
     return count > this.passed.count && !this.taken.has(count);
   }
+  /** The number of open letters in `dead/GROUP`, which has this row. */
+  countOpenIn(dead: StreamRow | undefined): number {
+    if (!dead || dead.isDeleted) return 0;
+    if (dead.cut.count <= this.passed.count) return dead.count - this.passed.count - this.taken.size;
+    return dead.count - dead.cut.count - [...this.taken.keys()].filter((count) => count > dead.cut.count).length;
+  }
   isReplaying({ offset, count }: Point): boolean {
     const letter = this.taken.get(count);
     return letter?.offset === offset && letter.waitsIn !== noStream;
   }
+  /** A replayed letter goes before the stream's next message, unless that has already failed and so holds the count of failures. */
+  nextAt({ stream, failures, unchargedCrashes, hasCrashed, letter }: Position): Point | null {
+    if (failures + unchargedCrashes > 0 || hasCrashed) return letter;
+    const [next] = this.waiting.get(stream) ?? [];
+    return next ? { offset: next.offset, count: next.count } : null;
+  }
 
-  /** Returns the streams whose waiting letters have changed. */
+  /** Returns the streams whose waiting letters have changed. A queue's letter can be taken again, which ends or moves its replay. */
   take({ stream, passed, taken }: Omit<LettersRow, 'group'>): StreamId[] {
     this.stream = stream;
     // Somebody may have truncated the stream beyond the finished letters.
     const gone = passed.count > this.passed.count ? this.row.taken.filter(({ count }) => count <= passed.count) : [];
+    for (const { count } of taken) if (this.taken.has(count)) gone.push(this.taken.get(count) as TakenLetter);
     for (const letter of gone) this.#reopen(letter);
     if (passed.count > this.passed.count) this.passed = passed;
     for (const letter of taken) {

@@ -68,6 +68,8 @@ export interface Failure {
   readonly retryAfterMs?: number | null;
   /** Makes the message a dead letter at once. */
   readonly isPermanent?: boolean;
+  /** What a job's handler has thrown, as JSON. */
+  readonly thrown?: string | undefined;
 }
 
 export const controlActions = ['pause', 'resume', 'retry'] as const;
@@ -147,6 +149,7 @@ const hasPacing = (request: GroupRequest): boolean =>
 function needsFormat8(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return (request.settings.backoffMs ?? 0) > groupLimits.maxWaitMs;
   if (request.kind === 'claim') return request.isSupervised === true;
+  if (request.kind === 'fail') return request.thrown !== undefined;
   return request.kind === 'beginSuspect' || request.kind === 'rest' || request.kind === 'linger';
 }
 
@@ -178,10 +181,11 @@ function writePacing(out: ByteWriter, { startedMsAgo, hold }: Pacing): void {
   writeOptional(out, startedMsAgo ?? null, writeNumber);
   writeOptional(out, hold ?? null, (_, scope) => out.u8(holdScopes.indexOf(scope)));
 }
+/** A pacing is empty only if a further field follows. */
 function readPacing(from: ByteReader): Pacing {
   const startedMsAgo = readOptional(from, readNumber);
   const hold = readOptional(from, readHoldScope);
-  if (startedMsAgo === null && hold === null) from.fail();
+  if (startedMsAgo === null && hold === null && from.left === 0) from.fail();
   if (startedMsAgo === null) return hold ? { hold } : {};
   return hold ? { startedMsAgo, hold } : { startedMsAgo };
 }
@@ -301,9 +305,11 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     write: (out, request) => {
       writeReceipt(out.varint(request.group), request.receipt);
       writeOptional(out, request.error, writeText);
-      if (needsFormat6(request) || hasPacing(request)) out.bool(request.isPermanent === true);
-      writeLastNumber(out, request.retryAfterMs ?? null, hasPacing(request));
-      if (hasPacing(request)) writePacing(out, request);
+      const hasMore = hasPacing(request) || request.thrown !== undefined;
+      if (needsFormat6(request) || hasMore) out.bool(request.isPermanent === true);
+      writeLastNumber(out, request.retryAfterMs ?? null, hasMore);
+      if (hasMore) writePacing(out, request);
+      if (request.thrown !== undefined) out.text(request.thrown);
     },
     read: (from) => ({
       kind: 'fail',
@@ -313,6 +319,7 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
       isPermanent: from.left > 0 && given(from, from.bool()),
       retryAfterMs: readLastNumber(from),
       ...(from.left > 0 && readPacing(from)),
+      ...(from.left > 0 && { thrown: from.text() }),
     }),
   },
   postpone: {

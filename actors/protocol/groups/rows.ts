@@ -1,6 +1,8 @@
 /** The rows that the stream table holds for consumer groups, their bounds, and their encoding. Rows are immutable. */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type QueueSettings, readQueueSettings, writeQueueSettings } from '../jobs/marks.ts';
 import { readOptional, readText, type StreamId, writeOptional, writeText } from '../streams/rows.ts';
 import { isLimit, type Limits, noLimit, readLimit, writeLimit } from './limits.ts';
 
@@ -54,6 +56,8 @@ export interface GroupRow extends GroupSettings {
   readonly isPaused: boolean;
   /** It is missing unless the group has a limit. */
   readonly limits?: Limits;
+  /** It is missing unless the group is that of a declared queue (R89). */
+  readonly queue?: QueueSettings;
 }
 export const noLimits: Limits = { limit: noLimit, tenantLimit: noLimit };
 
@@ -93,6 +97,8 @@ export interface Lease {
   readonly isSupervised?: true;
   /** The lease can settle nothing any more. It only keeps the place of a handler that may still be running (R88). */
   readonly isRevoked?: true;
+  /** In a queue, the wall time of the grant. */
+  readonly startedAt?: number;
 }
 
 /** How far a group has come in one stream. */
@@ -109,8 +115,11 @@ export interface Position extends Point {
   /** Leases hold one message each until `count` reaches this number (R55). */
   readonly singleTo: number;
   readonly lease: Lease | null;
-  /** A back-off follows a failure, or a lease that was postponed because the archive was unavailable. */
-  readonly isBackingOff: boolean | 'forArchive';
+  /**
+   * A back-off follows a failure, or a lease that was postponed because the archive was unavailable. After the last failure, the
+   * position is *dying*: it waits for the leader to write the dead letter (R90).
+   */
+  readonly isBackingOff: boolean | 'forArchive' | 'forLetter';
   /** The back-off's length, and the wall time of its end. It stays until the next lease, and puts the stream ahead of others (R72). */
   readonly backoff: { readonly ms: number; readonly until: number } | null;
   readonly isPaused: boolean;
@@ -144,6 +153,8 @@ export const startOf = (group: GroupId, stream: StreamId, offset = 0, count = 0)
 
 /** The error of a crash begins with this text. */
 export const crashError = 'the lease ran out';
+/** This stands in for the error of a job whose worker has given none. */
+export const noReason = 'no reason was given';
 
 /**
  * Before log format 7, a position has no field for a crash, and the text of its error stands in for one. So there, a handler's own
@@ -164,22 +175,24 @@ export const readPoint = (from: ByteReader): Point => ({ offset: from.varint(), 
 
 /** A format uses bits that are always 0 in the earlier ones to say that more fields follow. A row without them is the same in all. */
 const groupHasMore = 128;
-const groupFlags = { isPaused: 1, hasLimits: 2 };
+const groupFlags = { isPaused: 1, hasLimits: 2, isQueue: 4 };
 /** The lowest two bits of a lease's terms are its sharing. */
-const leaseFlags = { isCharged: 4, isSupervised: 8, isRevoked: 16 };
+const leaseFlags = { isCharged: 4, isSupervised: 8, isRevoked: 16, hasStart: 32 };
 const positionFlags = { hasBackoff: 4, isPaused: 8, isDead: 16, hasLetter: 32, hasFormat7Fields: 64 };
 
-const needsMore = ({ isPaused, maxBackoffMs, limits }: GroupRow): boolean =>
-  isPaused || !!limits || maxBackoffMs !== defaultSettings.maxBackoffMs;
+const needsMore = ({ isPaused, maxBackoffMs, limits, queue }: GroupRow): boolean =>
+  isPaused || !!queue || !!limits || maxBackoffMs !== defaultSettings.maxBackoffMs;
 
 export function writeGroup(out: ByteWriter, row: GroupRow): void {
   const hasMore = needsMore(row);
   out.varint(row.id).text(row.name).text(row.streams).varint(row.leaseMs).varint(row.backoffMs);
   out.varint(row.tries + (hasMore ? groupHasMore : 0));
   if (!hasMore) return;
-  const { isPaused, limits } = row;
-  out.varint(row.maxBackoffMs).u8((isPaused ? groupFlags.isPaused : 0) | (limits ? groupFlags.hasLimits : 0));
+  const { isPaused, limits, queue } = row;
+  out.varint(row.maxBackoffMs);
+  out.u8((isPaused ? groupFlags.isPaused : 0) | (limits ? groupFlags.hasLimits : 0) | (queue ? groupFlags.isQueue : 0));
   if (limits) for (const limit of [limits.limit, limits.tenantLimit]) writeLimit(out, limit);
+  if (queue) writeQueueSettings(out, queue);
 }
 export function readGroup(from: ByteReader): GroupRow {
   const [id, name, streams, leaseMs, backoffMs] = [
@@ -195,22 +208,35 @@ export function readGroup(from: ByteReader): GroupRow {
   const maxBackoffMs = hasMore ? from.varint() : defaultSettings.maxBackoffMs;
   const flags = hasMore ? from.u8() : 0;
   const limits = flags & groupFlags.hasLimits ? { limit: readLimit(from), tenantLimit: readLimit(from) } : undefined;
+  const queue = flags & groupFlags.isQueue ? readQueueSettings(from) : undefined;
   const isPaused = (flags & groupFlags.isPaused) > 0;
-  const row = { id, name, streams, leaseMs, backoffMs, tries, maxBackoffMs, isPaused, ...(limits && { limits }) };
-  if (flags >= 2 * groupFlags.hasLimits || (limits && !isLimit(limits.limit) && !isLimit(limits.tenantLimit)))
+  const row = {
+    id,
+    name,
+    streams,
+    leaseMs,
+    backoffMs,
+    tries,
+    maxBackoffMs,
+    isPaused,
+    ...(limits && { limits }),
+    ...(queue && { queue }),
+  };
+  if (flags >= 2 * groupFlags.isQueue || (limits && !isLimit(limits.limit) && !isLimit(limits.tenantLimit)))
     from.fail();
   if (hasMore !== needsMore(row) || tries >= groupHasMore) from.fail();
   return row;
 }
 
-const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive'];
+const backoffCodes: readonly Position['isBackingOff'][] = [false, true, 'forArchive', 'forLetter'];
 const crashCodes: readonly Position['hasCrashed'][] = [false, true, 'alone'];
 
-const termsOf = ({ sharing, isCharged, isSupervised, isRevoked }: Lease): number =>
+const termsOf = ({ sharing, isCharged, isSupervised, isRevoked, startedAt }: Lease): number =>
   sharings.indexOf(sharing) |
   (isCharged ? leaseFlags.isCharged : 0) |
   (isSupervised ? leaseFlags.isSupervised : 0) |
-  (isRevoked ? leaseFlags.isRevoked : 0);
+  (isRevoked ? leaseFlags.isRevoked : 0) |
+  (startedAt === undefined ? 0 : leaseFlags.hasStart);
 
 /** Whether a reader of format 6 would take the position for a different one. */
 const needsFormat7 = ({ lease, error, hasCrashed, unchargedCrashes, place }: Position): boolean =>
@@ -237,6 +263,7 @@ export function writePosition(out: ByteWriter, position: Position): void {
   if (!(flags & positionFlags.hasFormat7Fields)) return;
   out.u8(crashCodes.indexOf(position.hasCrashed)).varint(position.unchargedCrashes).varint(position.place);
   if (position.lease) out.u8(termsOf(position.lease));
+  if (position.lease?.startedAt !== undefined) out.varint(position.lease.startedAt);
 }
 export function readPosition(from: ByteReader): Position {
   const group = from.varint();
@@ -246,7 +273,7 @@ export function readPosition(from: ByteReader): Position {
   const failures = from.varint();
   const singleTo = from.varint();
   const flags = from.u8();
-  if (flags % 4 >= backoffCodes.length || flags >= 2 * positionFlags.hasFormat7Fields) from.fail();
+  if (flags >= 2 * positionFlags.hasFormat7Fields) from.fail();
   const error = readOptional(from, readText);
   const lease = readOptional(from, () => ({ number: from.varint(), size: from.varint(), worker: readText(from) }));
   const backoff = flags & positionFlags.hasBackoff ? { ms: from.varint(), until: from.varint() } : null;
@@ -279,12 +306,13 @@ export function readPosition(from: ByteReader): Position {
   return position;
 }
 function withTerms(from: ByteReader, { number, size, worker }: Omit<Lease, 'sharing'>, terms: number): Lease {
-  if (terms >= 2 * leaseFlags.isRevoked) from.fail();
+  if (terms >= 2 * leaseFlags.hasStart) from.fail();
   const sharing = sharings[terms % sharings.length] as Lease['sharing'];
   const lease: { -readonly [Name in keyof Lease]: Lease[Name] } = { number, size, worker, sharing };
   if (terms & leaseFlags.isSupervised) lease.isSupervised = true;
   if (terms & leaseFlags.isCharged) lease.isCharged = true;
   if (terms & leaseFlags.isRevoked) lease.isRevoked = true;
+  if (terms & leaseFlags.hasStart) lease.startedAt = from.varint();
   return lease;
 }
 

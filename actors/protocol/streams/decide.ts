@@ -8,6 +8,7 @@
 import { decideForGroup } from '../groups/decide.ts';
 import { isGroupRequest } from '../groups/requests.ts';
 import type { Moment } from '../groups/rows.ts';
+import { isJobRequest } from '../jobs/requests.ts';
 import {
   changeOf,
   changesTenant,
@@ -67,6 +68,7 @@ function decideOne(
 ): Operation | RefusalReason {
   if (request.kind === 'touch') return { ...request, usedAt: moment.clock };
   if (isGroupRequest(request)) return decideForGroup(table, request, moment);
+  if (isJobRequest(request)) return 'receiptInvalid'; // jobs/decide.ts has taken those that stand in their right place.
   const row = table.named(request.name);
   if (row?.isDeleted) return 'deleted';
   if (request.kind === 'create') return create(table, row, request, moment);
@@ -108,6 +110,7 @@ const appendOf = (
   routing: fields.routing,
   due: fields.due,
   finish: fields.finish,
+  job: undefined,
 });
 
 const timersOf = (
@@ -278,8 +281,8 @@ function exceeded(
   return isKept && (row?.bytes ?? 0) + bytes > limits.keptBytes ? 'streamFull' : null;
 }
 
-function refusal(table: StreamTable, request: StreamRequest, reason: RefusalReason): Refusal {
-  const name = request.kind === 'touch' || isGroupRequest(request) ? '' : request.name;
+export function refusal(table: StreamTable, request: StreamRequest, reason: RefusalReason): Refusal {
+  const name = request.kind === 'touch' || isGroupRequest(request) || isJobRequest(request) ? '' : request.name;
   const row = table.named(name);
   const id = request.kind === 'append' ? request.producer?.id : undefined;
   const known = row && id !== undefined ? table.producersOf(row.id).get(id) : undefined;

@@ -31,6 +31,8 @@ export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | '
   const steps = from.ok ? operationCodec.decode(contents) : 'malformed';
   const step = steps !== 'malformed' && steps.length === 1 ? steps[0] : undefined;
   if (step?.head.kind === 'copy' && step.messages[0]) return decodeChunks(step.messages[0]);
+  if (step?.head.kind === 'reply')
+    return [{ at: tail - step.messages.length, previous: 0, earlier: 0, messages: step.messages, time: 0 }];
   if (step?.head.kind !== 'append') return 'malformed';
   const { head, messages } = step;
   return [

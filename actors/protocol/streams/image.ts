@@ -28,7 +28,7 @@ import {
 } from './rows.ts';
 import type { TableImage } from './table.ts';
 
-export const imageLayout = 3;
+export const imageLayout = 4;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;
@@ -87,6 +87,8 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield* blocks.list(image.timers.all, writePage);
   yield* blocks.list(image.timers.queue, writePage);
   yield* blocks.item(image.timers.schedules, writeNumber);
+  yield* blocks.list(image.jobs.counts, (out, [queue, counts]) => writeList(out.text(queue), counts, writeNumber));
+  yield* blocks.list(image.jobs.index, writePage);
   yield* blocks.list(image.forks, writePair);
   yield* blocks.list(image.producers, (out, [id, rows]) => writeList(out.varint(id), rows, writeProducerRow));
   yield* blocks.item(image.groups.length, writeNumber);
@@ -101,11 +103,17 @@ export function* decodeImage(): Reading<TableImage | 'malformed'> {
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
   const schedules = yield* blocks.item(readNumber);
+  const jobs = {
+    counts: yield* blocks.list((from) => [readText(from), readList(from, readNumber)] as const),
+    index: yield* blocks.list(readPage),
+  };
   const forks = yield* blocks.list(readPair);
   const producers = yield* blocks.list((from) => [from.varint(), readList(from, readProducerRow)] as const);
   const groups: GroupImage[] = [];
   for (let left = yield* blocks.item(readNumber); left > 0; left--) groups.push(yield* decodeGroup(blocks));
-  return blocks.done ? { counts, streams, timers: { all, queue, schedules }, forks, producers, groups } : 'malformed';
+  return blocks.done
+    ? { counts, streams, timers: { all, queue, schedules }, jobs, forks, producers, groups }
+    : 'malformed';
 }
 
 function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {

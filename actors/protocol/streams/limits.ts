@@ -14,6 +14,8 @@ export const formatOfRestoredGroups = 7;
 export const formatOfLimits = 7;
 /** The first log format that can hold supervised leases (R87, R88), and a first back-off of more than ten minutes. */
 export const formatOfSupervision = 8;
+/** The first log format in which the leader writes dead letters, and keeps the state of jobs (R89 to R94). */
+export const formatOfJobs = 8;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

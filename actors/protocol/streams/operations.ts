@@ -22,6 +22,7 @@ import {
   writePoint,
   writePosition,
 } from '../groups/rows.ts';
+import { type JobMark, readMark, writeMark } from '../jobs/marks.ts';
 import { type Erasures, readErasures, writeErasures } from './erasures.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import {
@@ -90,6 +91,8 @@ export interface AppendOperation {
   readonly due?: number | undefined;
   /** Set if this operation finishes the stream (R86). */
   readonly finish?: FinishLimits | undefined;
+  /** The mark that the stream has from now on. Without one, messages remove the old mark, which may no longer be true (R89). */
+  readonly job?: JobMark | undefined;
 }
 
 export interface DeleteOperation {
@@ -133,6 +136,9 @@ export const refusalReasons = [
   'notIdle',
   'tenantDiffers',
   'timerNotPending',
+  'queueNotReady',
+  'queueUnavailable',
+  'notJob',
 ] as const;
 export type RefusalReason = (typeof refusalReasons)[number];
 
@@ -184,6 +190,9 @@ export type Operation =
   /** With the id 0, it only records the stream clock. */
   | { readonly kind: 'touch'; readonly id: StreamId; readonly usedAt: number }
   | { readonly kind: 'forget'; readonly id: StreamId; readonly producer: string }
+  | { readonly kind: 'mark'; readonly id: StreamId; readonly job: JobMark }
+  /** It changes nothing. Its first message is the answer to a request, and can be read again if the request's key is repeated (R92). */
+  | { readonly kind: 'reply' }
   /** A part of a kept stream's copy. Its one message holds the encoded chunks (chunks.ts). */
   | { readonly kind: 'copy' }
   | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
@@ -211,7 +220,7 @@ const noBytes = Buffer.alloc(0);
 const readLastNumber = (from: ByteReader): number => (from.left > 0 ? given(from, from.varint()) : 0);
 
 /** In format 6, this byte is only `keeps`. */
-const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8 };
+const appendFlags = { keeps: 1, hasRouting: 2, hasDue: 4, finishes: 8, hasMark: 16 };
 
 /** A due time of 0 is left out, together with its flag. */
 function readDue(from: ByteReader): number {
@@ -221,7 +230,7 @@ function readDue(from: ByteReader): number {
 }
 
 function readAppend(from: ByteReader): AppendOperation {
-  const append: AppendOperation = {
+  const append: { -readonly [Name in keyof AppendOperation]: AppendOperation[Name] } = {
     kind: 'append',
     name: readText(from),
     id: from.varint(),
@@ -238,14 +247,13 @@ function readAppend(from: ByteReader): AppendOperation {
   };
   if (from.left === 0) return append;
   const flags = from.u8();
-  if (flags === 0 || flags >= 2 * appendFlags.finishes) from.fail();
-  return {
-    ...append,
-    keeps: (flags & appendFlags.keeps) > 0,
-    ...(flags & appendFlags.hasRouting && { routing: readRouting(from) }),
-    ...(flags & appendFlags.hasDue && { due: readDue(from) }),
-    ...(flags & appendFlags.finishes && { finish: readFinishLimits(from) }),
-  };
+  if (flags === 0 || flags >= 2 * appendFlags.hasMark) from.fail();
+  append.keeps = (flags & appendFlags.keeps) > 0;
+  if (flags & appendFlags.hasRouting) append.routing = readRouting(from);
+  if (flags & appendFlags.hasDue) append.due = readDue(from);
+  if (flags & appendFlags.finishes) append.finish = readFinishLimits(from);
+  if (flags & appendFlags.hasMark) append.job = readMark(from);
+  return append;
 }
 
 export const operationCodec = new StepCodec<Operation>({
@@ -258,12 +266,13 @@ export const operationCodec = new StepCodec<Operation>({
       writeOptional(out, append.settings, writeSettings);
       writeOptional(out, append.producer, writeProducer);
       writeOptional(out, append.seq, writeText);
-      const { time, usedAt, timers, keeps, routing, due, finish } = append;
+      const { time, usedAt, timers, keeps, routing, due, finish, job } = append;
       const flags =
         (keeps ? appendFlags.keeps : 0) |
         (routing ? appendFlags.hasRouting : 0) |
         (due ? appendFlags.hasDue : 0) |
-        (finish ? appendFlags.finishes : 0);
+        (finish ? appendFlags.finishes : 0) |
+        (job ? appendFlags.hasMark : 0);
       if (time > 0 || usedAt > 0 || timers.length > 0 || flags > 0) out.varint(time);
       if (usedAt > 0 || timers.length > 0 || flags > 0) out.varint(usedAt);
       if (timers.length > 0 || flags > 0) writeList(out, timers, writeTimerChange);
@@ -271,6 +280,7 @@ export const operationCodec = new StepCodec<Operation>({
       if (routing) writeRouting(out, routing);
       if (due) out.varint(due);
       if (finish) writeFinishLimits(out, finish);
+      if (job) writeMark(out, job);
     },
     read: readAppend,
   },
@@ -328,6 +338,12 @@ export const operationCodec = new StepCodec<Operation>({
       producer: readOptional(from, readProducer),
     }),
   },
+  mark: {
+    code: 15,
+    write: (out, { id, job }) => writeMark(out.varint(id), job),
+    read: (from) => ({ kind: 'mark', id: from.varint(), job: readMark(from) }),
+  },
+  reply: { code: 16, hasMessages: true, write: () => {}, read: () => ({ kind: 'reply' }) },
   copy: { code: 7, hasMessages: true, write: () => {}, read: () => ({ kind: 'copy' }) },
   copied: {
     code: 8,

@@ -8,6 +8,7 @@
 
 import { ByteReader, type ByteWriter } from '../formats/bytes.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from '../groups/rows.ts';
+import { codeOf, readMarkFields, type StoredState, stateOfCode, storedStates, writeMarkFields } from '../jobs/marks.ts';
 import type { Packing } from '../packedMap.ts';
 import { readFinish, writeFinish } from './finish.ts';
 import {
@@ -34,6 +35,9 @@ export interface Stream {
 const flag = { keep: 1, isClosed: 2, hasSettings: 4, hasUse: 8, hasCopy: 16, hasCut: 32, isDeleted: 64, hasSeq: 128 };
 const hasOtherOffsets = 256;
 const hasFinish = 512;
+/** The bits from this one on are the code of a job's mark. */
+const markUnit = 1024;
+const markCodeIn = (flags: number): number => Math.floor(flags / markUnit);
 
 /** The position of a group that has handled all messages, and holds nothing else. */
 export const atTailOf = (group: number, { id, tail, count }: Pick<StreamRow, 'id' | 'tail' | 'count'>): Position =>
@@ -48,7 +52,7 @@ const isAtTail = (position: Position, { tail, count }: StreamRow): boolean =>
   !(position.isPaused || position.isDead || position.letter || position.hasCrashed);
 
 function write(out: ByteWriter, { row, positions }: Stream): void {
-  const { id, settings, first, tail, seq, copy, cut, usedAt, finish } = row;
+  const { id, settings, first, tail, seq, copy, cut, usedAt, finish, job } = row;
   // Offsets are stored as distances, unless the stream is empty or a fork.
   const base = first >= id && tail >= id ? id : 0;
   const flags =
@@ -60,7 +64,8 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
     (cut.count > 0 ? flag.hasCut : 0) |
     (seq === null ? 0 : flag.hasSeq) |
     (base === id ? 0 : hasOtherOffsets) |
-    (finish ? hasFinish : 0);
+    (finish ? hasFinish : 0) |
+    (job ? markUnit * codeOf(job) : 0);
   out.text(row.name).varint(id).varint(flags).varint(row.time);
   out.varint(first - base).varint(tail - base);
   out.varint(row.count).varint(row.bytes);
@@ -70,6 +75,7 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   if (cut.count > 0) writePoint(out, cut);
   if (seq !== null) out.text(seq);
   if (finish) writeFinish(out, finish);
+  if (job) writeMarkFields(out, job);
   out.varint(positions.length);
   for (const position of positions)
     if (isAtTail(position, row)) out.varint(position.group);
@@ -95,6 +101,7 @@ function read(from: ByteReader): Stream {
     cut: flags & flag.hasCut ? readPoint(from) : uncut,
     seq: flags & flag.hasSeq ? from.text() : null,
     finish: flags & hasFinish ? readFinish(from) : null,
+    job: flags >= markUnit ? readMarkFields(from, markCodeIn(flags)) : null,
     isClosed: (flags & flag.isClosed) > 0,
     isDeleted: (flags & flag.isDeleted) > 0,
   };
@@ -144,24 +151,32 @@ export function idAt(bytes: Buffer, at: number): StreamId {
   }
 }
 
-/** What a row adds to the totals of a range, in the order of the fields of `Totals`. */
-const weightsOf = (count: number, truncated: number, bytes: number, passed: number): readonly number[] => [
-  1,
-  count > passed ? 1 : 0,
-  count,
-  truncated,
-  bytes,
-  passed,
-];
+const noWeights = [0, 0, 0, 0, 0, 0];
+/** Which of a page's sums counts the jobs in this state. */
+export const sumOfState = (state: StoredState): number => 1 + noWeights.length + storedStates.indexOf(state);
+
+/** What a row adds to the totals of a range, in the order of the fields of `Totals`. A job also counts for its state. */
+function weightsOf(count: number, truncated: number, bytes: number, passed: number, state?: StoredState): number[] {
+  const weights = [1, count > passed ? 1 : 0, count, truncated, bytes, passed];
+  for (let left = state ? storedStates.indexOf(state) : -1; left >= 0; left--) weights.push(left === 0 ? 1 : 0);
+  return weights;
+}
 const weigh = ({ row }: Stream): readonly number[] =>
-  row.isDeleted ? [0, 0, 0, 0, 0, 0] : weightsOf(row.count, row.cut.count, row.bytes, row.finish?.count ?? 0);
+  row.isDeleted ? noWeights : weightsOf(row.count, row.cut.count, row.bytes, row.finish?.count ?? 0, row.job?.state);
+
+/** The fields that lie between `bytes` and the finish, and the flag that changes all weights. */
+const rareFlags = flag.isDeleted | flag.hasCut | flag.hasSettings | flag.hasUse | flag.hasCopy | flag.hasSeq;
 
 function weighAt(bytes: Buffer, at: number): readonly number[] {
   const from = new ByteReader(bytes, afterVarints(bytes, textEndAt(bytes, at), 1));
-  if (from.varint() & (flag.isDeleted | flag.hasCut | hasFinish)) return weigh(read(new ByteReader(bytes, at)));
+  const flags = from.varint();
+  if (flags & (flags & hasFinish ? rareFlags : flag.isDeleted | flag.hasCut))
+    return weigh(read(new ByteReader(bytes, at)));
   from.skip(afterVarints(bytes, from.at, 3) - from.at); // These are `time`, `first` and `tail`.
   const count = from.varint();
-  return weightsOf(count, 0, from.varint(), 0);
+  const size = from.varint();
+  const passed = flags & hasFinish ? readFinish(from).count : 0;
+  return weightsOf(count, 0, size, passed, flags >= markUnit ? stateOfCode(markCodeIn(flags)) : undefined);
 }
 function afterVarints(bytes: Buffer, from: number, count: number): number {
   let at = from;

@@ -51,8 +51,13 @@ export interface StreamRange {
   readonly backFrom?: { readonly last: Lamport; readonly count: number };
 }
 
-/** The index lists each part of a copy like a stream of its own, with one message. */
-export const rangeOfPart = ({ at }: CopyPart): StreamRange => ({ id: at, after: at, tail: at + 1, maxBytes: 1 });
+/** The index lists each part of a copy, and each reply, like a stream of its own, with one message. */
+export const rangeOfPart = ({ at }: Pick<CopyPart, 'at'>): StreamRange => ({
+  id: at,
+  after: at,
+  tail: at + 1,
+  maxBytes: 1,
+});
 
 /** Where the stream's own messages after `after` are: in its copy, or in the log from its start on. */
 export function rangeFor({ id, tail, copy }: StreamRow, after: Lamport, start: Lamport, maxBytes: number): StreamRange {

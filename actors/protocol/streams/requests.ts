@@ -4,8 +4,9 @@ import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
 import { readPoint, writePoint } from '../groups/rows.ts';
+import { isJobRequest, type JobRequest, jobRequestCodecs } from '../jobs/requests.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
-import { formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
+import { formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
   type Producer,
@@ -71,7 +72,23 @@ export interface AppendRequest {
   readonly expectedTimers?: readonly string[];
   /** Finishes the stream, after this append's messages (R86). */
   readonly finish?: FinishLimits;
+  /** The append adds a job. If another with this key has yet to start, it adds nothing, or replaces that one (R94). */
+  readonly unique?: { readonly key: string; readonly replaces: boolean };
 }
+
+/** An append of JSON without conditions, which creates a kept stream if there is none. */
+export const keptAppend = (name: string, fields?: Partial<AppendRequest>): AppendRequest => ({
+  kind: 'append',
+  name,
+  contentType: 'application/json',
+  ifMissing: { keep: true },
+  expected: null,
+  close: false,
+  producer: null,
+  seq: null,
+  ...fields,
+});
+
 /** As an expected offset, this requires a stream without messages. Clients write it as `-1`. */
 export const noMessage = -1;
 
@@ -95,6 +112,7 @@ export type StreamRequest =
   | CreateRequest
   | AppendRequest
   | GroupRequest
+  | JobRequest
   /** With `idleSince`, a wall time, the stream is deleted only if it has been idle since then. */
   | { readonly kind: 'delete'; readonly name: string; readonly idleSince?: number }
   /** Reports a read, which restarts the stream's time to live (R47). */
@@ -106,6 +124,7 @@ export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
 
 function formatForOne(head: StreamRequest): number {
   if (isGroupRequest(head)) return formatForGroup(head);
+  if (head.kind === 'append' ? head.unique : isJobRequest(head)) return formatOfJobs;
   if (needsFormat7(head)) return formatOfLimits;
   return needsFormat6(head) ? formatOfTimers : formatOfStreams;
 }
@@ -159,14 +178,16 @@ function readAppend(from: ByteReader): AppendRequest {
     ...(routing && { routing }),
     ...(expectedTimers.length > 0 && { expectedTimers }),
     ...(finish && { finish }),
+    ...(from.left > 0 && { unique: { key: readText(from), replaces: from.bool() } }),
   };
-  if ((ttlSeconds ?? 0) !== request.ttlSeconds || !hasFormat7Fields(whole)) from.fail();
+  if ((ttlSeconds ?? 0) !== request.ttlSeconds || !(hasFormat7Fields(whole) || whole.unique)) from.fail();
   return whole;
 }
 
 /** The codes differ from those of operations, so that a request can never pass for an operation. */
 export const requestCodec = new StepCodec<StreamRequest>({
   ...groupRequestCodecs,
+  ...jobRequestCodecs,
   create: {
     code: 101,
     hasMessages: true,
@@ -199,13 +220,14 @@ export const requestCodec = new StepCodec<StreamRequest>({
       writeOptional(out, request.seq, writeText);
       writeOptional(out, request.expected, (_, expected) => out.varint(expected - noMessage));
       const { timers = noTimers, ttlSeconds = null, routing = null, expectedTimers = [] } = request;
-      const hasMore = hasFormat7Fields(request);
+      const hasMore = hasFormat7Fields(request) || !!request.unique;
       if (timers.length > 0 || ttlSeconds !== null || hasMore) writeList(out, timers, writeTimerRequest);
       if (ttlSeconds !== null || hasMore) out.varint(ttlSeconds ?? 0);
       if (!hasMore) return;
       writeOptional(out.bool(ttlSeconds !== null), routing, writeRouting);
       writeList(out, expectedTimers, writeText);
       writeOptional(out, request.finish ?? null, writeFinishLimits);
+      if (request.unique) out.text(request.unique.key).bool(request.unique.replaces);
     },
     read: readAppend,
   },

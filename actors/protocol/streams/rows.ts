@@ -7,6 +7,7 @@
 
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import type { JobMark } from '../jobs/marks.ts';
 import type { Finish } from './finish.ts';
 import { maxTextBytes } from './limits.ts';
 
@@ -90,6 +91,8 @@ export interface StreamRow {
   readonly copy: Copy | null;
   /** Where the stream was last finished, if ever (R86). */
   readonly finish: Finish | null;
+  /** If the stream is the record of a job, its state (R89). */
+  readonly job: JobMark | null;
 }
 
 export const uncut: StreamRow['cut'] = { offset: 0, count: 0 };
@@ -242,6 +245,7 @@ export const readRow = (from: ByteReader): StreamRow => ({
   copy: readOptional(from, readCopy),
   cut: uncut,
   finish: null,
+  job: null,
   time: 0,
   usedAt: 0,
 });

@@ -17,6 +17,7 @@ import type { Lamport } from '../epoch.ts';
 import type { GroupImage } from '../groups/group.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { GroupTable } from '../groups/table.ts';
+import { type JobsImage, JobTable, rowAt } from '../jobs/table.ts';
 import { invariant } from '../logicalLog.ts';
 import type { PackedMap, PageImage, Snapshot, SortedMap } from '../packedMap.ts';
 import { type Erasures, withErasure } from './erasures.ts';
@@ -62,6 +63,7 @@ export interface TableImage {
   readonly counts: Counts;
   readonly streams: readonly PageImage[];
   readonly timers: TimersImage;
+  readonly jobs: JobsImage;
   readonly forks: readonly (readonly [source: StreamId, count: number])[];
   readonly producers: readonly (readonly [stream: StreamId, rows: readonly ProducerRow[]])[];
   readonly groups: readonly GroupImage[];
@@ -71,6 +73,7 @@ export class StreamTable {
   readonly streams: PackedStreams | DraftStreams;
   readonly groups: GroupTable;
   readonly timers: TimerTable;
+  readonly jobs: JobTable;
   /** If this is a draft, the committed table that it builds on. */
   readonly #base: StreamTable | undefined;
   readonly #sizes: StreamSizes;
@@ -97,6 +100,7 @@ export class StreamTable {
     this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams(sizes.cachedRows);
     this.groups = new GroupTable(this.streams, sizes, base?.groups);
     this.timers = new TimerTable(base?.timers);
+    this.jobs = new JobTable(base?.jobs);
     this.#forks = new Map(base ? base.#forks : []);
     if (!base) return;
     for (const [id, producers] of base.#producers) this.#producers.set(id, new Map(producers));
@@ -146,10 +150,12 @@ export class StreamTable {
   image(): Snapshot<TableImage> {
     const streams = (this.streams as PackedStreams).byName.pages.snapshot();
     const timers = this.timers.image();
+    const jobs = this.jobs.image();
     const image: TableImage = {
       counts: this.#counts,
       streams: streams.pages,
       timers: timers.image,
+      jobs: jobs.image,
       forks: [...this.#forks],
       producers: Array.from(this.#producers, ([id, rows]) => [id, [...rows.values()]]),
       groups: this.groups.all.map((group) => group.image()),
@@ -157,6 +163,7 @@ export class StreamTable {
     const release = (): void => {
       streams.release();
       timers.release();
+      jobs.release();
     };
     return { image, release };
   }
@@ -165,6 +172,7 @@ export class StreamTable {
     Object.assign(this, image.counts);
     (this.streams as PackedStreams).byName.load(image.streams);
     this.timers.load(image.timers);
+    this.jobs.load(image.jobs);
     for (const [source, count] of image.forks) this.#forks.set(source, count);
     for (const [id, rows] of image.producers) this.#producers.set(id, new Map(rows.map((row) => [row.id, row])));
     this.groups.load(image.groups);
@@ -182,6 +190,7 @@ export class StreamTable {
     if (this.#base) {
       (this.streams as DraftStreams).begin(firstAt, this.#base.appliedTo);
       this.timers.begin(firstAt, this.#base.appliedTo);
+      this.jobs.begin(firstAt, this.#base.appliedTo);
     }
     let at = firstAt;
     for (const { head, messages } of steps) {
@@ -196,7 +205,9 @@ export class StreamTable {
       case 'append':
         return this.#append(head, messages, at);
       case 'position':
-        return this.#place(head);
+        return this.#place(head, at);
+      case 'mark':
+        return this.#update(head.id, () => ({ job: head.job }));
       case 'letters':
         if (head.taken.length > 0) this.#erased(at, head.time);
         return this.groups.get(head.group)?.take(head);
@@ -264,6 +275,7 @@ export class StreamTable {
             keepStreams: finish.keepStreams,
           }
         : row.finish,
+      job: append.job ?? (hasMessages ? null : row.job),
       isClosed: append.close,
       isDeleted: row.isDeleted,
     };
@@ -282,7 +294,7 @@ export class StreamTable {
     this.timers.removeAll(id);
     for (const group of this.groups.all) group.forget(id, this.clock);
     const before = removed.includes(id) ? undefined : this.streams.get(id);
-    if (before) this.#replace(before, { row: { ...before.row, isDeleted: true }, positions: [] });
+    if (before) this.#replace(before, { row: { ...before.row, isDeleted: true, job: null }, positions: [] });
     for (const each of removed) this.#replace(this.streams.get(each), undefined);
   }
 
@@ -290,7 +302,7 @@ export class StreamTable {
     this.#update(id, ({ copy }) => ({ cut, bytes, copy: copy && after(copy, cut.offset) }));
   }
 
-  #place({ position, finished, charge }: PositionOperation): void {
+  #place({ position, finished, charge }: PositionOperation, at: Lamport): void {
     const group = this.groups.get(position.group);
     const before = this.streams.get(position.stream);
     if (charge) {
@@ -298,8 +310,9 @@ export class StreamTable {
       group?.limiter.charge(charge);
     }
     group?.move(before, position, finished);
-    if (group && before)
-      this.#replace(before, { row: before.row, positions: this.groups.positionsIn(before, position) });
+    if (!group || !before) return;
+    const row = group.row.queue ? rowAt(before.row, position, at) : before.row;
+    this.#replace(before, { row, positions: this.groups.positionsIn(before, position) });
   }
 
   #used(id: StreamId, usedAt: number, fieldsOf: (row: StreamRow) => Partial<StreamRow>): void {
@@ -354,6 +367,7 @@ export class StreamTable {
     if (after) this.#count(after.row, 1);
     invariant(this.size >= this.expiring && this.expiring >= 0, 'R49', 'the table removed a row that it did not have');
     this.groups.changed(before, after);
+    if (before?.row.job || after?.row.job) this.jobs.changed(before?.row, after?.row);
   }
   #count(row: StreamRow, sign: 1 | -1): void {
     const { fork, keep, ttlSeconds, expiresAt } = row.settings;
@@ -407,6 +421,7 @@ const emptyRow = ({ id, name, previous }: AppendOperation, settings: Settings): 
   cut: uncut,
   seq: null,
   finish: null,
+  job: null,
   isClosed: false,
   isDeleted: false,
 });

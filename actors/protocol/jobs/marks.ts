@@ -1,0 +1,152 @@
+/** What the rows of the stream table say about jobs and queues, and how that is encoded (R89). Marks are immutable. */
+import type { Lamport } from '../epoch.ts';
+import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type FinishLimits, readFinishLimits, writeFinishLimits } from '../streams/finish.ts';
+import { maxTextBytes } from '../streams/limits.ts';
+
+export const jobStates = ['delayed', 'waiting', 'running', 'retrying', 'done', 'dead', 'cancelled'] as const;
+export type JobState = (typeof jobStates)[number];
+
+/** A `dying` job has had its last failure, and its dead letter is about to be written. The order is part of the log format. */
+export const storedStates = [...jobStates, 'dying'] as const;
+export type StoredState = (typeof storedStates)[number];
+export type OutcomeState = Extract<JobState, 'done' | 'dead' | 'cancelled'>;
+
+/** A message's offset, and its number in its stream. */
+interface MessagePlace {
+  readonly offset: Lamport;
+  readonly count: number;
+}
+
+/** The row of a job's record has a mark. */
+export interface JobMark {
+  readonly state: StoredState;
+  /** When an open job got its state, unless it was added with it. */
+  readonly since?: Lamport | undefined;
+  /** The id of the line from which an open job is delivered, or `unknownLine` until it has joined that. */
+  readonly line?: Lamport | undefined;
+  /** The job's copy in that line. */
+  readonly copy?: MessagePlace | undefined;
+  /** The letter of a dead job. If the job is open, this letter is being replayed. */
+  readonly letter?: MessagePlace | undefined;
+  /** The key that the job holds until its first lease. */
+  readonly unique?: string | undefined;
+  /** For a run of a schedule, the checksum of the schedule's message. */
+  readonly digest?: number | undefined;
+  /** The attempts up to this one are the next to be removed. */
+  readonly oldAttempts?: MessagePlace | undefined;
+  readonly hasProgress?: true | undefined;
+  readonly hasAttempts?: true | undefined;
+}
+export const unknownLine = 0;
+
+/** A job is *open* until its record has an outcome, and again while it is being replayed. */
+export const isOpen = (mark: JobMark | null | undefined): boolean =>
+  !!mark && mark.state !== 'done' && mark.state !== 'dead' && mark.state !== 'cancelled';
+
+/** Most marks are only a state, so their rows share these. */
+const plainMarks: readonly JobMark[] = storedStates.map((state) => ({ state }));
+export const plainMark = (state: StoredState): JobMark => plainMarks[storedStates.indexOf(state)] as JobMark;
+
+/** The mark of an open job that has this state from now on. Its first lease frees its unique key for good. */
+export function withState(mark: JobMark, state: StoredState, at: Lamport): JobMark {
+  if (mark.state === state) return mark;
+  if (fieldsOf(mark) <= field.since) return { state, since: at };
+  return { ...mark, state, since: at, unique: state === 'delayed' || state === 'waiting' ? mark.unique : undefined };
+}
+
+/** The mark of a job that has ended. */
+export function withOutcome(mark: JobMark | null | undefined, state: OutcomeState, letter?: MessagePlace): JobMark {
+  if (!letter && !mark?.hasProgress && !mark?.hasAttempts) return plainMark(state);
+  const oldAttempts = state === 'dead' ? mark?.oldAttempts : undefined;
+  return { state, letter, oldAttempts, hasProgress: mark?.hasProgress, hasAttempts: mark?.hasAttempts };
+}
+
+/**
+ * All records of an `active` queue have true marks. In one that is `sweeping` or has been `restored`, the leader is still reading the
+ * older ones (R93). It leaves the streams of a `suspended` one alone. The order is part of the log format.
+ */
+const queuePhases = ['active', 'sweeping', 'restored', 'suspended'] as const;
+export type QueuePhase = (typeof queuePhases)[number];
+
+/** The row of a queue's group has these. */
+export interface QueueSettings {
+  readonly phase: QueuePhase;
+  /** When the phase began. */
+  readonly since: Lamport;
+  /** The limits for finished jobs. */
+  readonly keep: FinishLimits;
+}
+export const defaultKeep = { keepSeconds: 86_400, keepStreams: 100_000 } as const;
+
+// ------------------------------------------------------------------------------------------------------- encoding
+
+const field = {
+  since: 1,
+  line: 2,
+  copy: 4,
+  letter: 8,
+  hasAttempts: 16,
+  hasProgress: 32,
+  unique: 64,
+  digest: 128,
+  oldAttempts: 256,
+};
+
+const fieldsOf = (mark: JobMark): number =>
+  (mark.since === undefined ? 0 : field.since) |
+  (mark.line === undefined ? 0 : field.line) |
+  (mark.copy ? field.copy : 0) |
+  (mark.letter ? field.letter : 0) |
+  (mark.hasAttempts ? field.hasAttempts : 0) |
+  (mark.hasProgress ? field.hasProgress : 0) |
+  (mark.unique === undefined ? 0 : field.unique) |
+  (mark.digest === undefined ? 0 : field.digest) |
+  (mark.oldAttempts ? field.oldAttempts : 0);
+
+/** The lowest four bits of a mark's code are its state, counted from 1. The others name the fields that follow. */
+const stateCodes = 16;
+export const codeOf = (mark: JobMark): number => 1 + storedStates.indexOf(mark.state) + stateCodes * fieldsOf(mark);
+export const stateOfCode = (code: number): StoredState | undefined => storedStates[(code % stateCodes) - 1];
+
+const writePlace = (out: ByteWriter, { offset, count }: MessagePlace): void => void out.varint(offset).varint(count);
+const readPlace = (from: ByteReader): MessagePlace => ({ offset: from.varint(), count: from.varint() });
+
+export function writeMarkFields(out: ByteWriter, mark: JobMark): void {
+  if (mark.since !== undefined) out.varint(mark.since);
+  if (mark.line !== undefined) out.varint(mark.line);
+  if (mark.copy) writePlace(out, mark.copy);
+  if (mark.letter) writePlace(out, mark.letter);
+  if (mark.unique !== undefined) out.text(mark.unique);
+  if (mark.digest !== undefined) out.varint(mark.digest);
+  if (mark.oldAttempts) writePlace(out, mark.oldAttempts);
+}
+export function readMarkFields(from: ByteReader, code: number): JobMark {
+  const state = stateOfCode(code);
+  const fields = Math.floor(code / stateCodes);
+  if (!state || fields >= 2 * field.oldAttempts) from.fail();
+  if (!state || fields === 0) return plainMark(state ?? 'waiting');
+  const mark: { -readonly [Name in keyof JobMark]: JobMark[Name] } = { state };
+  if (fields & field.since) mark.since = from.varint();
+  if (fields & field.line) mark.line = from.varint();
+  if (fields & field.copy) mark.copy = readPlace(from);
+  if (fields & field.letter) mark.letter = readPlace(from);
+  if (fields & field.unique) mark.unique = from.text(maxTextBytes);
+  if (fields & field.digest) mark.digest = from.varint();
+  if (fields & field.oldAttempts) mark.oldAttempts = readPlace(from);
+  if (fields & field.hasAttempts) mark.hasAttempts = true;
+  if (fields & field.hasProgress) mark.hasProgress = true;
+  return mark;
+}
+
+export const writeMark = (out: ByteWriter, mark: JobMark): void => writeMarkFields(out.varint(codeOf(mark)), mark);
+export const readMark = (from: ByteReader): JobMark => readMarkFields(from, from.varint());
+
+export function writeQueueSettings(out: ByteWriter, { phase, since, keep }: QueueSettings): void {
+  writeFinishLimits(out.u8(queuePhases.indexOf(phase)).varint(since), keep);
+}
+export function readQueueSettings(from: ByteReader): QueueSettings {
+  const phase = queuePhases[from.u8()];
+  if (!phase) from.fail();
+  return { phase: phase ?? 'active', since: from.varint(), keep: readFinishLimits(from) };
+}

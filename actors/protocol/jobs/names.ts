@@ -1,0 +1,82 @@
+/**
+ * The names of a queue's streams. The group with the queue's name reads all of them.
+ *
+ *   jobs/QUEUE/ID             the job's *record*: the job, and in the end its outcome
+ *   jobs/QUEUE/sequences/KEY  copies of the jobs of one sequence, in order
+ *   jobs/QUEUE/schedules/KEY  the runs of one schedule, each followed by its outcome
+ *   jobs/QUEUE/progress/ID    what the job's handler has reported
+ *   jobs/QUEUE/attempts/ID    the job's failed tries
+ *
+ * The stream of a sequence or a schedule is a *line*. Its jobs run one at a time, because they share its leases. Any other job is
+ * delivered from its record.
+ */
+
+const root = 'jobs/';
+const folders = ['sequences', 'schedules', 'progress', 'attempts'] as const;
+export type Folder = (typeof folders)[number];
+
+export const queueNamePattern = /^[a-z\d][\w.@-]{0,58}$/i;
+/** The name of the timer in a record. In a sequence, each timer has the last part of the name of its job's record. */
+export const ownTimer = 'run';
+
+export const prefixOf = (queue: string): string => `${root}${queue}/`;
+
+/** Workers of 0.10.0 create this group beside the queue's own, and record deaths with it. */
+export const companionOf = (queue: string): string => `${queue}.dead`;
+
+/** Each id is one part of a stream's name, so the characters that a part cannot have are escaped as in a URL. */
+const escaped = (key: string): string =>
+  key.replace(/[%/*\p{Cc}]|^\.(?=\.?$)/gu, (char) =>
+    char === '*' ? '%2A' : char === '.' ? '%2E' : encodeURIComponent(char),
+  );
+
+function unescaped(part: string): string {
+  try {
+    return part.includes('%') ? decodeURIComponent(part) : part;
+  } catch {
+    return part; // Another program has chosen this name.
+  }
+}
+
+export const streamOf = (queue: string, key: string, folder?: Folder): string =>
+  `${prefixOf(queue)}${folder ? `${folder}/` : ''}${escaped(key)}`;
+
+/** The length of the prefix `jobs/QUEUE/`, or 0 if the name has none. */
+const prefixLengthOf = (stream: string): number => (stream.startsWith(root) ? stream.indexOf('/', root.length) + 1 : 0);
+
+/** The name of the queue that the stream would belong to. It is an ordinary stream unless that queue is declared. */
+export function queueNameOf(stream: string): string | undefined {
+  const length = prefixLengthOf(stream);
+  return length > 0 ? stream.slice(root.length, length - 1) : undefined;
+}
+
+/** A queue's stream that lies in no known folder is a record. */
+export function folderOf(stream: string): Folder | undefined {
+  const begin = prefixLengthOf(stream);
+  const end = stream.indexOf('/', begin);
+  return end < 0 ? undefined : folders.find((folder) => folder === stream.slice(begin, end));
+}
+export const isLine = (folder: Folder | undefined): boolean => folder === 'sequences' || folder === 'schedules';
+
+/** The part of a stream's name after its queue and its folder. */
+export const lastPartOf = (stream: string): string =>
+  stream.slice(prefixLengthOf(stream) + (folderOf(stream)?.length ?? -1) + 1);
+
+/** The id of a job, or the key of a line. */
+export const keyOf = (stream: string): string => unescaped(lastPartOf(stream));
+
+/** The same job's stream in another folder, or its record. */
+export const siblingOf = (stream: string, folder?: 'progress' | 'attempts'): string =>
+  `${stream.slice(0, prefixLengthOf(stream))}${folder ? `${folder}/` : ''}${lastPartOf(stream)}`;
+
+export interface Place {
+  readonly queue: string;
+  readonly folder: Folder | undefined;
+  readonly key: string;
+}
+
+/** The inverse of `streamOf`. */
+export function placeOf(stream: string): Place | undefined {
+  const queue = queueNameOf(stream);
+  return queue === undefined ? undefined : { queue, folder: folderOf(stream), key: keyOf(stream) };
+}

@@ -1,0 +1,156 @@
+/** Gives a job's state and its reason, and counts and lists the jobs of a queue (R89). Nothing else decides what a job's state is. Pure. */
+import type { Group } from '../groups/group.ts';
+import type { Obstacle } from '../groups/limits.ts';
+import { deadLettersOf, type Point, type Position } from '../groups/rows.ts';
+import { sumOfState } from '../streams/packing.ts';
+import type { StreamRow } from '../streams/rows.ts';
+import { nextAfter, type PackedStreams, rangeBelow } from '../streams/streamMap.ts';
+import type { StreamTable } from '../streams/table.ts';
+import type { Timer } from '../streams/timers.ts';
+import { isOpen, type JobMark, type JobState, type StoredState } from './marks.ts';
+import { lastPartOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
+import { stateAt } from './table.ts';
+
+export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'groups' | 'timers' | 'jobs'>;
+
+/** The row of a job's record. */
+export type JobRow = StreamRow & { readonly job: JobMark };
+
+export const asJob = (row: StreamRow | undefined): JobRow | undefined => (row?.job ? (row as JobRow) : undefined);
+export const asOpenJob = (row: StreamRow | undefined): JobRow | undefined =>
+  isOpen(row?.job) ? (row as JobRow) : undefined;
+
+/** The group of a declared queue. */
+export function queueNamed({ groups }: Pick<Table, 'groups'>, name: string | undefined): Group | undefined {
+  const group = name === undefined ? undefined : groups.named(name);
+  return group?.row.queue && group;
+}
+
+/** Whether the leader keeps the marks of this group's jobs true. */
+export const keepsJobs = (group: Group | undefined): group is Group =>
+  group?.row.queue !== undefined && group.row.queue.phase !== 'suspended';
+export const isActive = (group: Group | undefined): boolean => group?.row.queue?.phase === 'active';
+
+/** The queue of which this is a stream, unless that is suspended. */
+export function queueOf(table: Table, stream: string): Group | undefined {
+  const group = queueNamed(table, queueNameOf(stream));
+  return keepsJobs(group) ? group : undefined;
+}
+
+/** The open job that a position's lease and failures are about. */
+export function jobAt(table: Table, { stream, count, letter }: Position): JobRow | undefined {
+  const row = table.get(stream);
+  if (row?.job) {
+    const isOwn = row.job.line === undefined && (!letter || letter.offset === row.job.letter?.offset);
+    return isOwn ? asOpenJob(row) : undefined;
+  }
+  const id = letter ? table.jobs.withLetter(letter.offset) : table.jobs.withCopy(stream, count + 1);
+  return id === undefined ? undefined : asOpenJob(table.get(id));
+}
+
+/** The group's position in the stream from which an open job is delivered. */
+export const positionOf = (group: Group, { id, job }: JobRow): Position => group.positionIn(job.line || id);
+
+/** The timer that makes an open job due. */
+export function timerOf({ timers }: Table, { id, name, job }: JobRow): Timer | undefined {
+  if (timers.size === 0 || job.copy || job.letter) return undefined;
+  return timers.get(id, ownTimer) ?? (job.line ? timers.get(job.line, lastPartOf(name)) : undefined);
+}
+
+/** The state that follows from an open job's timer and position. Between two batches, its mark has this state. */
+export function stateOf(table: Table, group: Group, record: JobRow): StoredState {
+  const isDue = group.positionIn(record.id).count < record.count;
+  if (!isDue && timerOf(table, record)) return 'delayed';
+  const position = positionOf(group, record);
+  return jobAt(table, position)?.id === record.id ? stateAt(position) : 'waiting';
+}
+
+/** All jobs of a sequence share the tenant of its line. */
+export const tenantOf = (table: Table, { settings, job }: StreamRow): string | undefined =>
+  settings.tenant ?? (job?.line ? table.get(job.line)?.settings.tenant : undefined);
+
+export interface JobStatus {
+  readonly state: JobState;
+  /** The wall time at which a delay or a back-off ends. */
+  readonly until?: number | undefined;
+  /** What holds back a waiting job. A retrying one has it only under a pause. */
+  readonly waitsFor?: 'sequence' | 'pause' | 'limit' | 'worker' | undefined;
+  readonly limit?: Obstacle['kind'] | `tenant_${Obstacle['kind']}` | undefined;
+  readonly worker?: string | undefined;
+  /** The wall time at which a running job got its lease. */
+  readonly startedAt?: number | undefined;
+  /** Once the record has an outcome, these two are only in that message. */
+  readonly failures?: number | undefined;
+  readonly error?: string | undefined;
+  /** A dead job's letter, unless that has been discarded. */
+  readonly letter?: Point | undefined;
+}
+
+/** `row` must have a mark. `clock` is the stream clock. */
+export function statusOf(table: Table, group: Group, row: StreamRow, clock: number): JobStatus {
+  const record = row as JobRow;
+  const { state } = record.job;
+  if (state === 'done' || state === 'cancelled') return { state };
+  if (state === 'dead') return { state, letter: openLetterOf(table, group, record) };
+  if (state === 'delayed') return { state, until: timerOf(table, record)?.dueAt };
+  const position = positionOf(group, record);
+  const { lease, backoff, failures } = position;
+  const error = position.error ?? undefined;
+  const isPaused = group.row.isPaused || position.isPaused;
+  if (state === 'dying') return { state: 'dead', failures, error };
+  if (state === 'running') return { state, worker: lease?.worker, startedAt: lease?.startedAt, failures };
+  if (state === 'retrying')
+    return { state, until: backoff?.until, failures, error, waitsFor: isPaused ? 'pause' : undefined };
+  if (isPaused) return { state, waitsFor: 'pause' };
+  if (record.job.line && !isNextInLine(table, group, record, position)) return { state, waitsFor: 'sequence' };
+  const limit = limitOf(group, tenantOf(table, record) ?? '', clock);
+  return { state, waitsFor: limit ? 'limit' : 'worker', limit };
+}
+
+export function openLetterOf(table: Table, { row, letters }: Group, { job: { letter } }: JobRow): Point | undefined {
+  const dead = table.named(deadLettersOf(row.name));
+  if (!letter || !dead || dead.isDeleted) return undefined;
+  return letter.offset > dead.id && letter.count > dead.cut.count && letters.isOpen(letter.count) ? letter : undefined;
+}
+
+function isNextInLine(table: Table, group: Group, record: JobRow, position: Position): boolean {
+  const letter = position.lease ? position.letter : group.letters.nextAt(position);
+  return jobAt(table, { ...position, letter })?.id === record.id;
+}
+
+function limitOf(group: Group, tenant: string, clock: number): JobStatus['limit'] {
+  if (!group.isLimited(clock)) return undefined;
+  const own = group.obstacleOf(null, clock);
+  if (own) return own.kind;
+  const allowance = group.limiter.allowanceOf(tenant, group.tenants.get(tenant) ?? { leased: 0, reserved: 0 }, clock);
+  return typeof allowance === 'number' ? undefined : `tenant_${allowance.kind}`;
+}
+
+/** The dead jobs are those with an open letter, whether their records still exist or not. */
+export function countsOf(table: Table, { row: { name }, letters }: Group): Record<JobState, number> {
+  const count = (state: StoredState): number => table.jobs.countOf(name, state);
+  return {
+    delayed: count('delayed'),
+    waiting: count('waiting'),
+    running: count('running'),
+    retrying: count('retrying'),
+    done: count('done'),
+    dead: count('dying') + letters.countOpenIn(table.named(deadLettersOf(name))),
+    cancelled: count('cancelled'),
+  };
+}
+
+/**
+ * The records in a state, by name, after the stream named `after`. Only those are decoded, and pages without any are skipped. The table
+ * must be a committed one, and must not change while they are being read.
+ */
+export function* recordsIn(table: Table, queue: string, state: StoredState, after = ''): Iterable<JobRow> {
+  const { low, high } = rangeBelow(prefixOf(queue));
+  const { pages } = (table.streams as PackedStreams).byName;
+  let left = table.jobs.countOf(queue, state);
+  if (left === 0) return;
+  for (const { row } of pages.weighing(after < low ? low : nextAfter(after), high, sumOfState(state))) {
+    yield row as JobRow;
+    if (--left === 0) return;
+  }
+}
