@@ -41,7 +41,7 @@ export async function testLog({ handlerWaitMs, onHandlerError, ...options }: Tes
     warn: errors.printWarning,
     workflowThrew: (failure) => errors.add(failure),
   };
-  const time = new TimeTravel(nodeId, errors);
+  const time = new TimeTravel((request) => callThread('step', nodeId, request), errors);
   try {
     const log = connectIn(
       runtime,

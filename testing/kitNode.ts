@@ -35,7 +35,7 @@ const writeTimeoutMs = 2_000;
 export class KitNode {
   readonly #cluster: TestCluster;
 
-  private constructor(cluster: TestCluster) {
+  constructor(cluster: TestCluster) {
     this.#cluster = cluster;
   }
 

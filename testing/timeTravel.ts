@@ -8,9 +8,8 @@ import { LogError } from '../client/errors.ts';
 import { sleep } from '../client/runtime/waiting.ts';
 import type { GroupWork, LeaseControl, StartWorkers } from '../client/workers/plan.ts';
 import { type HandlerErrors, warn } from './handlerErrors.ts';
-import type { Work } from './kitNode.ts';
+import type { StepRequest, StepResult, Work } from './kitNode.ts';
 import { realRuntime } from './realRuntime.ts';
-import { callThread } from './thread.ts';
 
 /** With these two, a test can call `advance` twice past a handler that hangs, within Vitest's default timeout of five seconds. */
 const defaultWaitMs = 3_500;
@@ -37,8 +36,11 @@ export function checkHandlerWait(ms: number | undefined): void {
     throw new TypeError(`handlerWaitMs must be a number of milliseconds, at least 0, not the ${typeof ms} ${ms}`);
 }
 
+/** Asks the node for one step. Resolves with undefined if it has been stopped. */
+type Step = (request: StepRequest) => Promise<StepResult | undefined>;
+
 export class TimeTravel {
-  readonly #nodeId: number;
+  readonly #step: Step;
   readonly #errors: HandlerErrors;
   readonly #consumers = new Set<{ readonly group: string }>();
   /** The handlers that are running, by the number of their lease. */
@@ -49,8 +51,8 @@ export class TimeTravel {
   readonly #everSkipped = new Set<WorkKey>();
   #handled = 0;
 
-  constructor(nodeId: number, errors: HandlerErrors) {
-    this.#nodeId = nodeId;
+  constructor(step: Step, errors: HandlerErrors) {
+    this.#step = step;
     this.#errors = errors;
   }
 
@@ -101,7 +103,7 @@ export class TimeTravel {
     for (; ; await sleep(realRuntime, 1)) {
       this.#errors.throwIfRejecting();
       const handled = this.#handled;
-      const result = await callThread('step', this.#nodeId, {
+      const result = await this.#step({
         groups: [...new Set([...this.#consumers].map(({ group }) => group))],
         skipped: [...this.#skipped],
         running: [...this.#running.keys()],

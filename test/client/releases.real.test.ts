@@ -12,6 +12,7 @@ import { libraryOf } from '../support/releases.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
 import { holdingFirstAppend } from './proxy.ts';
+import { assertTooOld } from './queues/queues.ts';
 import { account, ones } from './state/replicas.ts';
 
 const Releases = suite('client: at earlier releases');
@@ -182,6 +183,15 @@ Releases('places and bills orders on the socket of a 0.9.0 node, which takes no 
 
 Releases('places and bills orders at a node of release 0.10.0', () =>
   withRunningCluster({ nodes: 1, release: '0.10.0' }, (cluster) => placeAndBill(connect(urlOf(cluster.node(1))))),
+);
+
+Releases('runs a queue at a node of release 0.10.0, which lacks the newer calls on its socket and over HTTP', () =>
+  withRunningCluster({ nodes: 1, release: '0.10.0' }, async (cluster) => {
+    for (const options of [{}, { fetch }]) {
+      const log = connect(urlOf(cluster.node(1)), options);
+      await assertTooOld(log).finally(() => log.close());
+    }
+  }),
 );
 
 for (const release of ['0.9.0', '0.10.0'])

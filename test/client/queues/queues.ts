@@ -1,6 +1,9 @@
 /** Runs tests of queues against the test kit's node, whose clock they can move. */
 import type { Test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { connect, type JobCounts, type Log } from '../../../client/node.ts';
 import { type TestLog, testLog } from '../../../testing/index.ts';
+import { all, failureOf } from '../outcomes.ts';
 
 export const queueTests =
   (suite: Test) =>
@@ -17,4 +20,61 @@ export async function valuesOf(log: TestLog, stream: string): Promise<unknown[]>
   const values: unknown[] = [];
   for await (const { value } of log.stream(stream).read()) values.push(value);
   return values;
+}
+
+/** The counts that are not zero. */
+export const countsOf = async (queue: { counts(): Promise<JobCounts> }): Promise<Partial<JobCounts>> =>
+  Object.fromEntries(Object.entries(await queue.counts()).filter(([, count]) => count > 0));
+
+export interface Request {
+  /** The method and the path, without the query. */
+  readonly line: string;
+  readonly body: { readonly ids?: string[] };
+  readonly key: string | null;
+}
+
+/** Runs `use` with another client of the same node, whose requests are recorded. `intercept` may answer in the node's place. */
+export async function withRequests(
+  { url }: TestLog,
+  use: (log: Log<string>, requests: Request[]) => Promise<void>,
+  intercept?: (request: Request) => Response | undefined,
+): Promise<void> {
+  const requests: Request[] = [];
+  const recording: typeof fetch = async (address, init) => {
+    const line = `${init?.method} ${new URL(`${address}`).pathname}`;
+    const key = new Headers(init?.headers).get('idempotency-key');
+    const request = { line, key, body: JSON.parse(`${init?.body || '{}'}`) };
+    if (line !== 'GET /health') requests.push(request);
+    return intercept?.(request) ?? fetch(address, init);
+  };
+  const log = connect(url, { fetch: recording, notice: () => {} });
+  await use(log, requests).finally(() => log.close({ timeoutMs: 0 }));
+}
+
+export const refusal = (status: number, code: string): Response =>
+  Response.json({ code, error: code, outcome: 'not_done' }, { status });
+
+/** Asserts that a queue runs jobs, and that all which needs log format 8 is refused. */
+export async function assertTooOld(log: Log<string>): Promise<void> {
+  const queue = log.queue('q');
+  queue.work(() => Promise.reject(new Error('no use')), { tries: 1, onFailed: () => {} });
+  const job = await queue.add(1);
+  assert.is((await failureOf(job.result())).code, 'JOB_DEAD');
+  const { state, attempts } = await job.status();
+  assert.equal([state, attempts, await job.cancel()], ['dead', [], false]);
+  const calls = [
+    queue.counts(),
+    all(queue.jobs()),
+    queue.retry({ state: 'dead' }),
+    queue.cancel({ state: 'dead' }),
+    queue.pause(),
+    queue.resume(),
+    queue.add(1, { unique: 'k' }),
+    log.appendAll([queue.prepare(1, { unique: 'k', replace: true })]),
+    log.group('q').retry(),
+  ];
+  assert.equal(
+    (await Promise.all(calls.map(failureOf))).map(({ code }) => code),
+    calls.map(() => 'FORMAT_TOO_OLD'),
+  );
 }

@@ -9,7 +9,7 @@ import { clientTests } from '../world.ts';
 const Rights = suite('queues: rights');
 const test = clientTests(Rights);
 
-const workerRights = ['read:jobs/q/', 'write:jobs/q/', 'read=dead/q', 'write=dead/q', 'write=dead/q.dead'] as const;
+const workerRights = ['read:jobs/q/', 'write:jobs/q/', 'read=dead/q', 'write=dead/q'] as const;
 const [guarded, producing = '', waiting = '', cancelling = '', working = '', ...lacking] = tokensFor(
   ['write:jobs/q/'],
   ['read:jobs/q/', 'read=dead/q'],

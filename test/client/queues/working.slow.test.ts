@@ -1,4 +1,4 @@
-/** Running jobs: their order, their outcomes, and their cleanup. */
+/** Running jobs: their order, their outcomes, and their cleanup. The library keeps these on log format 7, and the nodes after that. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,10 +6,15 @@ import { PermanentFailure, RetryLater } from '../../../client/node.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { failureOf } from '../outcomes.ts';
 import { aGate, numbers } from '../workers/workers.ts';
+import { format7Tests } from './format7.ts';
 import { namesIn, queueTests } from './queues.ts';
 
 const Working = suite('working on jobs');
-const test = queueTests(Working);
+const onFormat7 = format7Tests(Working);
+const test: ReturnType<typeof queueTests> = (name, run) => {
+  queueTests(Working)(name, run);
+  onFormat7(name, run);
+};
 const dayMs = 86_400_000;
 
 test('jobs run in parallel, and any session gets their results', async (log) => {
@@ -196,7 +201,7 @@ for (const sequence of [undefined, 's']) {
   });
 }
 
-test('a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it', async (log) => {
+onFormat7('a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it', async (log) => {
   const queue = log.queue<string>('q', { keepFinished: { seconds: 60 } });
   const runs: string[] = [];
   queue.work(({ value }) => Promise.reject(new PermanentFailure(`${runs.push(value)}`)));

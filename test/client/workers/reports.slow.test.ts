@@ -74,11 +74,28 @@ test('an unknown option and a back-off that is cut short get a warning', async (
 
 test('a name that clashes is named', async ({ log, prints }) => {
   log.queue('mails').work(() => {});
+  log.consume('audit', { streams: 'orders' }, () => {});
   await untilTrue('the groups', async () => (await log.listGroups()).length === 2);
-  log.queue('mails.dead').work(() => {});
+  await log.queue('audit').add(1);
+  log.queue('audit').work(() => {});
   workflows(log, 'mails', createMachine({}), { version: '1' }).work();
-  await prints(/"mails.dead" already exists.* the name of the queue mails.dead clashes[\s\S]*Rename/);
+  await prints(/"audit" already exists.* the name of the queue audit clashes[\s\S]*Rename/);
   await prints(/"mails" already exists.* the name of the workflow mails clashes/);
+});
+
+test('a job that has died of crashing its workers is named, also to a worker that starts later', async (world) => {
+  const { log, url, prints, printed } = world;
+  const queue = log.queue('q');
+  const send = (method: string, path: string, body: string) =>
+    fetch(`${url}/v1/groups/q${path}`, { method, body, headers: { 'Content-Type': 'application/json' } });
+  const job = await queue.add(1, { id: 'poison' });
+  await send('PUT', '', '{"streams":"jobs/q/*","tries":1,"lease_ms":1000}');
+  // A lease that is not shared runs alone, so its end counts against the job.
+  await send('POST', '/claim', '{}');
+  await failureOf(job.result());
+  queue.work(() => {});
+  await prints(/queue q: the job in jobs\/q\/poison is dead because it has crashed its workers/);
+  assert.is(printed.length, 1);
 });
 
 test('a worker that reaches no node says so once', async ({ connect, prints, printed }) => {
