@@ -7,6 +7,7 @@ import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
 import { lifetime } from './streams/lifetime.ts';
 import { listings } from './streams/listings.ts';
+import { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
 import { groupOf } from './workers/group.ts';
 import type { StartWorkers } from './workers/plan.ts';
@@ -26,6 +27,7 @@ export const connectIn = (
       ...lifetime,
       group: groupOf,
       workOnQueue,
+      warnOfSchedules,
       drain: drainWorkers,
       consume,
       startWorkers: watching(startWorkersAs(workerName)),

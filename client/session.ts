@@ -20,6 +20,7 @@ import { appendIfNew, isConditional } from './streams/conditional.ts';
 import type { lifetime } from './streams/lifetime.ts';
 import type { listings } from './streams/listings.ts';
 import { readStream } from './streams/reader.ts';
+import type { warnOfSchedules } from './streams/scheduleWarnings.ts';
 import type {
   Append,
   AppendOptions,
@@ -70,6 +71,7 @@ export interface Platform {
       readonly drain: typeof drainWorkers;
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
+      readonly warnOfSchedules: typeof warnOfSchedules;
     };
 }
 
@@ -140,7 +142,7 @@ class ClientSession<T> implements Session<T> {
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
     const work: Work = (...work) => this.#full().workOnQueue(...work);
-    return queueOf(() => this.#source(), work, name, options);
+    return queueOf(() => this.#source(), { work, warnOfSchedules: this.#shared.full?.warnOfSchedules }, name, options);
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);
@@ -186,9 +188,13 @@ class ClientSession<T> implements Session<T> {
     };
   }
   async appendAll(appends: readonly Append[], options: AppendOptions = {}): Promise<string[]> {
-    if (!appends.some(isConditional)) return appendAll(this.#source(), appends, options);
-    const { tails } = await appendIfNew(this.#source(), appends, options);
-    return appends.map(({ stream }) => tails.get(stream) as string);
+    const source = this.#source();
+    const written = appends.some(isConditional) ? await appendIfNew(source, appends, options) : undefined;
+    const offsets = written
+      ? appends.map(({ stream }) => written.tails.get(stream) as string)
+      : await appendAll(source, appends, options);
+    if (appends.some(({ timers }) => timers)) await this.#shared.full?.warnOfSchedules(source, appends, options);
+    return offsets;
   }
 
   async state<S, E>(stream: string, logic: Logic<S, E>, options?: StreamSettings): Promise<Replica<S, E>> {

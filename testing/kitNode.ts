@@ -60,7 +60,7 @@ export class KitNode {
   async step({ groups, skipped, running, maxMs }: StepRequest): Promise<StepResult> {
     const { lastId, lastIndex, commitIndex } = this.#facade.status();
     const work = [...this.#workOf(groups)].filter(({ group, lease }) => !skipped.includes(lease ?? group));
-    if (work.length > 0 || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
+    if (work.length > 0 || this.#isLeaderBusy || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
       // Not every commit is progress: a worker goes on renewing the lease of a handler that hangs.
       const { count } = this.#view.table.streams.totalsOf(rangeBelow(''));
       return { kind: 'busy', work, progress: `${lastId} ${count}` };
@@ -80,6 +80,13 @@ export class KitNode {
     const view = this.#facade.streams.view();
     if (view.kind !== 'view') throw new Error('the node of the test log no longer serves streams');
     return view;
+  }
+
+  /** Whether the node has dead letters to write, or a new queue's jobs to classify. */
+  get #isLeaderBusy(): boolean {
+    return this.#view.table.groups.all.some(({ row: { queue }, dying }) =>
+      queue && queue.phase !== 'active' ? queue.phase !== 'suspended' : dying.size > 0,
+    );
   }
 
   /** The time until the next timer is due, the next back-off ends, or a limit may let a waiting message through. */

@@ -52,14 +52,18 @@ export const withAttempts = <Result>(status: JobStatus, attempts: JobAttempt[] =
     configurable: true,
   }) as DetailedJobStatus<Result>;
 
-export const statusOf = <Result>(job: JobJson): DetailedJobStatus<Result> =>
+const listedStatusOf = <Result>(job: JobJson): DetailedJobStatus<Result> =>
   withAttempts(plainStatusOf(job), job.attempts.map(attemptOf));
+
+/** A job that backs off during a pause is counted as retrying. But its own status names the pause, because `until` may pass. */
+export const statusOf = <Result>(job: JobJson): DetailedJobStatus<Result> =>
+  listedStatusOf(job.state === 'retrying' && job.waits_for ? { ...job, state: 'waiting' } : job);
 
 export function listedJobOf<Value, Result>(job: JobJson): ListedJob<Value, Result> {
   const { id, headers = {}, tenant, priority, sequence, schedule, unique } = job;
   const value = job.value as ListedJob<Value>['value'];
   const addedAt = new Date(job.added_at);
-  return { id, value, status: statusOf(job), addedAt, headers, tenant, priority, sequence, schedule, unique };
+  return { id, value, status: listedStatusOf(job), addedAt, headers, tenant, priority, sequence, schedule, unique };
 }
 
 export const jobNotFound = (stream: string): LogError =>

@@ -1,6 +1,7 @@
 /** Implements `queue()`. It is built on streams, timers and a consumer group; layout.ts shows how. */
 import { randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
+import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import type { Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
@@ -31,6 +32,12 @@ export type Work = (
   options: QueueWorkerOptions<never, never>,
 ) => Consumer;
 
+/** What the entry point for browsers leaves out. */
+interface FullClient {
+  readonly work: Work;
+  readonly warnOfSchedules: typeof warnOfSchedules | undefined;
+}
+
 function contextOf(
   source: QueueContext['source'],
   name: string,
@@ -51,7 +58,7 @@ function contextOf(
 
 export function queueOf<Value, Result, Delivered>(
   source: QueueContext['source'],
-  work: Work,
+  { work, warnOfSchedules }: FullClient,
   name: string,
   options: QueueOptions<Value, Delivered>,
 ): Queue<Value, Result, Delivered> {
@@ -120,7 +127,10 @@ export function queueOf<Value, Result, Delivered>(
       checkOptions('schedule', options, scheduleOptions);
       const append = scheduleAppend(layout, name, value, options);
       await checkValue(value, schema);
-      await whileDeclaring(context, options, () => appendAll(source(), [append], options));
+      const session = source();
+      await whileDeclaring(context, options, () => appendAll(session, [append], options));
+      const title = `the schedule ${JSON.stringify(name)} of the queue ${layout.name}`;
+      await warnOfSchedules?.(session, [append], options, title);
     },
 
     async unschedule(name, options = {}) {

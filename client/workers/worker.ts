@@ -54,9 +54,7 @@ export class Worker implements Busy, Neighbour {
   readonly #stopping = new Stop(new TurnoverSet());
   /** Aborts when `close()` has waited long enough. */
   readonly #abandoned = new Stop(new TurnoverSet());
-  /** Ends the claims that are in flight. */
-  #claiming = new Stop(new TurnoverSet());
-  /** The number of leases that those ask for. */
+  /** The number of leases that the claims in flight ask for. */
   #asked = 0;
 
   /** All leases that have not been settled. */
@@ -122,7 +120,6 @@ export class Worker implements Busy, Neighbour {
   /** Stops claiming. Returns a promise for each lease that has begun, and so may still need an open client. */
   drain(): Promise<void>[] {
     this.#stopping.abort();
-    this.#claiming.abort();
     this.wake();
     return [...this.#begun];
   }
@@ -203,7 +200,8 @@ export class Worker implements Busy, Neighbour {
       else if (this.#holders.size === 0) break;
     }
     const held = this.#held.size;
-    if (this.#nextAlone && (isStopping || (held === 1 && this.#asked === 0))) {
+    // Open claims go on, and what they bring is given back. Aborting one could lose its answer, which would count as a crash.
+    if (this.#nextAlone && (isStopping || held === 1)) {
       void this.#startAlone(this.#nextAlone);
       this.#nextAlone = undefined;
     }
@@ -247,7 +245,7 @@ export class Worker implements Busy, Neighbour {
     const sentAt = runtime.monotonicNow();
     this.#asked += leases;
     try {
-      const first = await calls.claim({ worker, max, leases }, this.#claiming);
+      const first = await calls.claim({ worker, max, leases });
       void work.noteFormat?.(calls.format, this.#crew);
       if (!first) return;
       yielding.noteLoopRan();
@@ -275,8 +273,6 @@ export class Worker implements Busy, Neighbour {
     else {
       this.#nextAlone = held;
       this.#suspects.take(this);
-      this.#claiming.abort();
-      this.#claiming = new Stop(new TurnoverSet());
     }
   }
 

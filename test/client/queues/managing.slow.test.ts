@@ -12,23 +12,25 @@ const test = queueTests(Managing);
 const hourMs = 3_600_000;
 const states = ['cancelled', 'dead', 'delayed', 'done', 'retrying', 'running', 'waiting'] as const;
 
-/** A paused queue with one job in each state, whose id and value are that state. */
+/** A queue with one job in each state, whose id and value are that state. A limit keeps further jobs from starting. */
 async function inEveryState(log: TestLog): Promise<Queue<string, unknown>> {
   const queue = log.queue<string>('q');
   const started = aGate();
   const add = (id: string, options = {}) => queue.add(id, { id, tenant: id[0] === 'd' ? 'acme' : 'bolt', ...options });
-  queue.work(async ({ value }) => {
-    if (value === 'dead') throw new PermanentFailure('no use');
-    if (value === 'retrying') throw new RetryLater({ afterMs: hourMs });
-    if (value === 'running') await new Promise(() => started.open());
-  });
+  queue.work(
+    async ({ value }) => {
+      if (value === 'dead') throw new PermanentFailure('no use');
+      if (value === 'retrying') throw new RetryLater({ afterMs: hourMs });
+      if (value === 'running') await new Promise(() => started.open());
+    },
+    { limit: { concurrency: 1 } },
+  );
   for (const id of ['done', 'dead', 'retrying']) await add(id);
   for (const id of ['delayed', 'cancelled']) await add(id, { afterMs: hourMs });
   await queue.job('cancelled').cancel();
   await log.advance(0);
   await add('running');
   await started.opened;
-  await queue.pause();
   await add('waiting');
   return queue;
 }
@@ -44,6 +46,8 @@ test('counts, listings and statuses agree', async (log) => {
   assert.equal(await idsOf(), states);
   assert.equal(await idsOf({ tenant: 'acme' }), ['dead', 'delayed', 'done']);
   assert.equal(await idsOf({ state: 'dead', tenant: 'bolt' }), []);
+  await queue.pause();
+  assert.equal(await queue.job('retrying').status(), { state: 'waiting', waitsFor: 'pause' });
 });
 
 test('retry makes delayed, retrying and dead jobs due', async (log) => {

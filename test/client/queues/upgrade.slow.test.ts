@@ -44,7 +44,7 @@ test('workers of 0.10.0 and of today share jobs in every state, and go on throug
       for (const each of [queue, oldQueue]) assert.is((await each.job(id).status()).state, id.split(' ')[0], id);
   };
   try {
-    const worker = queue.work(handle, { concurrency: 1 });
+    const worker = queue.work(handle, { concurrency: 1, limit: { concurrency: 2 } });
     const oldWorker = oldQueue.work(handle, { concurrency: 1 });
     for (const state of ['done', 'dead', 'retrying']) await add(state);
     await add('delayed', { afterMs: hourMs });
@@ -52,7 +52,6 @@ test('workers of 0.10.0 and of today share jobs in every state, and go on throug
     await log.advance(0);
     await add('running');
     await untilTrue('both workers', () => running === 2);
-    await log.group('q').pause();
     const waits = Promise.all((await add('waiting')).map((job) => job.result()));
     await assertStates();
 
@@ -61,7 +60,6 @@ test('workers of 0.10.0 and of today share jobs in every state, and go on throug
     await assertStates();
     isFixed = true;
     assert.is(await queue.retry({ ids }), 6);
-    await queue.resume();
     gate.open();
     await waits;
     const expected = ids.filter((id) => !id.startsWith('cancelled')).sort();
