@@ -12,6 +12,8 @@ export interface Work {
   readonly group: string;
   readonly lease?: number;
   readonly stream?: string;
+  /** It is the node's own work: dead letters to write, or the jobs of a new queue to classify. */
+  readonly isOfNode?: true;
 }
 
 export interface StepRequest {
@@ -60,7 +62,7 @@ export class KitNode {
   async step({ groups, skipped, running, maxMs }: StepRequest): Promise<StepResult> {
     const { lastId, lastIndex, commitIndex } = this.#facade.status();
     const work = [...this.#workOf(groups)].filter(({ group, lease }) => !skipped.includes(lease ?? group));
-    if (work.length > 0 || this.#isLeaderBusy || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
+    if (work.length > 0 || this.#nextDueMs <= 0 || commitIndex !== lastIndex) {
       // Not every commit is progress: a worker goes on renewing the lease of a handler that hangs.
       const { count } = this.#view.table.streams.totalsOf(rangeBelow(''));
       return { kind: 'busy', work, progress: `${lastId} ${count}` };
@@ -82,13 +84,6 @@ export class KitNode {
     return view;
   }
 
-  /** Whether the node has dead letters to write, or a new queue's jobs to classify. */
-  get #isLeaderBusy(): boolean {
-    return this.#view.table.groups.all.some(({ row: { queue }, dying }) =>
-      queue && queue.phase !== 'active' ? queue.phase !== 'suspended' : dying.size > 0,
-    );
-  }
-
   /** The time until the next timer is due, the next back-off ends, or a limit may let a waiting message through. */
   get #nextDueMs(): number {
     const { table, wallClock } = this.#view;
@@ -103,6 +98,10 @@ export class KitNode {
 
   *#workOf(groups: readonly string[]): Iterable<Work> {
     const { table } = this.#view;
+    for (const { row, dying } of table.groups.all) {
+      const phase = row.queue?.phase ?? 'active';
+      if (phase === 'active' ? dying.size > 0 : phase !== 'suspended') yield { group: row.name, isOfNode: true };
+    }
     for (const name of groups) {
       const group = table.groups.named(name);
       if (!group || (group.readyCount > 0 && !waitOf(group, this.#view.streamClock()))) yield { group: name };

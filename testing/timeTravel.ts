@@ -151,6 +151,8 @@ export class TimeTravel {
         `${opening} the handler of the group "${group}" on the stream "${stream}", so later timers fire before it returns. ` +
           'If it is slow, pass a higher handlerWaitMs to testLog() or advance(). If it waits for a fake timer, run that first.',
       );
+    } else if (work.isOfNode) {
+      warn(`${opening} the node's own work for the group "${group}". Check that dead/${group} can take more messages.`);
     } else if (lease === undefined) {
       warn(
         `${opening} the waiting messages of the group "${group}", which no consumer has taken. ` +
