@@ -94,11 +94,13 @@ export function streamRequestOf(
 ): AppendRequest {
   const contents = requestCodec.encode(steps);
   const first = steps[0]?.head;
+  // A node may choose other jobs when a step is repeated, so only the message that stands for the call counts (R92).
+  const body = first?.kind === 'actOnJobs' ? contents.slice(1) : contents;
   return {
     contents,
     timeoutMs,
     lamportTime,
-    key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) },
+    key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(body) },
     keySince,
     isStreams: true,
     format: formatFor(steps),

@@ -12,6 +12,7 @@ import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import type { Configuration } from '../protocol/membership/configuration.ts';
 import type { LoggedWrite } from '../protocol/streams/logged.ts';
+import { isFollowUp } from '../protocol/streams/loggedWrites.ts';
 import { bytesOf } from '../protocol/streams/steps.ts';
 import type { CommitAdvanced, MetricsEvent, Violation } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
@@ -193,7 +194,7 @@ export class Metrics {
   /** A client's write counts only at the node that took it, so the sum over all nodes is the total. */
   #countStreamWrite({ tag, steps: [step] }: LoggedWrite): void {
     if (step?.head.kind === 'copy') this.#count('copied_bytes', bytesOf(step.messages));
-    if (tag.origin === 0 && step?.head.kind === 'append') this.#count('timers_fired', 1);
+    if (tag.origin === 0 && !isFollowUp(tag) && step?.head.kind === 'append') this.#count('timers_fired', 1);
     if (!step || tag.origin !== this.#input.self) return;
     const { head } = step;
     if (head.kind === 'refused')

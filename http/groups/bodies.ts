@@ -1,4 +1,5 @@
 /** Parses the JSON bodies of calls to consumer groups. Pure. */
+
 import { holdScopes, type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
 import type {
   ClaimRequest,
@@ -14,10 +15,11 @@ import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
 import { Fields } from '../request/fields.ts';
-import { elementsOf, parsed } from '../request/json.ts';
+import { elementsOf, membersOf, parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
 import { type Choice, lettersInWrite } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
+import { thrownOf } from './thrown.ts';
 
 /** The calls that a worker can make with a receipt. */
 export type ReceiptKind = 'ack' | 'fail' | 'renew';
@@ -34,6 +36,8 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
     'tries',
     'limit',
     'tenant_limit',
+    // A queue's group is listed with this field, and programs send listed settings back. It is ignored.
+    'queue',
   ]);
   const streams = fields.text('streams') ?? '';
   const fault = streamsError(name, streams);
@@ -78,8 +82,8 @@ export function streamsError(group: string, streams: string): string | null {
   return error && `"streams" is invalid: ${error}`;
 }
 
-export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | HttpError {
-  const fields = new Fields(body, ['worker', 'max']);
+export function claimIn(body: Buffer, asJob = false): Pick<ClaimRequest, 'worker' | 'max'> | HttpError {
+  const fields = new Fields(body, asJob ? ['worker'] : ['worker', 'max']);
   const worker = shortened(fields.text('worker') ?? '');
   const max = fields.integer('max', 1, groupLimits.leaseMessages) ?? defaultLeaseMessages;
   return fields.error ?? { worker, max };
@@ -113,8 +117,8 @@ export interface ReceiptCall extends Failure, Pacing {
 }
 const receiptFields = {
   renew: ['receipt', 'alone', 'suspect', 'started_ms_ago'],
-  ack: ['receipt', 'appends', 'keep_place', 'rest_ms', 'linger', 'started_ms_ago'],
-  fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent', 'hold', 'started_ms_ago'],
+  ack: ['receipt', 'appends', 'keep_place', 'rest_ms', 'linger', 'started_ms_ago', 'outcome'],
+  fail: ['receipt', 'appends', 'error', 'retry_after_ms', 'permanent', 'hold', 'started_ms_ago', 'thrown'],
 };
 
 export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | HttpError {
@@ -143,8 +147,12 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
   if (isSuspect && isAlone) fields.fail('only one of "alone" and "suspect" can be given');
   if ((isSuspect || lingers || restMs > 0) && startedMsAgo !== undefined)
     fields.fail('"started_ms_ago" cannot go with "suspect", "rest_ms" or "linger"; send it with a renewal before');
+  const outcome = outcomeIn(fields);
+  if (outcome && (keepsPlace || restMs > 0 || lingers))
+    fields.fail('"outcome" cannot go with "keep_place", "rest_ms" or "linger"');
+  const thrown = fields.raw('thrown');
   if (!receipt || !list || fields.error) return fields.error as HttpError;
-  const appends = appendsOf(list, { otherOperations: 1 });
+  const appends = appendsOf(list, { otherOperations: outcome ? 3 : 1 });
   return appends instanceof HttpError
     ? appends
     : {
@@ -159,5 +167,17 @@ export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Ht
         startedMsAgo,
         hold,
         appends,
+        outcome,
+        thrown: thrown && thrownOf(thrown),
       };
+}
+
+function outcomeIn(fields: Fields): ReceiptCall['outcome'] {
+  const json = fields.raw('outcome');
+  if (json === undefined) return undefined;
+  const members = membersOf(json);
+  const result = members?.get('result');
+  if (members?.size !== (result === undefined ? 0 : 1))
+    fields.fail('"outcome" must be an object with no other field than "result"');
+  return { result };
 }

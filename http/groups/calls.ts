@@ -71,8 +71,16 @@ export function groupFailureOf(reason: GroupRefusalReason, group: string): HttpE
 }
 
 /** The error for a refused write, which may have failed at the group or at one of its appends. */
-export const errorFor = ({ reason, name, stream }: Refusal, group: string): HttpError =>
-  isGroupRefusal(reason) ? groupFailureOf(reason, group) : failureOf(reason as FailureReason, name, stream);
+export function errorFor({ reason, name, stream }: Refusal, group: string): HttpError {
+  if (isGroupRefusal(reason)) return groupFailureOf(reason, group);
+  if (name === '' && reason === 'queueNotReady') return new HttpError('QUEUE_NOT_READY');
+  if (name === '' && reason === 'tooManyStreams')
+    return new HttpError(
+      'STREAM_LIMIT',
+      'the records of these jobs have been cleaned up, and the cluster has no room for new ones',
+    );
+  return failureOf(reason as FailureReason, name, stream);
+}
 
 /** A worker learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
 export function sayFormat({ node }: Pick<Edge, 'node'>, ctx: Exchange): void {

@@ -1,7 +1,7 @@
 /** A claim: gets a lease on the next messages of each ready stream (grants.ts), and delivers those messages (R52). */
 import { isError, type RequestError } from '../../actors/facade.ts';
-import { maxBatchBytes } from '../../actors/protocol/formats/batch.ts';
-import { claimBytes, type Outcome } from '../../actors/protocol/groups/delivery.ts';
+import { maxLetterBytes } from '../../actors/protocol/groups/deadLetters.ts';
+import { claimBytes, type LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { all, type Task } from '../../actors/protocol/task.ts';
@@ -10,7 +10,7 @@ import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
 import { Grants } from './grants.ts';
-import { GrantedLease } from './leases.ts';
+import { type Found, GrantedLease } from './leases.ts';
 
 /** The leases and their messages as JSON, an error, or null if there is nothing to deliver. */
 export type ClaimAnswer = string | HttpError | null;
@@ -20,9 +20,6 @@ type Attempt = string | HttpError | { readonly postponedBy: HttpError } | null;
 
 /** A claim gives back the leases that make its answer several times as large as was expected. */
 const maxAnswerBytes = 8 * claimBytes;
-
-/** Any message that a client wrote fits, even in base64. Only a dead letter of dead letters can be larger. */
-const maxLetterBytes = (maxBatchBytes * 3) / 4;
 
 /** How long a claim waits for a read from the archive. */
 const archiveWaitMs = 5000;
@@ -128,6 +125,8 @@ export class Claim {
     const lease = new GrantedLease(group, stream, position);
     this.#held.add(lease);
     const outcome = yield* this.#read(lease);
+    if (outcome?.kind === 'deliver' && this.#options.asJob)
+      return yield* this.#useAsJob(lease, outcome.messages[0] as LeasedMessage);
     if (outcome?.kind === 'deliver' && this.#bytes < maxAnswerBytes) {
       const fields = lease.fieldsWith(outcome.messages);
       this.#bytes += fields.length;
@@ -135,6 +134,14 @@ export class Claim {
     }
     this.#held.delete(lease);
     if (!outcome) return null;
+    if (outcome.kind === 'noJob') {
+      const logged = yield* ports.write(outcome.steps);
+      if (logged instanceof HttpError) return logged;
+      const [head] = logged;
+      if (head?.kind === 'refused' && head.name)
+        yield* ports.write(lease.fail(errorFor(head, group.name).detail ?? head.reason, false));
+      return null;
+    }
     if (isError(outcome) && outcome.code === 'ARCHIVE_UNAVAILABLE') {
       const logged = yield* ports.write(lease.request('postpone'));
       return logged instanceof HttpError ? refusalOf(outcome) : { postponedBy: refusalOf(outcome) };
@@ -156,7 +163,17 @@ export class Claim {
     return errorFor(head, group.name);
   }
 
-  *#read(lease: GrantedLease): Task<Outcome | RequestError | null> {
+  *#useAsJob(lease: GrantedLease, message: LeasedMessage): Task<Attempt> {
+    const fields = lease.jobFieldsWith(message);
+    if (fields) return fields;
+    this.#held.delete(lease);
+    yield* this.#ports.write(
+      lease.isJob ? lease.fail('this is not a job, because it has no "value"', true) : lease.release(),
+    );
+    return lease.isJob ? null : new HttpError('QUEUE_NOT_READY');
+  }
+
+  *#read(lease: GrantedLease): Task<Found | RequestError | null> {
     const ports = this.#ports;
     const { clock, queue } = ports;
     const beganAt = clock.now();

@@ -36,4 +36,6 @@ export interface ClaimOptions extends Pick<ClaimRequest, 'worker' | 'max' | 'isS
   readonly timeoutMs: number;
   /** The most leases to return. If it is given, the answer lists those after the first in `more`. */
   readonly leases?: number | undefined;
+  /** Answers with one job of a queue, instead of a lease with its messages. */
+  readonly asJob?: boolean;
 }

@@ -40,10 +40,10 @@ const givingBack = (edge: Needs, writes: Claim['giveBacks']) => (): void => {
   for (const steps of writes) void write(edge, steps, step);
 };
 
-export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): Promise<void> {
-  const call = await callOf(edge, ctx, rules);
+export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { asJob = false } = {}): Promise<void> {
+  const call = await callOf(edge, ctx, asJob ? { ...rules, parameters: ['timeout'] } : rules);
   if (!call) return;
-  const wanted = claimIn(call.body);
+  const wanted = claimIn(call.body, asJob);
   if (wanted instanceof HttpError) return refuse(ctx, wanted);
   const leases = integerOf(call.query, 'leases', { min: 1, max: groupLimits.claimLeases, otherwise: 0 });
   if (leases instanceof HttpError) return refuse(ctx, leases);
@@ -82,6 +82,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string): P
     leases: leases || undefined,
     isShared: isShared || isSupervised,
     isSupervised,
+    asJob,
   });
   ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);

@@ -1,5 +1,8 @@
 /** A committed lease at the node that claimed it: reads its messages, and encodes them for the worker or as a dead letter. */
+
 import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
+import { membersOf } from '../../actors/protocol/formats/json.ts';
+import { deadLetterOf, deliveredFieldsOf } from '../../actors/protocol/groups/deadLetters.ts';
 import { Delivery, type LeasedMessage, type Outcome } from '../../actors/protocol/groups/delivery.ts';
 import { crashesOf, mustRunAlone } from '../../actors/protocol/groups/failures.ts';
 import { pointAfterLetter } from '../../actors/protocol/groups/leases.ts';
@@ -11,14 +14,17 @@ import {
   type Position,
   type Receipt,
 } from '../../actors/protocol/groups/rows.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
-import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { jobFieldsOf, jobMemberOf } from '../../actors/protocol/jobs/letters.ts';
+import { originOf } from '../../actors/protocol/jobs/messages.ts';
+import { keyOf } from '../../actors/protocol/jobs/names.ts';
+import { timeText } from '../../actors/protocol/streams/envelopes.ts';
+import { shortened } from '../../actors/protocol/streams/limits.ts';
+import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
+import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { Task } from '../../actors/protocol/task.ts';
-import { envelopeFieldsOf } from '../streams/values.ts';
-import { letterOf, originalOf } from './letters.ts';
+import { type Fetch, jobOfLease } from './jobLeases.ts';
 import { receiptText } from './receipts.ts';
 
 /** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
@@ -27,12 +33,17 @@ export function giveBackOf({ group, stream, lease, offset, count }: Position): S
   return [{ head: { kind: 'ack', group, receipt, keepsPlace: lease?.sharing === 'shared' }, messages: [] }];
 }
 
+/** What a node finds under a lease. In a queue, that may be a message which is no open job, and which the write `steps` disposes of. */
+export type Found = Outcome | { readonly kind: 'noJob'; readonly steps: readonly Step<StreamRequest>[] };
+
 export class GrantedLease {
   readonly #group: GroupRow;
   readonly #stream: StreamRow;
   readonly #position: Position;
   readonly #number: number;
   readonly #isShared: boolean;
+  /** If the lease is on a job, the first message of its record. */
+  #job: StreamMessage | undefined;
 
   constructor(group: GroupRow, stream: StreamRow, position: Position) {
     this.#group = group;
@@ -43,10 +54,21 @@ export class GrantedLease {
   }
 
   /** Returns null if the stream has been deleted, which also ends its leases. */
-  *read(
-    streams: Pick<StreamsFacade, 'view'>,
-    fetch: (range: StreamRange) => Task<readonly StreamChunk[] | RequestError>,
-  ): Task<Outcome | RequestError | null> {
+  *read(streams: Pick<StreamsFacade, 'view'>, fetch: Fetch): Task<Found | RequestError | null> {
+    const outcome = yield* this.#readMessages(streams, fetch);
+    if (!this.#group.queue || (outcome?.kind !== 'deliver' && outcome?.kind !== 'dead')) return outcome;
+    const message = outcome.kind === 'dead' ? outcome.message : (outcome.messages[0] as LeasedMessage);
+    const job = yield* jobOfLease(streams, fetch, this.#position, message);
+    if (job?.kind === 'noJob') {
+      const passing = job.appends && [this.#ack(this.#pointAfter(message)), ...job.appends];
+      return { kind: 'noJob', steps: passing ?? this.fail('the name of its sequence is too long', true) };
+    }
+    if (job && job.kind !== 'job') return job;
+    this.#job = job?.first;
+    return outcome;
+  }
+
+  *#readMessages(streams: Pick<StreamsFacade, 'view'>, fetch: Fetch): Task<Outcome | RequestError | null> {
     const delivery = new Delivery(this.#group, this.#position);
     for (let failedAt = -1; ; ) {
       const view = streams.view();
@@ -71,10 +93,12 @@ export class GrantedLease {
   /** The members of the lease as JSON, without the braces around them. */
   fieldsWith(messages: readonly LeasedMessage[]): string {
     const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
-    const list = messages.map((message) => `{${this.#fieldsOf(message)},${receipt(this.#pointAfter(message))}}`);
+    const list = messages.map(
+      (message) => `{${this.#fieldsOf(message)}${this.#jobMarkOf(message)},${receipt(this.#pointAfter(message))}}`,
+    );
     const group = this.#group;
     const position = this.#position;
-    const { tenant } = this.#stream.settings;
+    const tenant = this.#tenant;
     const rateMs = Math.min(group.limits?.limit.perMs || Infinity, group.limits?.tenantLimit.perMs || Infinity);
     const marks =
       (this.#isShared ? ',"shared":true' : '') +
@@ -92,6 +116,49 @@ export class GrantedLease {
       terms,
       `"messages":[${list}]`,
     ].join();
+  }
+
+  get #tenant(): string | undefined {
+    return this.#job?.row.settings.tenant ?? this.#stream.settings.tenant;
+  }
+
+  #jobMarkOf({ time }: LeasedMessage): string {
+    if (!this.#job) return '';
+    const { id, addedAt, due, isRecreated } = originOf(this.#job);
+    const record = isRecreated ? keyOf(this.#job.row.name) : id;
+    if (record === id && !due && !this.#position.letter && addedAt === timeText(time))
+      return `,"job":{"id":${JSON.stringify(id)}}`;
+    return `,"job":${JSON.stringify({ id, record: record === id ? undefined : record, added_at: addedAt, due })}`;
+  }
+
+  get isJob(): boolean {
+    return this.#job !== undefined;
+  }
+
+  /** The members of a job as JSON, for a worker that knows nothing of streams. Returns null if the message has no value. */
+  jobFieldsWith(message: LeasedMessage): string | null {
+    const stored = membersOf(membersOf(`{${this.#fieldsOf(message)}}`)?.get('value') ?? '');
+    if (!this.#job || !stored?.has('value')) return null;
+    const { id, addedAt, due } = originOf(this.#job);
+    const receipt = receiptText(this.#receiptAt(this.#pointAfter(message)));
+    const facts = {
+      receipt,
+      lease_ms: this.#group.leaseMs,
+      id,
+      tenant: this.#tenant,
+      failures: this.#position.failures,
+      added_at: addedAt,
+      due,
+    };
+    return `${JSON.stringify(facts).slice(1, -1)},"headers":${stored.get('headers') ?? '{}'},"value":${stored.get('value')}`;
+  }
+
+  /** The write that fails a message which no worker has got. */
+  fail(error: string, isPermanent: boolean): Step<StreamRequest>[] {
+    const receipt = this.#receiptAt(this.#position);
+    return [
+      { head: { kind: 'fail', group: this.#group.id, receipt, error: shortened(error), isPermanent }, messages: [] },
+    ];
   }
 
   get #supervisedMarks(): string {
@@ -116,22 +183,20 @@ export class GrantedLease {
 
   /** The write that moves past messages which no worker gets, and says so in the group's dead letters (R56, R57). */
   skip(outcome: Extract<Outcome, { readonly kind: 'dead' | 'lost' }>, keep: boolean): Step<StreamRequest>[] {
-    const { count, failures, error } = this.#position;
     // Somebody has deleted the letter, so there is nothing to tell.
     if (outcome.kind === 'lost' && this.#position.letter) return [this.#ack(this.#pointAfter(outcome.upTo))];
     const letter =
       outcome.kind === 'dead'
-        ? `{${this.#fieldsOf(outcome.message)},"failures":${failures},"error":${JSON.stringify(error)}}`
-        : JSON.stringify({ stream: this.#stream.name, lost: outcome.upTo.count - count });
-    const target = {
-      name: deadLettersOf(this.#group.name),
-      contentType: 'application/json',
-      ifMissing: { keep },
-    };
-    const head = { kind: 'append', ...target, close: false, producer: null, seq: null, expected: null } as const;
+        ? deadLetterOf(
+            this.#fieldsOf(outcome.message),
+            this.#position,
+            this.#job && jobMemberOf(this.#stream, this.#job, []),
+          )
+        : Buffer.from(JSON.stringify({ stream: this.#stream.name, lost: outcome.upTo.count - this.#position.count }));
+    const head = keptAppend(deadLettersOf(this.#group.name), { ifMissing: { keep } });
     return [
       this.#ack(this.#pointAfter(outcome.kind === 'dead' ? outcome.message : outcome.upTo)),
-      { head, messages: [Buffer.from(letter)] },
+      { head, messages: [letter] },
     ];
   }
 
@@ -147,6 +212,7 @@ export class GrantedLease {
   }
   #fieldsOf({ offset, count, time, due, value }: LeasedMessage): string {
     const message = { row: this.#stream, offset, count, time, due, value };
-    return (this.#position.letter && originalOf(letterOf(message))) || envelopeFieldsOf(message);
+    const isReplay = this.#position.letter !== null;
+    return this.#job ? jobFieldsOf(this.#stream, message, isReplay, this.#job) : deliveredFieldsOf(message, isReplay);
   }
 }

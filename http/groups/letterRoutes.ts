@@ -1,21 +1,30 @@
 /** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
+
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
+import { keepsJobs } from '../../actors/protocol/jobs/state.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
+import { activeQueue } from '../queues/access.ts';
+import { countIn, writeStep } from '../queues/actions.ts';
+import { toReplay } from '../queues/choosing.ts';
 import { oneLine } from '../request/json.ts';
 import { offsetText, parseOffset } from '../request/offsets.ts';
 import { booleanOf, defaultTimeoutMs, integerOf, parametersOf } from '../request/query.ts';
-import { callOf } from '../request/writes.ts';
+import { type Call, callOf } from '../request/writes.ts';
+import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { pieceBytes, readWith } from '../streams/reader.ts';
 import { viewFor } from '../streams/views.ts';
 import { choiceIn } from './bodies.ts';
 import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
-import { type Letter, OpenLetters, orphansOf, requestsFor } from './letters.ts';
+import { waitForLetters } from './deaths.ts';
+import { type Letter, lettersInWrite, OpenLetters, orphansOf, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
 const listParameters = ['stream', 'contains', 'replaying', 'orphaned', 'after', 'limit', 'consistency', 'timeout'];
@@ -78,9 +87,13 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs, linearizable: true });
   if (group instanceof HttpError) return refuse(ctx, group);
   const streams = streamsWithArchiveWait(edge);
+  await waitForLetters(streams, group.row.id, group.dying, call.timeoutMs);
   const view = streams.view();
   if (isError(view)) return refuse(ctx, refusalOf(view));
-  let [count, token] = [0, view.commit];
+  const queue = replays && keepsJobs(group) ? await activeQueue(edge, name, view, call.timeoutMs) : undefined;
+  if (queue instanceof HttpError) return refuse(ctx, queue, true);
+  setHeaders(ctx, { 'Lamport-Time': view.commit });
+  let count = 0;
   const fail = (error: HttpError): void => {
     const detail = `${error.detail}; ${count} letters were taken before that`;
     refuse(ctx, count === 0 ? error : new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
@@ -88,14 +101,48 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   for (const open = new OpenLetters(streams, view, group, choice); !open.isDone; ) {
     const letters = await readWith(streams, open.next());
     if (letters instanceof HttpError) return fail(letters);
-    for (const head of requestsFor(group, letters, replays)) {
+    for (let i = 0; i < letters.length; i += lettersInWrite) {
       if (ctx.res.closed) return;
-      const result = await write(edge, [{ head, messages: [] }], call);
-      if (result instanceof HttpError) return fail(result);
-      if (result.head?.kind === 'refused') return fail(errorFor(result.head, name));
-      if (result.head?.kind === 'letters') count += result.head.taken.length;
-      token = result.token;
+      const some = letters.slice(i, i + lettersInWrite);
+      const taken = await (queue
+        ? replayJobs(edge, ctx, group, some, call)
+        : take(edge, ctx, group, some, replays, call));
+      if (taken instanceof HttpError) return fail(taken);
+      count += taken;
     }
   }
-  sendJson(ctx, 200, { letters: count }, ['Lamport-Time', `${token}`]);
+  sendJson(ctx, 200, { letters: count });
+}
+
+/** Both resolve with the number of letters that were still open. */
+async function take(
+  edge: WriteNeeds,
+  ctx: LiveExchange,
+  group: Group,
+  letters: readonly Letter[],
+  replays: boolean,
+  call: Call,
+): Promise<number | HttpError> {
+  const [head] = requestsFor(group, letters, replays);
+  if (!head) return 0;
+  const result = await write(edge, [{ head, messages: [] }], call);
+  if (result instanceof HttpError) return result;
+  setHeaders(ctx, { 'Lamport-Time': result.token });
+  if (result.head?.kind === 'refused') return errorFor(result.head, group.row.name);
+  return result.head?.kind === 'letters' ? result.head.taken.length : 0;
+}
+
+async function replayJobs(
+  edge: WriteNeeds,
+  ctx: LiveExchange,
+  group: Group,
+  read: readonly Letter[],
+  call: Call,
+): Promise<number | HttpError> {
+  const letters = read.flatMap(({ message }) => {
+    const dead = deadJobIn(group.row.name, message.value);
+    return dead ? toReplay(message, dead) : [];
+  });
+  const reply = await writeStep(edge, ctx, group, { action: 'retry', letters }, call);
+  return reply instanceof HttpError ? reply : countIn(reply);
 }

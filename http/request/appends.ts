@@ -1,7 +1,9 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 
+import { objectIn } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { maxStreamsInWrite, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { folderOf, queueNameOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { maxStreamsInWrite, maxTextBytes, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
@@ -27,6 +29,7 @@ const fields = [
   'tenant',
   'priority',
   'finish',
+  'unique',
 ];
 
 export const isTtl = (value: unknown): value is number | null =>
@@ -103,6 +106,10 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
     : decodedAll(parsed(members.get('base64')));
   if (!messages || (messages.length + timers.length === 0 && !finish) || (!isJson && members.has('values')))
     return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
+  const unique = members.has('unique')
+    ? uniqueIn(members.get('unique') as string, name, isJson ? messages : [])
+    : undefined;
+  if (typeof unique === 'string') return unique;
   const ownType = isJson ? 'application/json' : 'application/octet-stream';
   // An append that only finishes its stream fits any type.
   const contentType = messages.length + timers.length > 0 ? ownType : null;
@@ -122,9 +129,23 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
       ...(routing && { routing }),
       ...(expectedTimers && { expectedTimers }),
       ...(finish && { finish }),
+      ...(unique && { unique }),
     },
     messages,
   };
+}
+
+/** The job's message must have the key too, because a backup has only that. */
+function uniqueIn(json: string, stream: string, messages: readonly Buffer[]): AppendRequest['unique'] | string {
+  const { key, replace = false, ...others } = objectIn(json);
+  const isKey = typeof key === 'string' && key !== '' && Buffer.byteLength(key) <= maxTextBytes && !/\p{Cs}/u.test(key);
+  if (!isKey || typeof replace !== 'boolean' || Object.keys(others).length > 0)
+    return `"unique" must have a "key" of 1 to ${maxTextBytes} bytes, and can have "replace", which is true or false`;
+  const job = messages.length === 1 ? objectIn(messages[0] as Buffer) : {};
+  const isRecord = queueNamePattern.test(queueNameOf(stream) ?? '') && !folderOf(stream);
+  return isRecord && 'value' in job && job.unique === key
+    ? { key, replaces: replace }
+    : 'with "unique", it must add one job to jobs/QUEUE/ID, and that message must have the same key in its own "unique"';
 }
 
 /** Node's decoder skips what it does not understand, so only text that it would write itself is accepted. */

@@ -1,4 +1,5 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
+
 import type { StreamsView } from '../../actors/facade.ts';
 import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
@@ -11,6 +12,7 @@ import { type FailureReason, failureOf } from './answers.ts';
 import type { Result, WriteNeeds } from './calls.ts';
 import { tableAfter } from './conditions.ts';
 import { answerParts, type Each, mapParts, partsIn, writeParts } from './parts.ts';
+import { firstMessageAt } from './replies.ts';
 
 type Table = StreamsView['table'] | undefined;
 
@@ -61,22 +63,29 @@ function notKept({ node, log }: WriteNeeds, appends: Appends, table: Table): str
 export interface Written {
   readonly appends: Appends;
   readonly result: Result;
+  /** How many steps come before the appends, and how many Lamport times they take. */
+  readonly earlier?: { readonly steps: number; readonly contents: number };
 }
+const nothingEarlier = { steps: 0, contents: 0 };
 
-/** The answers to the parts, as JSON. `others` counts the operations before the appends of each. */
-export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>, others = 0): Promise<Each<string>> {
+/** The answers to the parts, as JSON. */
+export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>): Promise<Each<string>> {
   const view = edge.node.streams.view();
   const mayIgnoreKeep = view.kind !== 'view' || view.format < formatOfTimers;
   let table: Table;
+  const duplicates = new Map<Written, Duplicates | HttpError>();
   for (const part of parts) {
     if (part instanceof HttpError) continue;
     const { appends, result } = part;
     const needsTail = !result.steps && appends.some(({ messages }) => messages.length === 0);
     const needsSettings = mayIgnoreKeep && appends.some(({ head }) => head.ifMissing?.keep);
     if (needsTail || needsSettings) table = await tableAfter(edge.node, result);
+    if (appends.some(({ head }) => head.unique)) duplicates.set(part, await duplicatesOf(edge, part));
   }
   return mapParts(parts, (part) => {
-    const offsets = offsetsOf(part, others, table);
+    const offsets = offsetsOf(part, table);
+    const dropped = duplicates.get(part);
+    if (dropped) return dropped instanceof HttpError ? dropped : JSON.stringify({ offsets, duplicates: dropped });
     const unkept = mayIgnoreKeep ? notKept(edge, part.appends, table) : undefined;
     return unkept
       ? JSON.stringify({ offsets, not_kept: unkept })
@@ -84,13 +93,31 @@ export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>, others 
   });
 }
 
-function offsetsOf({ appends, result }: Written, others: number, table: Table): string[] {
-  let end = result.at + others - 1;
+/** For each job that was not added because of its unique key, the name of its record and that of the existing job's (R94). */
+type Duplicates = Readonly<Record<string, string>>;
+
+export async function duplicatesOf(
+  edge: WriteNeeds,
+  { appends, result, earlier = nothingEarlier }: Written,
+): Promise<Duplicates | HttpError> {
+  const duplicates: Record<string, string> = {};
+  let at = result.at + earlier.contents;
+  for (const [i, { head, messages }] of appends.entries()) {
+    const logged = head.unique && (result.steps?.[earlier.steps + i]?.messages[0] ?? (await firstMessageAt(edge, at)));
+    if (logged instanceof HttpError) return logged;
+    if (logged && !logged.equals(messages[0] as Buffer)) duplicates[head.name] = JSON.parse(logged.toString());
+    at += 1 + messages.length;
+  }
+  return duplicates;
+}
+
+function offsetsOf({ appends, result, earlier = nothingEarlier }: Written, table: Table): string[] {
+  let end = result.at + earlier.contents - 1;
   return appends.map(({ head: { name }, messages }, i) => {
     end += 1 + messages.length;
     if (messages.length > 0) return offsetText(end);
     // An append that only changes timers leaves the tail. If a repeat finds that it has moved since, it gets its own place in the log.
-    const logged = result.steps?.[others + i]?.head;
+    const logged = result.steps?.[earlier.steps + i]?.head;
     return offsetText(Math.min(end, logged?.kind === 'append' ? logged.previous : (table?.named(name)?.tail ?? end)));
   });
 }

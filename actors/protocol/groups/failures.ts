@@ -1,5 +1,5 @@
 /** What a failure or a crash costs a message, and how long its stream then backs off (R55, R56, R70, R87). Pure. */
-import { formatOfSharedLeases, formatOfSupervision, shortened } from '../streams/limits.ts';
+import { formatOfJobs, formatOfSharedLeases, formatOfSupervision, shortened } from '../streams/limits.ts';
 import type { Failure } from './requests.ts';
 import {
   crashError,
@@ -39,12 +39,12 @@ function backingOff(
   settings: GroupSettings,
   failed: Position,
   suspects: number,
-  { at, now }: Moment,
+  { at, now, format }: Moment,
   retryAfterMs?: number | null,
 ): Position {
   const isLast = hasUsedAllTries(settings, failed);
   const waitMs = isLast ? 0 : (retryAfterMs ?? backoffMsOf(settings, Math.max(1, setbacksOf(failed)), at));
-  return {
+  const position = {
     ...failed,
     lease: null,
     place: 0,
@@ -52,6 +52,7 @@ function backingOff(
     isBackingOff: waitMs > 0,
     backoff: now > 0 && (isLast || waitMs > 0) ? { ms: waitMs, until: now + waitMs } : null,
   };
+  return isLast && format >= formatOfJobs ? dying(position) : position;
 }
 
 /** The stream is ready at once, and goes ahead of others as a retry (R72). */

@@ -18,6 +18,10 @@ export interface LoggedWrite {
   readonly steps: readonly Step<Operation>[];
 }
 
+/** The leader's own writes have the origin 0. This tag tells those for jobs and dead letters from timers, deadlines and expiries. */
+export const followUpTag: WriteTag = { origin: 0, boot: 0, n: 1 };
+export const isFollowUp = ({ origin, n }: WriteTag): boolean => origin === followUpTag.origin && n === followUpTag.n;
+
 /** What is needed of a batch. The batches' own module uses this one to check them. */
 interface Batch {
   writes(): Iterable<{ readonly write: Write; readonly firstLamport: Lamport }>;

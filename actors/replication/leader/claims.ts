@@ -50,7 +50,7 @@ export class Claims {
   hold(submission: Submission): boolean {
     const request = submission.write.decoded?.requests[0]?.head;
     if (request?.kind !== 'claim') return false;
-    if (!(request.waits || (request.leases ?? 1) > 1 || this.#streams.mayLackLanes(request.group))) return false;
+    if (!(request.waits || (request.leases ?? 1) > 1 || this.#streams.isSweeping(request.group))) return false;
     this.#held.push({ ...submission, request });
     return true;
   }
@@ -66,7 +66,7 @@ export class Claims {
     return !request.waits || group.nextTurn(this.#streams.clock) !== undefined;
   }
   #waitsForSweep(group: Group): boolean {
-    if (!this.#streams.mayLackLanes(group.row.id)) return false;
+    if (!this.#streams.isSweeping(group.row.id)) return false;
     const { clock } = this.#streams;
     const since = this.#sweepWaits.get(group) ?? clock;
     this.#sweepWaits.set(group, since);
@@ -94,9 +94,11 @@ export class Claims {
       else if (claim.request.waits && !this.#isResponsive(claim.origin)) this.#answers.refuseAll([claim], 'withdrawn');
       else {
         const write = this.#streams.decide(claim.write, firstAt + count);
-        count += write.count;
         submissions.push(claim);
-        logged.push(write);
+        for (const each of [write, ...this.#streams.followUps(firstAt + count + write.count)]) {
+          logged.push(each);
+          count += each.count;
+        }
       }
     }
     this.#held = left;

@@ -289,13 +289,17 @@ export class Leader {
   /** A refusal takes fewer Lamport times than were stamped for its write. The rest are skipped. */
   #decided(submissions: readonly Submission[], firstLamport: Lamport): readonly EncodedWrite[] {
     let at = firstLamport;
-    return submissions.map((submission) => {
-      if (!submission.write.isStreams) return submission.write;
+    if (!submissions[0]?.write.isStreams) return submissions.map(({ write }) => write);
+    const writes: EncodedWrite[] = [];
+    for (const submission of submissions) {
       const logged = this.streams.decide(submission.write, at);
-      at += logged.count;
+      for (const write of [logged, ...this.streams.followUps(at + logged.count)]) {
+        writes.push(write);
+        at += write.count;
+      }
       if (submission.write.key && !logged.key) this.#submissions.putBack(this.#keys.free(submission));
-      return logged;
-    });
+    }
+    return writes;
   }
 
   #note(batch: Batch, writes: readonly Submission[], origins: readonly NodeId[]): void {

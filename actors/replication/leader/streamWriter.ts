@@ -1,20 +1,14 @@
 /**
  * The leader's side of named streams. It decides each write against the table at the end of its log (R43), and makes the writes
  * that no client asks for: it fires timers (R71), ends leases and back-offs (R55), deletes expired streams (R47), and forgets
- * producers when there are too many.
+ * producers when there are too many. After each write, it logs what follows from that for the jobs of a queue (R89).
  *
  * That table is a draft of the committed one, to which every write is applied as it is appended. The draft is made after the
  * barrier is committed, when the two are equal. A leader never truncates its own log, so nothing has to be undone.
  */
 
 import type { Index, Lamport } from '../../protocol/epoch.ts';
-import {
-  type EncodedWrite,
-  encodeWrite,
-  streamsMark,
-  type Write,
-  type WriteKey,
-} from '../../protocol/formats/write.ts';
+import type { EncodedWrite } from '../../protocol/formats/write.ts';
 import { Deadlines } from '../../protocol/groups/deadlines.ts';
 import { decideForGroup } from '../../protocol/groups/decide.ts';
 import { claimBytes, expectedBytesOf } from '../../protocol/groups/delivery.ts';
@@ -23,17 +17,30 @@ import type { Group } from '../../protocol/groups/group.ts';
 import { charged } from '../../protocol/groups/leases.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { GroupId, Position } from '../../protocol/groups/rows.ts';
+import { type Consequence, consequencesOf } from '../../protocol/jobs/consequences.ts';
+import { decideWithJobs } from '../../protocol/jobs/decide.ts';
+import { markAppends } from '../../protocol/jobs/marking.ts';
+import { needsSweep } from '../../protocol/jobs/sweep.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import { decide, firingOf } from '../../protocol/streams/decide.ts';
 import { deletionOf, type StreamMoment } from '../../protocol/streams/lifetime.ts';
-import { formatOfLimits, formatOfStreams, formatOfTimers, limitsIn } from '../../protocol/streams/limits.ts';
-import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
+import {
+  formatOfJobs,
+  formatOfLimits,
+  formatOfStreams,
+  formatOfTimers,
+  limitsIn,
+} from '../../protocol/streams/limits.ts';
+import type { Operation } from '../../protocol/streams/operations.ts';
 import { producersToForget } from '../../protocol/streams/producers.ts';
+import type { StreamRequest } from '../../protocol/streams/requests.ts';
 import type { StreamId, StreamRow } from '../../protocol/streams/rows.ts';
 import type { Step } from '../../protocol/streams/steps.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
 import type { Core } from '../core.ts';
+import { Chores } from './chores.ts';
 import { Expirer } from './expirer.ts';
+import { encodedWriteOf, FollowUps } from './followUps.ts';
 import type { InternalEntry } from './internalEntry.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
@@ -48,6 +55,8 @@ const maxBurstsInFlight = 2;
 export interface OwnWrite {
   readonly head: (moment: StreamMoment) => Operation;
   readonly messages?: readonly Buffer[];
+  /** Whether the consequences of an earlier write in the same entry have made this one needless. */
+  readonly isOutdated?: () => boolean;
 }
 
 export class StreamWriter {
@@ -55,6 +64,10 @@ export class StreamWriter {
   #table: StreamTable | undefined;
   #expirer: Expirer | undefined;
   readonly #deadlines = new Deadlines(() => this.#core.wallClock.now());
+  #chores: Chores | undefined;
+  /** The consequences of the last write, which have yet to be logged. */
+  #consequences: Consequence[] = [];
+  #wasChore = false;
   #wasDiskFull = false;
   /** The streams to which a producer has written since we last checked the number of producers. */
   readonly #produced = new Set<StreamId>();
@@ -100,16 +113,35 @@ export class StreamWriter {
     return { at, now, format: this.version, clock: isLogged ? clock : 0, start };
   }
 
-  /** Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). */
+  /**
+   * Returns the write to log for a client's write. A refusal has no key, so that a retry is decided again (R45). Call `followUps`
+   * before the next write.
+   */
   decide({ decoded }: EncodedWrite, at: Lamport): EncodedWrite {
     invariant(decoded !== undefined, 'R43', 'a write to streams was accepted without its requests');
+    invariant(this.#consequences.length === 0, 'R89', 'the consequences of a write were not logged');
     const { write, requests } = decoded;
     const moment = this.#momentAt(at);
-    const steps = decide(this.table, requests, moment, limitsIn(this.version, this.#core.streamLimits));
-    this.#apply(steps, at);
+    const limits = limitsIn(moment.format, this.#core.streamLimits);
+    const { steps, afterwards } =
+      moment.format >= formatOfJobs
+        ? decideWithJobs(this.table, requests, moment, limits)
+        : { steps: decide(this.table, requests, moment, limits) };
     const request = requests[0]?.head;
+    this.#applyWrite(steps, at, request);
+    if (afterwards) this.#consequences.push(afterwards);
     if (request?.kind === 'claim') this.#grantMore(request, steps, moment);
     return encodedWriteOf(write, steps[0]?.head.kind === 'refused' ? undefined : write.key, steps, moment);
+  }
+
+  /** Returns the writes that must follow the last one in its batch. The first of them gets the Lamport time `at`. */
+  followUps(at: Lamport): readonly EncodedWrite[] {
+    return this.#consequences.length === 0 ? [] : this.#writesOf(this.#consequences.splice(0), at);
+  }
+  #writesOf(consequences: readonly Consequence[], at: Lamport): EncodedWrite[] {
+    const journal = new FollowUps(this.table, this.#core.streamLimits, this.#momentAt(at), this.#apply);
+    for (const consequence of consequences) consequence(journal);
+    return journal.writes;
   }
 
   /** Adds further leases to the first step of a claim. Each is applied at once, so that the next one goes to another stream. */
@@ -127,7 +159,7 @@ export class StreamWriter {
       bytes += bytesOf(head.position);
       if (bytes > claimBytes) return;
       const step = { head, messages: [] };
-      this.#apply([step], at);
+      this.#applyWrite([step], at, claim);
       steps.push(step);
     }
   }
@@ -135,18 +167,24 @@ export class StreamWriter {
   entryOf(own: readonly OwnWrite[]): InternalEntry {
     const writes = (first: Lamport): EncodedWrite[] => {
       let moment = this.#momentAt(first);
-      return own.map(({ head, messages = [] }) => {
+      return own.flatMap(({ head, messages = [], isOutdated }) => {
+        if (isOutdated?.()) return [];
         const steps = [{ head: head(moment), messages }];
-        this.#apply(steps, moment.at);
+        markAppends(this.table, steps, moment.at);
+        this.#applyWrite(steps, moment.at);
         const write = encodedWriteOf(ownWrite, undefined, steps, moment);
-        moment = { ...moment, at: moment.at + write.count };
-        return write;
+        const all = [write, ...this.followUps(moment.at + write.count)];
+        moment = { ...moment, at: all.reduce((at, { count }) => at + count, moment.at) };
+        return all;
       });
     };
     return { type: 'streams', count: own.reduce((sum, { messages = [] }) => sum + 1 + messages.length, 0), writes };
   }
 
   get isDue(): boolean {
+    return this.#chores?.isDue === true || this.#hasTimedWork;
+  }
+  get #hasTimedWork(): boolean {
     return this.#expirer?.isDue === true || this.idleMs <= 0;
   }
   /** How long it is until the next timer is due, the next lease or back-off ends, or a sweep takes its next step. */
@@ -161,10 +199,11 @@ export class StreamWriter {
     return this.#table?.groups.all.filter(({ needsSweep }) => needsSweep) ?? [];
   }
 
-  /** Whether a group's sweep may still find another tenant or priority. Older log formats have neither. */
-  mayLackLanes(group: GroupId): boolean {
+  /** Whether a group's sweep may still find another tenant or priority, which older log formats lack, or a queue's may find jobs. */
+  isSweeping(id: GroupId): boolean {
     const table = this.#table ?? this.#core.streams.table;
-    return this.version >= formatOfLimits && table.groups.get(group)?.needsSweep === true;
+    const group = table.groups.get(id);
+    return this.version >= formatOfLimits && group !== undefined && (group.needsSweep || needsSweep(group));
   }
 
   /** Returns the next entry of the leader's own, if one is due. */
@@ -178,12 +217,22 @@ export class StreamWriter {
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).
     if (this.#wasDiskFull) this.#deadlines.startAll(table.groups, clock.now());
     this.#wasDiskFull = false;
+    if (this.version >= formatOfJobs) this.#chores ??= new Chores(this.#core, table);
+    // Chores take turns with timers and deadlines, because either can have work for a long time.
+    const chore = this.#wasChore && this.#hasTimedWork ? undefined : this.#chores?.next();
+    this.#wasChore = chore !== undefined;
+    if (chore) return { type: 'streams', count: 1, writes: (at) => this.#writesOf([chore], at) };
     const due = this.#deadlines.takeDue(table.groups, clock.now(), maxOwnWrites);
     const own = [...due.map((position) => this.#endOf(position)), ...this.#firings()];
     if (own.length > 0) return this.entryOf(own);
     const expired = this.#expiry.takeExpired(maxOwnWrites);
     if (expired.length > 0)
-      return this.entryOf(expired.map((row) => ({ head: ({ now }) => deletionOf(table, row, now) })));
+      return this.entryOf(
+        expired.map((row) => ({
+          head: ({ now }) => deletionOf(table, row, now),
+          isOutdated: () => !table.get(row.id),
+        })),
+      );
     if (this.#expiry.needsTick)
       return this.entryOf([{ head: ({ clock }) => ({ kind: 'touch', id: 0, usedAt: clock }) }]);
     for (const id of this.#produced) {
@@ -201,7 +250,10 @@ export class StreamWriter {
       const ended = { kind: 'position', position: afterDeadline(group.row, position, moment) } as const;
       return charged(group, stream, position, ended, position.lease?.size ?? 0, moment);
     };
-    return { head };
+    return {
+      head,
+      isOutdated: () => !group.held.has(position.stream) || group.positionIn(position.stream).count !== position.count,
+    };
   }
 
   #firings(): OwnWrite[] {
@@ -222,7 +274,13 @@ export class StreamWriter {
     return own;
   }
 
-  #apply(steps: readonly Step<Operation>[], at: Lamport): void {
+  #applyWrite(steps: readonly Step<Operation>[], at: Lamport, request?: StreamRequest): void {
+    if (this.version >= formatOfJobs)
+      this.#consequences.push(...consequencesOf({ table: this.table, steps, request }, at));
+    this.#apply(steps, at);
+  }
+
+  readonly #apply = (steps: readonly Step<Operation>[], at: Lamport): void => {
     const { clock } = this.#core;
     this.table.apply(steps, at);
     for (const { head } of steps) {
@@ -232,7 +290,7 @@ export class StreamWriter {
       this.#expiry.logged(head);
       if (head.kind === 'append' && head.producer) this.#produced.add(head.id);
     }
-  }
+  };
 
   /** A lease that a finish has revoked keeps its place for a whole lease time (R88). */
   #restartRevoked(id: StreamId, name: string): void {
@@ -241,17 +299,4 @@ export class StreamWriter {
       if (position?.lease) this.#deadlines.replace(row, position, this.#core.clock.now());
     }
   }
-}
-
-function encodedWriteOf(
-  submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
-  key: WriteKey | undefined,
-  steps: readonly Step<Operation>[],
-  { now }: StreamMoment,
-): EncodedWrite {
-  const { tag, seen } = submitted;
-  const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
-  const contents = operationCodec.encode(steps);
-  const bytes = encodeWrite({ tag, stream: streamsMark, seen, physicalSeconds, contents, key, run: undefined });
-  return { bytes, tag, count: contents.length, key };
 }

@@ -23,6 +23,14 @@ export interface BatchLimits {
   readonly maxWrites: number;
 }
 
+/** A step of a call on many jobs is a small write, but the leader logs up to this many contents for each of its jobs (R92). */
+const contentsPerJob = 8;
+
+function weightOf({ count, decoded }: EncodedWrite): number {
+  const head = decoded?.requests[0]?.head;
+  return head?.kind === 'actOnJobs' ? count + contentsPerJob * (head.jobs.length + head.letters.length) : count;
+}
+
 export class Submissions {
   #waiting: Submission[] = [];
   #from = 0;
@@ -48,7 +56,7 @@ export class Submissions {
     while (this.#from < this.#waiting.length && taken.length < maxWrites) {
       const next = this.#waiting[this.#from] as Submission;
       bytes += next.write.bytes.length;
-      messages += next.write.count;
+      messages += weightOf(next.write);
       if (taken.length > 0 && (bytes > maxBytes || messages > maxMessages)) break;
       taken.push(next);
       this.#bytes -= next.write.bytes.length;

@@ -1,0 +1,124 @@
+/** Decides one step of a call that retries or cancels many jobs (R92). */
+import { decideForGroup } from '../groups/decide.ts';
+import { withoutBackoff } from '../groups/failures.ts';
+import type { Group } from '../groups/group.ts';
+import type { TakenLetter } from '../groups/letters.ts';
+import { deadLettersOf, type Moment, type Point } from '../groups/rows.ts';
+import { invariant } from '../logicalLog.ts';
+import { firingOf } from '../streams/decide.ts';
+import type { StreamLimits } from '../streams/limits.ts';
+import type { RefusalReason } from '../streams/operations.ts';
+import type { StreamTable } from '../streams/table.ts';
+import type { Timer } from '../streams/timers.ts';
+import { type Consequence, logWithConsequences } from './consequences.ts';
+import { Keeper } from './keeper.ts';
+import { type DeadJob, deadJobIn } from './letters.ts';
+import type { JobState } from './marks.ts';
+import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
+import type { ActionRequest } from './requests.ts';
+import { asJob, isActive, type JobRow, positionOf, timerOf } from './state.ts';
+
+/** The states of the open jobs to which each action applies. Both also apply to dead letters. */
+export const statesFor: Readonly<Record<ActionRequest['action'], readonly JobState[]>> = {
+  retry: ['delayed', 'retrying'],
+  cancel: ['delayed', 'waiting', 'running', 'retrying'],
+};
+
+export function isChosen(
+  { action, state, upTo }: Pick<ActionRequest, 'action' | 'state' | 'upTo'>,
+  { id, job }: JobRow,
+): boolean {
+  const hasState = (state ?? job.state) === job.state && statesFor[action].some((each) => each === job.state);
+  // A call that cancels in any state also means the older jobs that move from one to the next meanwhile.
+  const since = state === null && action === 'cancel' && !job.letter ? id : (job.since ?? id);
+  return hasState && (upTo === 0 || since <= upTo);
+}
+
+/** How many jobs a step changes, and the function that does so. */
+export interface Plan {
+  readonly count: number;
+  readonly carryOut: Consequence;
+}
+const nothing: Plan = { count: 0, carryOut: () => {} };
+
+export function planAction(
+  table: StreamTable,
+  request: ActionRequest,
+  moment: Moment,
+  limits: StreamLimits,
+): Plan | RefusalReason {
+  const group = table.groups.get(request.group);
+  if (!group) return 'groupNotFound';
+  if (!isActive(group)) return 'queueNotReady';
+  const letters = planLetters(table, group, request, moment, limits);
+  if (typeof letters === 'string') return letters;
+  const ids = [...new Set(request.jobs)].filter((id) => {
+    const record = asJob(table.get(id));
+    if (!record || !isChosen(request, record)) return false;
+    return request.action === 'cancel' || record.job.state !== 'delayed' || timerOf(table, record) !== undefined;
+  });
+  const carryOut: Consequence = (journal) => {
+    const keeper = new Keeper(journal, group);
+    for (const id of ids)
+      if (request.action === 'cancel') keeper.cancel(table.get(id) as JobRow);
+      else runNow(keeper, table.get(id) as JobRow);
+    letters.carryOut(journal);
+  };
+  return { count: ids.length + letters.count, carryOut };
+}
+
+function runNow({ journal, table, group }: Keeper, record: JobRow): void {
+  if (record.job.state === 'retrying') {
+    const position = withoutBackoff(positionOf(group, record), journal.moment.now);
+    return logWithConsequences(journal, [{ head: { kind: 'position', position }, messages: [] }]);
+  }
+  const timer = timerOf(table, record) as Timer;
+  logWithConsequences(journal, [
+    { head: firingOf(table, timer, journal.moment), messages: [Buffer.from(timer.value)] },
+  ]);
+}
+
+interface Replay {
+  readonly letter: Point;
+  readonly record: JobRow | undefined;
+  readonly dead: DeadJob | undefined;
+}
+
+function planLetters(
+  table: StreamTable,
+  group: Group,
+  request: ActionRequest,
+  moment: Moment,
+  limits: StreamLimits,
+): Plan | RefusalReason {
+  const stream = table.named(deadLettersOf(group.row.name))?.id ?? Infinity;
+  const chosen = request.letters.filter(({ offset }) => offset > stream);
+  if (chosen.length === 0) return nothing;
+  const letters = chosen.map(({ offset, count }) => ({ offset, count, origin: null }));
+  const discard = decideForGroup(table, { kind: 'takeLetters', group: group.row.id, stream, letters }, moment);
+  if (typeof discard === 'string') return discard;
+  invariant(discard.kind === 'letters', 'R74', 'taking letters has given another operation');
+  if (request.action === 'cancel') return { count: discard.taken.length, carryOut: (journal) => journal.log(discard) };
+
+  const open = new Set(discard.taken.map(({ count }) => count));
+  const replays: Replay[] = [];
+  for (const letter of chosen.filter(({ count }) => open.delete(count))) {
+    const dead = letter.record > 0 ? undefined : deadJobIn(group.row.name, letter.contents);
+    const record = dead ? recordOfLetter(table, dead, letter) : asJob(table.get(letter.record));
+    // The record has been cleaned up since the node saw it, so the node must send the whole letter.
+    if (!dead && record?.job.letter?.offset !== letter.offset) return 'notFound';
+    replays.push({ letter, record, dead });
+  }
+  const missing = replays.filter(({ record }) => !record).length;
+  if (missing > 0 && table.size + missing > limits.streams) return 'tooManyStreams';
+  const carryOut: Consequence = (journal) => {
+    const keeper = new Keeper(journal, group);
+    journal.log({ ...discard, taken: replays.flatMap((each) => replay(keeper, each)) });
+  };
+  return { count: replays.length, carryOut };
+}
+
+function replay(keeper: Keeper, { letter, record, dead }: Replay): TakenLetter[] {
+  const own = record ?? recreateRecord(keeper, dead as DeadJob);
+  return own ? [reopen(keeper, own, dead?.line ?? null, letter)] : [];
+}

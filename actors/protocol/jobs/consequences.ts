@@ -1,0 +1,269 @@
+/**
+ * What a write means for the jobs of a queue, besides the rows that it names (R89). The leader logs that right after the write, in the
+ * same batch. So it does not matter whether today's library, an older one or a shell has made the write.
+ *
+ *   consequencesOf --> the write is applied --> each consequence is called
+ */
+import type { Lamport } from '../epoch.ts';
+import { hasUsedAllTries } from '../groups/failures.ts';
+import type { Group } from '../groups/group.ts';
+import type { PositionOperation } from '../groups/operations.ts';
+import { crashError, deadLettersOf, type Lease, noReason, type Point, type Position } from '../groups/rows.ts';
+import type { Journal } from '../streams/journal.ts';
+import { deletionOf } from '../streams/lifetime.ts';
+import type { AppendOperation, Operation } from '../streams/operations.ts';
+import { messagesIn } from '../streams/reading.ts';
+import type { StreamRequest } from '../streams/requests.ts';
+import type { StreamRow } from '../streams/rows.ts';
+import type { Step } from '../streams/steps.ts';
+import type { StreamTable } from '../streams/table.ts';
+import { adoptLimits, drainCompanion, groupChanged, sweepAgain } from './declaring.ts';
+import { Keeper } from './keeper.ts';
+import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
+import { markAppends } from './marking.ts';
+import { isOpen, type OutcomeState, withOutcome } from './marks.ts';
+import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from './messages.ts';
+import { folderOf, isLine, siblingOf } from './names.ts';
+import { asJob, asOpenJob, type JobRow, jobAt, keepsJobs, queueNamed, queueOf, timerOf } from './state.ts';
+
+/** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */
+export type Consequence = (journal: Journal) => void;
+
+/** `request` is the write's first, unless the leader has made the write itself. */
+interface Write {
+  readonly table: StreamTable;
+  readonly steps: readonly Step<Operation>[];
+  readonly request: StreamRequest | undefined;
+}
+
+export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
+  const consequences: Consequence[] = [];
+  let at = firstAt;
+  for (const step of write.steps) {
+    const consequence = consequenceOf(write, step, at);
+    // New copies must be linked to their jobs before anything advances their line.
+    if (consequence && step.head.kind === 'append' && isLine(folderOf(step.head.name)))
+      consequences.unshift(consequence);
+    else if (consequence) consequences.push(consequence);
+    at += 1 + step.messages.length;
+  }
+  return consequences;
+}
+
+/** Logs operations of the leader's own as if a client had asked for them. */
+export function logWithConsequences(journal: Journal, steps: readonly Step<Operation>[]): void {
+  const { table, moment } = journal;
+  markAppends(table, steps, moment.at);
+  const consequences = consequencesOf({ table, steps, request: undefined }, moment.at);
+  for (const { head, messages } of steps) journal.log(head, messages);
+  for (const consequence of consequences) consequence(journal);
+}
+
+function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: Lamport): Consequence | undefined {
+  const { table } = write;
+  switch (head.kind) {
+    case 'append':
+      return ofAppend(write, head, messages, at);
+    case 'position':
+      return ofPosition(write, head);
+    case 'delete':
+      return ofDeletion(table, table.get(head.id));
+    case 'truncate':
+      return ofLostLetters(table, table.get(head.id), head.cut);
+    case 'group':
+    case 'ungroup': {
+      const before = table.groups.get(head.kind === 'group' ? head.row.id : head.id)?.row;
+      const row = head.kind === 'group' ? head.row : before;
+      return row && ((journal) => groupChanged(journal, row, before));
+    }
+    default:
+      return undefined;
+  }
+}
+
+const lettersFolder = deadLettersOf('');
+
+/** The queue whose dead letters this stream holds. */
+function ownerOfLetters(table: StreamTable, stream: string): Group | undefined {
+  const group = stream.startsWith(lettersFolder) ? queueNamed(table, stream.slice(lettersFolder.length)) : undefined;
+  return keepsJobs(group) ? group : undefined;
+}
+
+// -------------------------------------------------------------------------------------------------------- appends
+
+function ofAppend(
+  write: Write,
+  head: AppendOperation,
+  messages: readonly Buffer[],
+  at: Lamport,
+): Consequence | undefined {
+  const { table, request } = write;
+  if (head.job && head.settings) return undefined; // A new job has its mark.
+  const group = queueOf(table, head.name);
+  if (!group) {
+    const owner = ownerOfLetters(table, head.name);
+    return owner && ((journal) => drainCompanion(journal, owner));
+  }
+  const folder = folderOf(head.name);
+  if (isLine(folder)) return ofAppendToLine(table, group, head, messages, at);
+  if (folder === 'progress') return (journal) => noteSideStream(new Keeper(journal, group), head.name, 'hasProgress');
+  const before = asOpenJob(table.get(head.id));
+  if (!before) return undefined;
+  return (journal) => {
+    const keeper = new Keeper(journal, group);
+    if (!head.job || isOpen(head.job)) return keeper.restate(head.id);
+    keeper.ended(before, head.job.state as OutcomeState, messages.at(-1));
+    if (request?.kind === 'ack' && head.finish) adoptLimits(journal, group, head.finish);
+  };
+}
+
+export function noteSideStream(keeper: Keeper, name: string, flag: 'hasProgress' | 'hasAttempts'): void {
+  const record = asJob(keeper.table.named(siblingOf(name)));
+  if (record && !record.job[flag]) keeper.mark(record, { ...record.job, [flag]: true });
+}
+
+function ofAppendToLine(
+  table: StreamTable,
+  group: Group,
+  head: AppendOperation,
+  messages: readonly Buffer[],
+  at: Lamport,
+): Consequence {
+  const position = group.positionIn(head.id);
+  // A finish passes the job whose turn it is. If that is a replay, it also passes the one that waits behind it.
+  const passed = head.finish ? [jobAt(table, position), jobAt(table, { ...position, letter: null })] : [];
+  return (journal) => {
+    const keeper = new Keeper(journal, group);
+    const line = table.get(head.id) as StreamRow;
+    const appended = messagesIn(line, [{ ...head, at, messages }], at, Infinity);
+    if (folderOf(head.name) === 'sequences') {
+      for (const copy of appended) {
+        const record = jobOfCopy(keeper, copy.value);
+        if (record && !record.job.copy) linkCopy(keeper, record, copy);
+      }
+      for (const { name } of head.timers) linkTimer(keeper, line, name);
+    } else if (head.finish) endRuns(keeper, passed, messages.at(-1));
+    else if (appended[0]) startRun(keeper, appended[0]);
+    if (passed[0] && !passed[0].job.letter) keeper.restate(passed[0].id);
+    keeper.advance(head.id);
+  };
+}
+
+/** A worker of 0.10.0 writes the outcome of a run only into its schedule's line. */
+function endRuns(keeper: Keeper, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
+  const state = outcome && outcomeStateOf(outcome);
+  for (const [i, run] of passed.entries()) {
+    const record = run && asOpenJob(keeper.table.get(run.id));
+    if (record && i === 0 && state) keeper.end(record, state, repeatable(outcome));
+    else if (record) keeper.cancel(record);
+  }
+}
+
+// ------------------------------------------------------------------------------------------------------ positions
+
+const crashThrown = JSON.stringify({ name: 'WorkerCrashed', message: crashError });
+const lostMessage = { failures: 0, error: 'the job was truncated or trimmed before it could run' };
+
+function ofPosition(write: Write, { position, finished }: PositionOperation): Consequence | undefined {
+  const { table } = write;
+  const group = table.groups.get(position.group);
+  if (!keepsJobs(group)) return undefined;
+  const before = group.positionIn(position.stream);
+  const record = jobAt(table, position.lease && !before.lease ? position : before);
+  const stream = table.get(position.stream);
+  const isInLine = stream !== undefined && !stream.job && isLine(folderOf(stream.name));
+  const hasPassed = finished !== undefined || position.count > before.count;
+  return (journal) => {
+    const keeper = new Keeper(journal, group);
+    if (record && position.lease && !before.lease) noteWait(keeper, record, position);
+    if (record && before.lease && !position.lease) noteTry(keeper, write, record, before, hasPassed);
+    if (record && hasPassed) endPassedJob(keeper, write, record, before);
+    if (!isInLine) return;
+    if (record) keeper.restate(record.id);
+    keeper.advance(position.stream);
+  };
+}
+
+function noteWait({ stats }: Keeper, record: JobRow, { lease, letter, error, failures, place }: Position): void {
+  const isFirst = !letter && error === null && failures + place === 0;
+  if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
+}
+
+/** A lease has ended. That was a try unless it was given back, or no worker has had it. */
+function noteTry(keeper: Keeper, { request }: Write, record: JobRow, before: Position, hasPassed: boolean): void {
+  const lease = before.lease as Lease;
+  if (lease.isRevoked || before.isDead) return;
+  const thrown = thrownBy(request);
+  const { now } = keeper.journal.moment;
+  if (lease.startedAt && (thrown || hasPassed)) keeper.stats.running.add(now - lease.startedAt);
+  if (!thrown) return;
+  keeper.stats.outcomes.failed++;
+  keeper.addAttempts(record.id, [failedAttempt(lease, now, thrown)]);
+}
+
+/** The leader ends a lease by itself only when that has run out. */
+function thrownBy(request: StreamRequest | undefined): string | undefined {
+  if (!request) return crashThrown;
+  if (request.kind !== 'fail' || request.hold) return undefined;
+  return request.thrown ?? JSON.stringify({ name: 'Error', message: request.error ?? noReason });
+}
+
+/** The queue has passed a job. If the write has not ended that, it has made it a dead letter, or has only acknowledged it. */
+function endPassedJob(keeper: Keeper, { table, steps }: Write, { id }: JobRow, before: Position): void {
+  const { group } = keeper;
+  const record = asOpenJob(table.get(id));
+  if (!record || group.positionIn(id).count < record.count) return;
+  if (timerOf(table, record)) return keeper.restate(id);
+  const name = deadLettersOf(group.row.name);
+  if (steps.some(({ head, messages }) => head.kind === 'append' && head.name === name && messages.length > 0)) {
+    const { tail, count } = table.named(name) as StreamRow;
+    const letter = { offset: tail, count };
+    return keeper.end(
+      record,
+      'dead',
+      deadOutcome(hasUsedAllTries(group.row, before) ? before : lostMessage, letter),
+      letter,
+    );
+  }
+  // Its worker may still append a result, so the record gets no message.
+  keeper.mark(record, withOutcome(record.job, 'done'));
+  keeper.ended(record, 'done');
+}
+
+// ------------------------------------------------------------------------------------------------------ deletions
+
+function ofDeletion(table: StreamTable, row: StreamRow | undefined): Consequence | undefined {
+  if (!row) return undefined;
+  const record = asJob(row);
+  if (record) return ofDeletedRecord(table, record);
+  const group = queueOf(table, row.name);
+  if (!group || !isLine(folderOf(row.name))) return ofLostLetters(table, row, null);
+  const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
+  if (hasDelayedJobs || group.letters.countWaitingIn(row.id) > 0) return (journal) => sweepAgain(journal, group);
+  const current = jobAt(table, group.positionIn(row.id));
+  if (current?.job.digest !== undefined) return (journal) => new Keeper(journal, group).cancel(current);
+  return current && ((journal) => new Keeper(journal, group).restate(current.id));
+}
+
+function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | undefined {
+  const { name, job } = record;
+  if (!job.hasProgress && !job.hasAttempts && !isOpen(job)) return undefined;
+  return (journal) => {
+    for (const folder of ['progress', 'attempts'] as const) {
+      const side = table.named(siblingOf(name, folder));
+      if (side && !side.isDeleted) journal.log(deletionOf(table, side, journal.moment.now));
+    }
+    const group = queueOf(table, name);
+    if (group && isOpen(job)) new Keeper(journal, group).ended(record);
+  };
+}
+
+/** The jobs whose letters are deleted, or truncated up to `cut`, can no longer be replayed. */
+function ofLostLetters(table: StreamTable, row: StreamRow | undefined, cut: Point | null): Consequence | undefined {
+  const group = row && ownerOfLetters(table, row.name);
+  if (!group || group.letters.replaying === 0 || (cut && cut.count <= group.letters.passed.count)) return undefined;
+  return (journal) => {
+    if (cut) new Keeper(journal, group).takeLetters([], row.id, cut);
+    sweepAgain(journal, group);
+  };
+}

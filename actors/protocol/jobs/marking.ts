@@ -1,0 +1,53 @@
+/**
+ * Puts a job's mark into the append that adds or ends it, whoever has asked for that (R89). So a job that simply succeeds needs no
+ * further operation.
+ */
+import type { Lamport } from '../epoch.ts';
+import { objectIn } from '../formats/json.ts';
+import type { AppendOperation, Operation } from '../streams/operations.ts';
+import type { StreamRow } from '../streams/rows.ts';
+import type { Step } from '../streams/steps.ts';
+import type { StreamTable } from '../streams/table.ts';
+import { noCleanup } from './keeper.ts';
+import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from './marks.ts';
+import { outcomeStateOf, textOf } from './messages.ts';
+import { folderOf, ownTimer, siblingOf } from './names.ts';
+import { isActive, queueOf } from './state.ts';
+
+/** Call this on a write that has just been decided. It changes the operations in place. */
+export function markAppends(table: StreamTable, steps: readonly Step<Operation>[], at: Lamport): void {
+  for (const { head, messages } of steps) {
+    if (head.kind !== 'append' || head.job || messages.length === 0) continue;
+    const group = queueOf(table, head.name);
+    if (!group) continue;
+    const folder = folderOf(head.name);
+    // Progress is deleted with its job, and not before.
+    if (folder === 'progress' && table.named(siblingOf(head.name))?.job) Object.assign(head, { finish: noCleanup });
+    if (folder) continue;
+    const before = head.settings ? undefined : table.get(head.id);
+    Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isActive(group), at) });
+  }
+}
+
+function markAfter(
+  before: StreamRow | undefined,
+  head: AppendOperation,
+  message: Buffer,
+  isSwept: boolean,
+  at: Lamport,
+): JobMark | undefined {
+  const mark = before?.job;
+  const outcome = outcomeStateOf(message);
+  if (outcome) return withOutcome(mark, outcome, outcome === 'dead' ? mark?.letter : undefined);
+  // Only its first message can tell whether an older job has a sequence.
+  if (!mark) return before?.count && !isSwept ? undefined : markOfNewJob(head, message);
+  if (isOpen(mark)) return mark.state === 'delayed' ? withState(mark, 'waiting', at) : mark;
+  return { ...mark, ...markOfNewJob(head, message), since: at, letter: undefined };
+}
+
+/** The record of a job with a delay or a sequence is finished from the start, so that no worker takes the job from there. */
+export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMark {
+  if (!finish) return plainMark('waiting');
+  const state = timers.some(({ name, value }) => name === ownTimer && value !== null) ? 'delayed' : 'waiting';
+  return textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);
+}

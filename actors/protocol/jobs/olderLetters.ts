@@ -1,0 +1,103 @@
+/** Links a dead letter that the sweep has found to its job (R93). A restore changes all offsets, so the contents decide. */
+import { objectIn } from '../formats/json.ts';
+import { noStream } from '../groups/letters.ts';
+import type { Point } from '../groups/rows.ts';
+import type { ChorePorts } from '../streams/journal.ts';
+import type { StreamMessage } from '../streams/reading.ts';
+import type { StreamId } from '../streams/rows.ts';
+import type { Task } from '../task.ts';
+import { companionIn } from './declaring.ts';
+import type { Keeper } from './keeper.ts';
+import { type DeadJob, deadJobIn } from './letters.ts';
+import { isOpen, type QueueSettings, withOutcome } from './marks.ts';
+import { deadOutcome, isWake } from './messages.ts';
+import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
+import { asJob, type JobRow, positionOf, timerOf } from './state.ts';
+
+export interface LetterMatch {
+  /** The id of the stream of dead letters. */
+  readonly stream: StreamId;
+  readonly letter: Point;
+  readonly dead: DeadJob;
+  /** The records that hold the same job as the letter. */
+  readonly records: readonly StreamId[];
+}
+
+function isSameJob(first: Buffer, message: string): boolean {
+  const [own, other] = [first, message]
+    .map(objectIn)
+    .map(({ value, headers, sequence }) => JSON.stringify([value, headers, sequence]));
+  return own === other || isWake(Buffer.from(message));
+}
+
+export function* matchLetter(
+  { committed, read }: ChorePorts,
+  queue: string,
+  { row, offset, count, value }: StreamMessage,
+  isRestored: boolean,
+): Task<LetterMatch | undefined> {
+  const dead = deadJobIn(queue, value);
+  if (!dead) return undefined;
+  const letter = { offset, count };
+  const records: StreamId[] = [];
+  for (const name of recordOfLetter(committed, dead, letter) ? [] : [dead.spareRecord, dead.record]) {
+    const record = committed.named(name);
+    const [first] = record && (isRestored || record.first < offset) ? yield* read(record.id, 0, 1) : [];
+    if (first && isSameJob(first.value, dead.message)) records.push(first.row.id);
+  }
+  return { stream: row.id, letter, dead, records };
+}
+
+/** Returns false if the letter must be moved, but a worker has it now. */
+export function adoptLetter(keeper: Keeper, match: LetterMatch): boolean {
+  const { table, group } = keeper;
+  const { stream, letter, dead } = match;
+  if (group.letters.isFinished(letter.count) || (table.get(stream)?.cut.count ?? Infinity) >= letter.count) return true;
+  const linked = recordOfLetter(table, dead, letter);
+  const records = match.records.flatMap((id) => asJob(table.get(id)) ?? []);
+  const record = linked ?? records.find((each) => couldHaveDied(keeper, each, letter));
+  const isReplaying = group.letters.isReplaying(letter);
+  // A worker of 0.10.0 records a death some time after its letter.
+  const isUnrecorded = (companionIn(table, group.row.name)?.positionIn(stream).count ?? Infinity) < letter.count;
+  const isOlder = group.row.queue?.phase !== 'restored';
+  // The job was cancelled while its last try failed, or while it was being replayed.
+  if (!record && (isOlder || isReplaying || isUnrecorded) && records.some(({ job }) => job.state === 'cancelled')) {
+    keeper.takeLetters([{ ...letter, waitsIn: noStream }], stream);
+    return true;
+  }
+  if (isReplaying) return isOpen(linked?.job) || adoptReplay(keeper, record, match);
+  if (!record || linked) return true;
+  const mark = withOutcome(record.job, 'dead', letter);
+  const { failures, error } = objectIn(`{"failures":${dead.failures ?? 0},"error":${dead.error ?? null}}`);
+  const outcome = deadOutcome({ failures: Number(failures), error: typeof error === 'string' ? error : null }, letter);
+  const finish = (group.row.queue as QueueSettings).keep;
+  const isAppended = (isOpen(record.job) || isUnrecorded) && keeper.append(record.name, { finish }, [outcome], mark);
+  if (!isAppended) keeper.mark(record, mark);
+  return true;
+}
+
+/** Whether the job is dead and has no later letter, or is open although its queue has passed it. */
+function couldHaveDied({ table, group }: Keeper, record: JobRow, letter: Point): boolean {
+  const { job } = record;
+  if (!isOpen(job)) return job.state === 'dead' && (job.letter?.offset ?? 0) < letter.offset;
+  if (job.letter || timerOf(table, record) || group.positionIn(record.id).count < record.count) return false;
+  return !job.copy || !table.get(job.line ?? 0) || job.copy.count <= positionOf(group, record).count;
+}
+
+/** Before log format 8, a letter could wait without a record, in the record of a newer job, or in the stream of dead letters. */
+function adoptReplay(keeper: Keeper, known: JobRow | undefined, { letter, dead }: LetterMatch): boolean {
+  const { table, group } = keeper;
+  const position = group.positionIn(group.letters.taken.get(letter.count)?.waitsIn ?? noStream);
+  const hasItsTurn = position.letter?.offset === letter.offset;
+  const isInPlace = known && position.stream === (dead.line ? table.named(dead.line)?.id : known.id);
+  if (hasItsTurn && position.lease && !isInPlace) return false;
+  const record = known ?? recreateRecord(keeper, dead);
+  if (!record) return true;
+  const taken = reopen(keeper, record, dead.line, letter);
+  if (taken.waitsIn !== position.stream) {
+    keeper.takeLetters([taken]);
+    if (hasItsTurn) keeper.reset(position);
+  }
+  keeper.restate(record.id);
+  return true;
+}

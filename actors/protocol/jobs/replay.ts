@@ -1,0 +1,49 @@
+/** Makes a dead job open again, after creating its record and its line if they have been cleaned up (R91). */
+import type { TakenLetter } from '../groups/letters.ts';
+import type { Point } from '../groups/rows.ts';
+import type { StreamId, StreamRow } from '../streams/rows.ts';
+import { type Keeper, noCleanup } from './keeper.ts';
+import { type DeadJob, recreatedMessageOf } from './letters.ts';
+import { freeNameOf, routingOf } from './lines.ts';
+import { plainMark } from './marks.ts';
+import { folderOf } from './names.ts';
+import { asJob, type JobRow, type Table } from './state.ts';
+
+/** Once a schedule has ended, its line expires after this long. */
+const scheduleTtlSeconds = 86_400;
+
+/** The record that belongs to a letter. One with the same name may be that of a newer job. */
+export function recordOfLetter(table: Table, dead: DeadJob, { offset }: Point): JobRow | undefined {
+  for (const name of [dead.record, dead.spareRecord]) {
+    const record = asJob(table.named(name));
+    if (record?.job.letter?.offset === offset) return record;
+  }
+  return undefined;
+}
+
+export function recreateRecord(keeper: Keeper, dead: DeadJob): JobRow | undefined {
+  const name = freeNameOf(keeper, [dead.record, dead.spareRecord]);
+  const fields = { finish: noCleanup, ...routingOf(dead.routing) };
+  const row = keeper.append(name, fields, [recreatedMessageOf(dead, name)], plainMark('dead'));
+  if (row && dead.attempts.length > 0)
+    keeper.addAttempts(
+      row.id,
+      dead.attempts.map((attempt) => Buffer.from(attempt)),
+    );
+  return asJob(keeper.table.named(name));
+}
+
+/** Returns where the letter is to wait. The caller logs that. */
+export function reopen(keeper: Keeper, record: JobRow, lineName: string | null, { offset, count }: Point): TakenLetter {
+  const line = lineName === null ? undefined : lineFor(keeper, lineName, record);
+  const since = keeper.journal.moment.at;
+  keeper.mark(record, { ...record.job, state: 'waiting', since, line, copy: undefined, letter: { offset, count } });
+  return { waitsIn: line ?? record.id, offset, count };
+}
+
+/** Returns undefined if the name belongs to a deleted stream that still has forks. No other job can be in that line. */
+function lineFor(keeper: Keeper, name: string, { settings }: StreamRow): StreamId | undefined {
+  const ttlSeconds = folderOf(name) === 'schedules' ? scheduleTtlSeconds : null;
+  const line = keeper.table.named(name) ?? keeper.append(name, { ttlSeconds, ...routingOf(settings) }, []);
+  return line?.isDeleted ? undefined : line?.id;
+}

@@ -1,0 +1,297 @@
+/**
+ * The chore that gives marks to the jobs that a queue had before it was declared, or that a restore has written (R93).
+ *
+ *   the records --> their progress and attempts --> the lines --> the dead letters --> the queue is active
+ *
+ * Clients go on writing meanwhile, and their writes have their usual consequences. So each step reads the committed log, and looks at
+ * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have marks.
+ */
+
+import { objectIn } from '../formats/json.ts';
+import { dying, hasUsedAllTries } from '../groups/failures.ts';
+import type { Group } from '../groups/group.ts';
+import { deadLettersOf, type GroupRow } from '../groups/rows.ts';
+import { finishOf } from '../streams/finish.ts';
+import type { ChorePorts } from '../streams/journal.ts';
+import { deletionOf } from '../streams/lifetime.ts';
+import { maxTextBytes, timerLimits } from '../streams/limits.ts';
+import type { StreamMessage } from '../streams/reading.ts';
+import type { StreamId, StreamRow } from '../streams/rows.ts';
+import { type NameRange, nextAfter, rangeBelow } from '../streams/streamMap.ts';
+import { timersOf } from '../streams/timers.ts';
+import { all, run, type Task } from '../task.ts';
+import { logWithConsequences, noteSideStream } from './consequences.ts';
+import { readsAtOnce } from './deaths.ts';
+import { beginPhase } from './declaring.ts';
+import { Keeper } from './keeper.ts';
+import { jobOfCopy, jobOfTimer, linkCopy, startRun } from './lines.ts';
+import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
+import { digestOf, outcomeStateOf, textOf } from './messages.ts';
+import { type Folder, folderOf, prefixOf, siblingOf, streamOf } from './names.ts';
+import { adoptLetter, matchLetter } from './olderLetters.ts';
+import { type JobRow, jobAt, stateOf, timerOf } from './state.ts';
+import { stateAt } from './table.ts';
+
+/** How long the sweep waits before it looks again at a letter that a worker has. */
+const leasedLetterMs = 100;
+
+export const needsSweep = ({ row: { queue } }: Group): boolean =>
+  queue?.phase === 'sweeping' || queue?.phase === 'restored';
+
+/** What the messages of a record say. */
+interface Findings {
+  readonly outcome?: OutcomeState;
+  /** The name of the job's line. */
+  readonly line?: string | undefined;
+  readonly digest?: number | undefined;
+  readonly unique?: string | undefined;
+}
+
+export class Sweep {
+  readonly #ports: ChorePorts;
+  readonly #group: Group;
+  /** After a restore, the offsets of different streams say nothing about their order. */
+  readonly #isRestored: boolean;
+  #row: GroupRow;
+  /** The queue has been deleted, or has begun another phase. */
+  #isOutdated = false;
+
+  /** `group` is that of the committed table. */
+  constructor(ports: ChorePorts, group: Group) {
+    this.#ports = ports;
+    this.#group = group;
+    this.#row = group.row;
+    this.#isRestored = group.row.queue?.phase === 'restored';
+  }
+
+  *run(): Task {
+    yield* this.#pages(undefined, (rows) => this.#markRecords(rows.filter(({ name }) => !folderOf(name))));
+    for (const folder of ['progress', 'attempts'] as const)
+      yield* this.#pages(folder, (rows) => this.#each(rows, (keeper, row) => this.#adoptSideStream(keeper, row)));
+    yield* this.#pages('sequences', (rows) => this.#linkSequences(rows));
+    yield* this.#pages('schedules', (rows) => this.#linkRuns(rows));
+    // A replay that dies before the first round has reached its letter leaves a new one.
+    yield* this.#adoptLetters(yield* this.#adoptLetters(0));
+    yield* this.#write(({ journal, group }) => {
+      beginPhase(journal, group, 'active');
+      this.#row = group.row;
+    });
+    // If the leader changes now, a line is advanced at its next lease instead.
+    for (const folder of ['sequences', 'schedules'] as const)
+      yield* this.#pages(folder, (rows) => this.#each(rows, advanceLine));
+  }
+
+  *#write(write: (keeper: Keeper) => void): Task {
+    yield* this.#ports.write((journal) => {
+      const group = journal.table.groups.get(this.#row.id);
+      this.#isOutdated ||= group?.row.queue?.since !== this.#row.queue?.since;
+      if (group && !this.#isOutdated) write(new Keeper(journal, group));
+    });
+    yield* this.#ports.pause(0);
+  }
+
+  /** Calls `change` with the newest row of each stream that still exists. */
+  #each(rows: readonly StreamRow[], change: (keeper: Keeper, row: StreamRow, i: number) => void): Task {
+    return this.#write((keeper) => {
+      for (const [i, { id }] of rows.entries()) {
+        const row = keeper.table.get(id);
+        if (row && !row.isDeleted) change(keeper, row, i);
+      }
+    });
+  }
+
+  *#pages(folder: Folder | undefined, use: (rows: readonly StreamRow[]) => Task): Task {
+    const { committed, sizes } = this.#ports;
+    let range: NameRange | null = rangeBelow(prefixOf(this.#row.name) + (folder ? `${folder}/` : ''));
+    while (range && !this.#isOutdated) {
+      const { streams, rest } = committed.streams.step(range, sizes.sweepRows);
+      if (streams.length > 0) yield* use(streams.map(({ row }) => row));
+      range = rest;
+    }
+  }
+
+  *#readEach<Item, Found>(items: readonly Item[], read: (item: Item) => Task<Found>): Task<Found[]> {
+    const found: Found[] = [];
+    while (found.length < items.length)
+      found.push(...(yield* all(items.slice(found.length, found.length + readsAtOnce).map(read), run)));
+    return found;
+  }
+
+  // -------------------------------------------------------------------------------------------------------- records
+
+  *#markRecords(rows: readonly StreamRow[]): Task {
+    const findings = yield* this.#readEach(rows, (row) => this.#findingsOf(row));
+    yield* this.#each(rows, (keeper, row, i) => {
+      const found = findings[i];
+      if (row.job) keeper.restate(row.id);
+      else if (found) keeper.mark(row, markFor(keeper, row, found));
+      condemnIfSpent(keeper, row.id);
+    });
+  }
+
+  /** Returns undefined if the record has a mark, or if none of its messages is left. */
+  *#findingsOf({ id, job, count, cut, tail, finish }: StreamRow): Task<Findings | undefined> {
+    if (job || count === 0) return undefined;
+    if (count === 1 && !finish && !this.#isRestored) return {};
+    const [last] = yield* this.#ports.read(id, tail - 1, 1);
+    const outcome = last && outcomeStateOf(last.value);
+    if (outcome) return { outcome };
+    const [first] = count === 1 ? [last] : yield* this.#ports.read(id, cut.offset, 1);
+    if (!first) return finish?.count === count ? undefined : {};
+    const fields = objectIn(first.value);
+    // A record that a replay has created gets its line from its letter.
+    if (textOf(fields.replay_of)) return {};
+    const { name } = this.#row;
+    const schedule = finish && textOf(fields.schedule);
+    if (schedule) return { line: streamOf(name, schedule, 'schedules'), digest: digestOf(first.value) };
+    const sequence = finish && textOf(fields.sequence);
+    return { line: sequence ? streamOf(name, sequence, 'sequences') : undefined, unique: textOf(fields.unique) };
+  }
+
+  #adoptSideStream(keeper: Keeper, row: StreamRow): void {
+    const { table, journal } = keeper;
+    const record = table.named(siblingOf(row.name));
+    // An earlier job may have had the same id.
+    if (record && (this.#isRestored || row.tail > record.first))
+      noteSideStream(keeper, row.name, folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts');
+    else if (finishOf(row)?.keepSeconds === null) journal.log(deletionOf(table, row, journal.moment.now));
+  }
+
+  // ---------------------------------------------------------------------------------------------------------- lines
+
+  *#linkSequences(lines: readonly StreamRow[]): Task {
+    const { read, sizes } = this.#ports;
+    let copies: StreamMessage[] = [];
+    let bytes = 0;
+    for (const line of lines) {
+      yield* this.#removeStrayTimers(line);
+      for (let after = 0; after < line.tail && !this.#isOutdated; ) {
+        after = Math.max(after, this.#firstNeededIn(line.id));
+        const messages = (yield* read(line.id, after, sizes.partBytes)).slice(0, sizes.sweepRows);
+        // A worker may have truncated the line during the read.
+        after = messages.at(-1)?.offset ?? (this.#firstNeededIn(line.id) > after ? after : line.tail);
+        copies.push(...messages);
+        for (const { value } of messages) bytes += value.length;
+        if (copies.length < sizes.sweepRows && bytes < sizes.partBytes) continue;
+        yield* this.#linkCopies(copies);
+        copies = [];
+        bytes = 0;
+      }
+    }
+    yield* this.#linkCopies(copies);
+  }
+  #firstNeededIn(line: StreamId): number {
+    return Math.max(this.#group.positionIn(line).offset, this.#ports.committed.get(line)?.cut.offset ?? 0);
+  }
+
+  /** The id of a cancelled job may have been used again, so only the last copy in the job's own sequence counts. */
+  #linkCopies(copies: readonly StreamMessage[]): Task {
+    return this.#write((keeper) => {
+      const { table, group } = keeper;
+      for (const copy of copies) {
+        const record = jobOfCopy(keeper, copy.value);
+        const position = group.positionIn(copy.row.id);
+        if (!record || copy.count <= position.count || copy.offset < (record.job.copy?.offset ?? 0)) continue;
+        const isOwnLine = (table.get(record.job.line ?? unknownLine) ?? copy.row).id === copy.row.id;
+        const isDue = !timerOf(table, record) && group.positionIn(record.id).count === record.count;
+        if (isOwnLine && isDue && copy.offset !== record.job.copy?.offset) linkCopy(keeper, record, copy);
+        if (copy.count === position.count + 1) advanceLine(keeper, copy.row);
+      }
+    });
+  }
+
+  /** Before log format 8, a delayed job that was cancelled left its timer in its sequence. */
+  *#removeStrayTimers({ id }: StreamRow): Task {
+    const { committed } = this.#ports;
+    const prefix = prefixOf(this.#row.name);
+    for (let from: string | null = ''; from !== null && !this.#isOutdated; ) {
+      const names: string[] = [];
+      for (const { name } of timersOf(committed.timers.all, id, from))
+        if (names.push(name) === timerLimits.inWrite) break;
+      from = names.length === timerLimits.inWrite ? nextAfter(names.at(-1) as string) : null;
+      const strays = names.filter((name) => committed.named(prefix + name)?.job?.line !== id);
+      if (strays.length > 0) yield* this.#write((keeper) => removeIfStray(keeper, id, strays));
+      else if (from !== null) yield* this.#ports.pause(0);
+    }
+  }
+
+  *#linkRuns(lines: readonly StreamRow[]): Task {
+    for (const { id } of lines) {
+      const [next] = yield* this.#ports.read(id, this.#firstNeededIn(id), 1);
+      if (!next) continue;
+      yield* this.#each([next.row], (keeper, line) => {
+        if (keeper.table.jobs.withCopy(id, next.count) === undefined) startRun(keeper, next);
+        advanceLine(keeper, line);
+      });
+    }
+  }
+
+  // -------------------------------------------------------------------------------------------------------- letters
+
+  /** Adopts the unfinished letters from an offset up to the newest one, and returns the offset of that. */
+  *#adoptLetters(from: number): Task<number> {
+    const ports = this.#ports;
+    const group = this.#group;
+    const dead = ports.committed.named(deadLettersOf(this.#row.name));
+    for (let after = from; dead && after < dead.tail && !this.#isOutdated; ) {
+      after = Math.max(after, group.letters.passed.offset, ports.committed.get(dead.id)?.cut.offset ?? 0);
+      const letters = (yield* ports.read(dead.id, after, ports.sizes.partBytes)).slice(0, ports.sizes.sweepRows);
+      after = letters.at(-1)?.offset ?? dead.tail;
+      const unfinished = letters.filter(({ count }) => !group.letters.isFinished(count));
+      const matches = yield* this.#readEach(unfinished, (letter) =>
+        matchLetter(ports, this.#row.name, letter, this.#isRestored),
+      );
+      let left = matches.filter((match) => match !== undefined);
+      do {
+        yield* this.#write((keeper) => {
+          left = left.filter((match) => !adoptLetter(keeper, match));
+        });
+        if (left.length > 0) yield* ports.pause(leasedLetterMs);
+      } while (left.length > 0 && !this.#isOutdated);
+    }
+    return dead?.tail ?? 0;
+  }
+}
+
+function markFor({ table, group }: Keeper, row: StreamRow, found: Findings): JobMark {
+  if (found.outcome) return plainMark(found.outcome);
+  const { digest, unique } = found;
+  const lineRow = found.line === undefined ? undefined : table.named(found.line);
+  const line = found.line === undefined ? undefined : (lineRow?.id ?? unknownLine);
+  // A schedule has only one unfinished run, which is the next message in its line.
+  const position = digest !== undefined && lineRow ? group.positionIn(lineRow.id) : undefined;
+  const copy =
+    position && position.count < (lineRow?.count ?? 0)
+      ? { offset: position.offset + 1, count: position.count + 1 }
+      : undefined;
+  const mark: JobMark = { state: 'waiting', line, copy, digest };
+  const record: JobRow = { ...row, job: mark };
+  const state =
+    line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);
+  const hasStarted = (state !== 'waiting' && state !== 'delayed') || table.named(siblingOf(row.name, 'attempts'));
+  const isFree =
+    unique && Buffer.byteLength(unique) <= maxTextBytes && table.jobs.withKey(group.row.name, unique) === undefined;
+  return { ...mark, state, unique: isFree && !hasStarted ? unique : undefined };
+}
+
+/** Before log format 8, and in a backup, a job that has used all its tries waits for a claim. */
+function condemnIfSpent({ journal, table, group }: Keeper, stream: StreamId): void {
+  const position = group.positionIn(stream);
+  if (hasUsedAllTries(group.row, position) && !position.lease && !position.isBackingOff && jobAt(table, position))
+    logWithConsequences(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
+}
+
+function advanceLine(keeper: Keeper, { id }: StreamRow): void {
+  keeper.advance(id);
+  condemnIfSpent(keeper, id);
+}
+
+/** A timer may have any name, so the id in its message decides whether it has an open job. */
+function removeIfStray(keeper: Keeper, line: StreamId, names: readonly string[]): void {
+  const strays = names.filter((name) => {
+    const timer = keeper.table.timers.get(line, name);
+    const record = timer && (jobOfTimer(keeper, name) ?? jobOfCopy(keeper, Buffer.from(timer.value)));
+    return timer && (!record || (record.job.line !== unknownLine && record.job.line !== line));
+  });
+  if (strays.length > 0) keeper.removeTimers(line, strays);
+}

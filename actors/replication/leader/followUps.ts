@@ -1,0 +1,64 @@
+/** Collects the operations that the leader adds to a batch for jobs and dead letters (R89, R90), and makes writes of them. */
+import type { Lamport } from '../../protocol/epoch.ts';
+import {
+  type EncodedWrite,
+  encodeWrite,
+  streamsMark,
+  type Write,
+  type WriteKey,
+} from '../../protocol/formats/write.ts';
+import type { Journal } from '../../protocol/streams/journal.ts';
+import type { StreamMoment } from '../../protocol/streams/lifetime.ts';
+import type { StreamLimits } from '../../protocol/streams/limits.ts';
+import { followUpTag } from '../../protocol/streams/loggedWrites.ts';
+import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
+import type { Step } from '../../protocol/streams/steps.ts';
+import type { StreamTable } from '../../protocol/streams/table.ts';
+
+const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
+/** No step has more than a few messages, so this many fit into one write. */
+const stepsInWrite = 1_000;
+
+type Apply = (steps: readonly Step<Operation>[], at: Lamport) => void;
+
+export class FollowUps implements Journal {
+  readonly table: StreamTable;
+  readonly limits: StreamLimits;
+  moment: StreamMoment;
+  readonly #apply: Apply;
+  readonly #steps: Step<Operation>[] = [];
+
+  constructor(table: StreamTable, limits: StreamLimits, moment: StreamMoment, apply: Apply) {
+    this.table = table;
+    this.limits = limits;
+    this.moment = moment;
+    this.#apply = apply;
+  }
+
+  log(head: Operation, messages: readonly Buffer[] = []): void {
+    const step = { head, messages };
+    this.#apply([step], this.moment.at);
+    this.#steps.push(step);
+    this.moment = { ...this.moment, at: this.moment.at + 1 + messages.length };
+  }
+
+  get writes(): EncodedWrite[] {
+    const writes: EncodedWrite[] = [];
+    for (let i = 0; i < this.#steps.length; i += stepsInWrite)
+      writes.push(encodedWriteOf(followUp, undefined, this.#steps.slice(i, i + stepsInWrite), this.moment));
+    return writes;
+  }
+}
+
+export function encodedWriteOf(
+  submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
+  key: WriteKey | undefined,
+  steps: readonly Step<Operation>[],
+  { now }: StreamMoment,
+): EncodedWrite {
+  const { tag, seen } = submitted;
+  const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
+  const contents = operationCodec.encode(steps);
+  const bytes = encodeWrite({ tag, stream: streamsMark, seen, physicalSeconds, contents, key, run: undefined });
+  return { bytes, tag, count: contents.length, key };
+}

@@ -1,0 +1,63 @@
+/** Finds the job of a lease in an active queue, so that its worker need not read anything (R89). */
+
+import { isError, type RequestError, type StreamsFacade } from '../../actors/facade.ts';
+import { objectIn } from '../../actors/protocol/formats/json.ts';
+import type { LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
+import type { Position } from '../../actors/protocol/groups/rows.ts';
+import { noCleanup } from '../../actors/protocol/jobs/keeper.ts';
+import { routingOf } from '../../actors/protocol/jobs/lines.ts';
+import { isWake, textOf } from '../../actors/protocol/jobs/messages.ts';
+import { folderOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { asOpenJob, isActive, jobAt } from '../../actors/protocol/jobs/state.ts';
+import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
+import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { messagesIn, rangeFor, type StreamMessage, type StreamRange } from '../../actors/protocol/streams/reading.ts';
+import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import type { Step } from '../../actors/protocol/streams/steps.ts';
+import type { Task } from '../../actors/protocol/task.ts';
+
+export type Fetch = (range: StreamRange) => Task<readonly StreamChunk[] | RequestError>;
+
+export type LeasedJob =
+  /** `first` is the first message of the job's record. */
+  | { readonly kind: 'job'; readonly first: StreamMessage }
+  /** No worker needs this message, so the node acknowledges it with these appends. Without any, it fails for good. */
+  | { readonly kind: 'noJob'; readonly appends: readonly Step<StreamRequest>[] | null }
+  | { readonly kind: 'unreadable' };
+
+/** Returns undefined if the nodes do not know what the message is, as in any group that is no queue. */
+export function* jobOfLease(
+  streams: Pick<StreamsFacade, 'view'>,
+  fetch: Fetch,
+  position: Position,
+  message: LeasedMessage,
+): Task<LeasedJob | RequestError | undefined> {
+  const view = streams.view();
+  if (isError(view)) return view;
+  const { table, start } = view;
+  const group = table.groups.get(position.group);
+  const source = isActive(group) && position.lease?.size === 1 ? table.get(position.stream) : undefined;
+  if (!group || !source || !(source.job || folderOf(source.name))) return undefined;
+  const record = jobAt(table, position);
+  const row = record ?? (isWake(message.value) && !source.job?.copy ? asOpenJob(source) : undefined);
+  if (!row) return { kind: 'noJob', appends: [] };
+  if (record && message.offset === row.first) return { kind: 'job', first: { ...message, row } };
+
+  const range = rangeFor(row, row.cut.offset, start, 1);
+  const chunks = range.after < range.tail ? yield* fetch(range) : [];
+  if ('kind' in chunks) return chunks;
+  const [first] = messagesIn(row, chunks, row.cut.offset, row.tail);
+  // A trim may overtake a read. But if the record was truncated or not kept, its copy is all that is left.
+  if (!first) return range.after < range.tail ? { kind: 'unreadable' } : { kind: 'job', first: { ...message, row } };
+  return record ? { kind: 'job', first } : { kind: 'noJob', appends: joiningSequence(group.row.name, first) };
+}
+
+/** A delayed job of a sequence that was too large for its timer has become due. Returns null if no stream can have its sequence's name. */
+function joiningSequence(queue: string, { row, value }: StreamMessage): Step<StreamRequest>[] | null {
+  const line = streamOf(queue, textOf(objectIn(value).sequence) ?? '', 'sequences');
+  if (nameError(line)) return null;
+  return [
+    { head: keptAppend(row.name, { finish: noCleanup }), messages: [] },
+    { head: keptAppend(line, routingOf(row.settings)), messages: [value] },
+  ];
+}

@@ -1,0 +1,29 @@
+/** Finds a queue for a call that needs the states of all its jobs. */
+import { isError, type StreamsView } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
+import { needsSweep } from '../../actors/protocol/jobs/sweep.ts';
+import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { Edge } from '../edge.ts';
+import { waitForChore, waitForLetters } from '../groups/deaths.ts';
+
+/** Waits a moment for the queue's sweep (R93), and for the letters of the jobs that have died by now. */
+export async function activeQueue(
+  { node: { streams } }: Pick<Edge, 'node'>,
+  name: string,
+  { format, table }: StreamsView,
+  timeoutMs: number,
+): Promise<{ readonly view: StreamsView; readonly group: Group } | HttpError> {
+  if (format < formatOfJobs) return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
+  const known = queueNamed(table, name);
+  if (known) {
+    await waitForChore(streams, timeoutMs, () => !needsSweep(known));
+    await waitForLetters(streams, known.row.id, known.dying, timeoutMs);
+  }
+  const view = streams.view();
+  if (isError(view)) return refusalOf(view);
+  const group = queueNamed(view.table, name);
+  if (!group) return new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
+  return isActive(group) ? { view, group } : new HttpError('QUEUE_NOT_READY');
+}
