@@ -32,6 +32,7 @@ import { openAppend } from './messages/appendRoute.ts';
 import { getMessage, getMessages, getRelation } from './messages/reads.ts';
 import { postMessage, postMessages } from './messages/writes.ts';
 import { getMetrics, resetMetrics } from './metrics/metrics.ts';
+import { addQueueRoutes } from './queues/routes.ts';
 import { discardRest } from './request/body.ts';
 import { optionCheck } from './request/options.ts';
 import type { ServeCall } from './socket/callSocket.ts';
@@ -136,6 +137,7 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   add('GET', '/v1/socket', (ctx) => openSocket(edge, ctx, serveCall));
   addStreamRoutes(add, edge);
   addGroupRoutes(add, edge);
+  addQueueRoutes(add, edge);
   const docs = new Docs(edge);
   add('GET', '/openapi.json', (ctx) => docs.openApi(ctx));
   add('GET', '/docs', (ctx) => docs.page(ctx));

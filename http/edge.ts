@@ -19,6 +19,7 @@ import type { Inspector } from './live/inspector.ts';
 import type { TailBlocks } from './messages/tailBlocks.ts';
 import type { EventLoop } from './metrics/eventLoop.ts';
 import type { HttpMetrics } from './metrics/httpMetrics.ts';
+import type { JobWaits } from './queues/jobWaits.ts';
 import type { BodyBudget } from './request/body.ts';
 import type { CallSocket } from './socket/callSocket.ts';
 import type { LiveReaders } from './streams/liveReaders.ts';
@@ -42,6 +43,7 @@ export interface Edge {
   readonly tailBlocks: TailBlocks;
   readonly touches: Touches;
   readonly claims: ClaimQueue;
+  readonly jobWaits: JobWaits;
   readonly groupMonitor: GroupMonitor;
   readonly liveReaders: LiveReaders;
   readonly bodyRoom: BodyBudget;

@@ -18,6 +18,8 @@ export interface HttpLimits {
   readonly maxTails: number;
   /** Live readers of named streams. With the tails, they must leave some of `maxConnections` for writers. */
   readonly maxLiveReaders: number;
+  /** Calls that wait for jobs to finish. They must leave room for claims and writes, in `maxConnections` and in `maxSocketCalls`. */
+  readonly maxJobWaits: number;
   /** Total size of the pieces that live readers are reading or sending (streams/liveReaders.ts). */
   readonly maxLiveBytes: number;
   /** Append streams (WebSockets). Each holds a connection, and buffers that the next three limits bound. */
@@ -66,6 +68,7 @@ export const defaultLimits: HttpLimits = {
   maxBodyBytes: 256 * 1024 * 1024,
   maxTails: 1_000,
   maxLiveReaders: 7_000,
+  maxJobWaits: 1_500,
   maxLiveBytes: 128 * 1024 * 1024,
   maxStreams: 1_000,
   maxStreamFrames: 4_096,

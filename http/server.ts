@@ -41,6 +41,7 @@ import { maxWantBytes } from './live/want.ts';
 import { TailBlocks } from './messages/tailBlocks.ts';
 import { EventLoop } from './metrics/eventLoop.ts';
 import { HttpMetrics } from './metrics/httpMetrics.ts';
+import { JobWaits } from './queues/jobWaits.ts';
 import { isEventSource } from './request/accept.ts';
 import { BodyBudget } from './request/body.ts';
 import { maxBatchBodyBytes } from './request/writes.ts';
@@ -130,6 +131,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     chaos,
     tailBlocks: new TailBlocks(options.node, longReads),
     claims: new ClaimQueue(options.node.streams),
+    jobWaits: new JobWaits(),
     groupMonitor,
     touches: new Touches(options.node.streams),
     liveReaders: new LiveReaders(limits),

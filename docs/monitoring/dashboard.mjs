@@ -331,6 +331,18 @@ const panels = [
   ]),
   lines('Tenants', 'Tenants that have lag or leases in each group.', 'short', [byGroup('dlog_group_tenants')]),
 
+  row('Job queues'),
+  lines('Jobs', 'The jobs of each queue that are unfinished or dead.', 'short', [
+    ['quantile by (queue, state) (0.5, dlog_queue_jobs{%,state!~"done|cancelled"})', '{{queue}} {{state}}'],
+  ]),
+  lines('Job outcomes', 'Jobs that finish, and tries that fail.', 'cps', [
+    [rate('dlog_queue_outcomes_total{%}', 'queue, outcome'), '{{queue}} {{outcome}}'],
+  ]),
+  lines('Job times', 'The 95th percentile of the wait for a first try, and of the length of a try.', 's', [
+    [`histogram_quantile(0.95, ${rate('dlog_queue_waiting_seconds_bucket{%}', 'queue, le')})`, '{{queue}} waiting'],
+    [`histogram_quantile(0.95, ${rate('dlog_queue_running_seconds_bucket{%}', 'queue, le')})`, '{{queue}} running'],
+  ]),
+
   row('HTTP'),
   lines('Requests', 'By method and route.', 'reqps', [
     [rate('dlog_http_requests_total{%}', 'method, route'), '{{method}} {{route}}'],

@@ -3,8 +3,8 @@ import { ClientRequest } from '../connections/upgrades.ts';
 import type { Exchange } from './exchange.ts';
 
 export class LiveCalls {
-  /** Live tails of the log, and the live readers of streams together with waiting claims. Each kind has its own limit. */
-  readonly counts = { tails: 0, readers: 0 };
+  /** Live tails of the log, the live readers of streams together with waiting claims, and waits for jobs. Each kind has its own limit. */
+  readonly counts = { tails: 0, readers: 0, jobWaits: 0 };
   readonly #ends = new Set<() => void>();
 
   get size(): number {

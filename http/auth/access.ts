@@ -57,8 +57,12 @@ export const isOpen = (url: string): boolean => {
   return openPaths.has(path) || path.startsWith('/dashboard/');
 };
 
+/** This read is a POST only because its ids do not fit into a URL. The pattern must match no URL that reaches another route. */
+const awaitsJobs = ({ method, url = '' }: IncomingMessage): boolean =>
+  method === 'POST' && /^\/v1\/queues\/(?:[\w.@-]|%40)+\/outcomes(?:\?|$)/.test(url);
+
 export const isWrite = (req: IncomingMessage): boolean =>
-  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS') || opensWrites(req);
+  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS' && !awaitsJobs(req)) || opensWrites(req);
 
 /** A slow hash would gain nothing: named tokens are 256 random bits, and the digest of API_TOKEN is only kept in memory. */
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();

@@ -30,6 +30,19 @@ const each = (method: string, paths: readonly string[], needs: readonly Right[])
 const groupCalls = ['claim', 'ack', 'fail', 'renew', 'pause', 'resume', 'retry', 'replay', 'discard'].map(
   (call) => `/v1/groups/:name/${call}`,
 );
+const queueCalls = [
+  'jobs',
+  'outcomes',
+  'claim',
+  'renew',
+  'complete',
+  'fail',
+  'retry',
+  'cancel',
+  'job/cancel',
+  'pause',
+  'resume',
+].map((call) => `/v1/queues/:name/${call}`);
 
 const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('GET', ['/metrics'], rights),
@@ -47,6 +60,9 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('GET', ['/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
   ...each('POST', ['/v1/stream/*name', '/v1/append', '/v1/truncate', '/v1/delete', '/v1/restore', ...groupCalls], []),
   ...each('PATCH', ['/v1/stream/*name'], []),
+  ...each('GET', ['/v1/queues', '/v1/queues/:name', '/v1/queues/:name/job', '/v1/queues/:name/jobs'], []),
+  ...each('PUT', ['/v1/queues/:name'], []),
+  ...each('POST', queueCalls, []),
 ]);
 
 /** Any one of the returned rights is enough; if there are none, any valid token is. `route` is the router's path pattern. */

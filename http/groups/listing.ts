@@ -8,6 +8,7 @@ import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
+import { queueFieldsOf } from '../queues/settings.ts';
 import { offsetText } from '../request/offsets.ts';
 import { booleanOf, parametersOf } from '../request/query.ts';
 import { timeText } from '../request/times.ts';
@@ -31,6 +32,7 @@ export const settingsOf = ({
   tries,
   isPaused,
   limits,
+  queue,
 }: GroupRow): object => ({
   group: name,
   streams,
@@ -41,7 +43,12 @@ export const settingsOf = ({
   paused: isPaused,
   limit: limitJsonOf(limits?.limit),
   tenant_limit: limitJsonOf(limits?.tenantLimit),
+  queue: queue && queueFieldsOf(queue),
 });
+
+/** A dying position is held like a back-off, but it waits for its dead letter, and gets no further try. */
+export const isDying = ({ isBackingOff }: Position): boolean => isBackingOff === 'forLetter';
+export const waitsForRetry = (position: Position): boolean => !!position.isBackingOff && !isDying(position);
 
 const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): object => ({
   ...settingsOf(group.row),
@@ -71,7 +78,8 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
       }),
     ...(error !== null && { error }),
     ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
-    ...(isBackingOff && backoff && { retry_at: timeText(backoff.until) }),
+    ...(isDying(position) && { dying: true }),
+    ...(waitsForRetry(position) && backoff && { retry_at: timeText(backoff.until) }),
     ...(isPaused && { paused: true }),
   };
 }
@@ -109,7 +117,7 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
   group.sweep();
   for (const position of group.held.values()) {
     if (position.lease) leased.push(position);
-    if (position.isBackingOff) waiting.push(position);
+    if (waitsForRetry(position)) waiting.push(position);
     if (position.isPaused) paused.push(position);
   }
   const shown = (position: Position) => positionOf(table, group, position);

@@ -4,9 +4,10 @@ import { noStream } from '../../actors/protocol/groups/letters.ts';
 import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
+import type { QueueFields } from '../queues/settings.ts';
 import { offsetText } from '../request/offsets.ts';
 import { timeText } from '../request/times.ts';
-import { settingsOf } from './listing.ts';
+import { isDying, settingsOf } from './listing.ts';
 
 /** The offsets in `dead/GROUP` of the letters that are no longer open. All letters up to `finished_to` are finished. */
 export interface TakenLetters {
@@ -21,6 +22,7 @@ export interface ListedGroup {
   readonly streams: string;
   readonly paused: boolean;
   readonly letters: TakenLetters;
+  readonly queue?: QueueFields;
 }
 
 /** It counts from the end of the stream, so it is valid without offsets, and whatever is missing at the beginning. */
@@ -67,12 +69,13 @@ export function positionsIn(groups: GroupsSnapshot, stream: Stream): ListedPosit
 }
 
 /** The failures of a replayed letter are left out, because they must not count against the stream's next message. */
-function failureOf({ failures, error, isDead, backoff, letter }: Position): Partial<ListedPosition> {
+function failureOf(position: Position): Partial<ListedPosition> {
+  const { failures, error, isDead, backoff, letter } = position;
   if (failures === 0 || letter) return {};
   return {
     failures,
     ...(error !== null && { error }),
     ...(isDead && { permanent: true }),
-    ...(backoff && { retry_at: timeText(backoff.until) }),
+    ...(backoff && !isDying(position) && { retry_at: timeText(backoff.until) }),
   };
 }

@@ -1,8 +1,11 @@
 /** Parses the body of `POST /v1/restore`. Pure. */
 import type { PlaceRequest } from '../../actors/protocol/groups/requests.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
+import { keepFinishedIn, queueNameRule } from '../queues/settings.ts';
 import { Fields } from '../request/fields.ts';
 import { parsed } from '../request/json.ts';
 import { parseOffset } from '../request/offsets.ts';
@@ -19,10 +22,12 @@ interface NamedPosition extends Omit<PlaceRequest, 'kind' | 'group' | 'stream' |
 export interface Restoration {
   readonly positions: readonly NamedPosition[];
   readonly resume: readonly string[];
+  /** A call with these has no other fields. */
+  readonly queues: readonly PutQueueRequest[] | undefined;
 }
 
 export function restorationIn(body: Buffer): Restoration | HttpError {
-  const fields = new Fields(body, ['positions', 'resume']);
+  const fields = new Fields(body, ['positions', 'resume', 'queues']);
   const positions: NamedPosition[] = [];
   for (const json of fields.list('positions', positionsInWrite)) {
     const position = positionIn(json);
@@ -34,7 +39,25 @@ export function restorationIn(body: Buffer): Restoration | HttpError {
   const names = fields.list('resume', groupLimits.groups).map(parsed);
   const resume = names.filter((name) => typeof name === 'string');
   if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
-  return fields.error ?? { positions, resume };
+  const queues = fields.has('queues') ? queuesIn(fields) : undefined;
+  return fields.error ?? { positions, resume, queues };
+}
+
+function queuesIn(fields: Fields): PutQueueRequest[] {
+  if (fields.has('positions') || fields.has('resume')) fields.fail('"queues" cannot go with "positions" or "resume"');
+  const requests = fields.list('queues', groupLimits.groups).map((json): PutQueueRequest => {
+    const queue = new Fields(Buffer.from(json), ['queue', 'keep_finished', 'restoring'], 'queues');
+    const name = queue.text('queue') ?? '';
+    if (!queueNamePattern.test(name)) queue.fail(queueNameRule);
+    if (queue.raw('restoring') === undefined) queue.fail('"restoring" must be true or false');
+    const isRestoring = queue.boolean('restoring');
+    const keep = keepFinishedIn(queue);
+    fields.error ??= queue.error;
+    return { kind: 'putQueue', name, keep, isRestoring };
+  });
+  if (new Set(requests.map(({ name }) => name)).size < requests.length)
+    fields.fail('"queues" must name each queue once');
+  return requests;
 }
 
 const positionFields = [

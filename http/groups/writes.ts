@@ -5,13 +5,14 @@ import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
+import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import { Fields } from '../request/fields.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
 import { putRequestIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor, sayFormat } from './calls.ts';
 import { settingsOf } from './listing.ts';
+import { retryAll } from './retryAll.ts';
 
 export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const call = await callOf(edge, ctx);
@@ -34,7 +35,7 @@ export async function deleteGroup(edge: WriteNeeds, ctx: Exchange, name: string)
 
 export async function postControl(
   edge: WriteNeeds,
-  ctx: Exchange,
+  ctx: LiveExchange,
   name: string,
   action: ControlRequest['action'],
 ): Promise<void> {
@@ -42,18 +43,23 @@ export async function postControl(
   if (!call) return;
   const stream = controlledStreamIn(action, call.body);
   if (stream instanceof HttpError) return refuse(ctx, stream);
+  if (action === 'retry' && stream === null) return retryAll(edge, ctx, name, call);
   if (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'control', group, action, stream }))) sendNothing(ctx);
 }
 
+/** Returns null if the call is about the whole group. */
 function controlledStreamIn(action: ControlRequest['action'], body: Buffer): string | null | HttpError {
-  const fields = new Fields(body, ['stream']);
+  const fields = new Fields(body, action === 'retry' ? ['stream', 'all'] : ['stream']);
   const stream = fields.stream();
-  if (stream === null && action === 'retry') fields.fail('"stream" must name the stream whose back-off is to end');
+  const isForAll = fields.boolean('all');
+  if (isForAll && stream !== null) fields.fail('only one of "stream" and "all" can be given');
+  if (action === 'retry' && stream === null && !isForAll)
+    fields.fail('"stream" must name the stream whose back-off is to end, or "all" must be true');
   return fields.error ?? stream;
 }
 
 /** If the write fails or is refused, this answers the client and resolves to undefined. */
-async function writeTo(
+export async function writeTo(
   edge: WriteNeeds,
   ctx: Exchange,
   name: string,

@@ -12,6 +12,7 @@ import type { Edge } from '../edge.ts';
 import { negotiate } from '../request/accept.ts';
 import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
+import { queueFamilies } from './queueMetrics.ts';
 import { streamFamilies } from './streamMetrics.ts';
 
 type Needs = Pick<
@@ -46,6 +47,7 @@ function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void
     ...archiveFamilies(node.cluster(), status),
     ...readingFamilies(reading),
     ...streamFamilies(node.streams, edge.groupMonitor, reading),
+    ...queueFamilies(node.streams),
     gauge(
       'erasure_age_seconds',
       "How long ago the oldest data that is still in this node's log was deleted; 0 if there is none.",

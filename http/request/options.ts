@@ -43,6 +43,12 @@ const rulesByRoute: Readonly<Record<string, Rules>> = {
     ['renew', 'pause', 'resume', 'retry'].map((call) => `POST /v1/groups/:name/${call}`),
     { headers: keys },
   ),
+  ...each(
+    ['jobs', 'renew', 'complete', 'fail', 'retry', 'cancel', 'job/cancel', 'pause', 'resume'].map(
+      (call) => `POST /v1/queues/:name/${call}`,
+    ),
+    { headers: keys },
+  ),
   'PUT /v1/stream/*name': { headers: [...settingHeaders, 'Stream-Closed'], dropped: position },
   'PATCH /v1/stream/*name': { hint: 'Give "keep" and "ttl_seconds" in the body.' },
   'POST /v1/stream/*name': { headers: all, dropped: position },

@@ -37,7 +37,10 @@ const maxRunningReads = 16;
 function isRead({ method, path }: CallRecord): boolean {
   if (method !== 'GET') return false;
   const query = parseQuery(path);
-  return query instanceof HttpError || query.get('live') !== 'long-poll';
+  return (
+    query instanceof HttpError ||
+    (query.get('live') !== 'long-poll' && !(query.get('wait') === 'true' && path.startsWith('/v1/queues/')))
+  );
 }
 /** Each part of a joint write counts as a call. */
 const weightOf = ({ parts }: CallRecord): number => parts?.length ?? 1;

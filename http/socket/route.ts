@@ -9,6 +9,8 @@ import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { groupCalls, inGroup } from '../groups/routes.ts';
+import { listQueues } from '../queues/counts.ts';
+import { inQueue, queueCalls } from '../queues/routes.ts';
 import { optionCheck } from '../request/options.ts';
 import { parseQuery } from '../request/query.ts';
 import { getStream } from '../streams/reads.ts';
@@ -54,6 +56,9 @@ const readPage: typeof getStream = async (edge, ctx, name) => {
   return refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
 };
 
+/** The name of the group or queue. Of the characters that it can have, clients escape only one. */
+const nameIn = (path: string): string => (path.split('/')[3] ?? '').replaceAll('%40', '@');
+
 const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
   ['POST', '/v1/append', postAppend],
   ['GET', streamRoute, (edge, ctx, path) => named(edge, ctx, path, readPage)],
@@ -61,7 +66,13 @@ const handlers: readonly (readonly [method: string, pattern: string, handle: Han
   ...groupCalls.map(([method, pattern, handle]): [string, string, Handler] => [
     method,
     pattern,
-    (edge, ctx, path) => inGroup(edge, ctx, (path.split('/')[3] ?? '').replaceAll('%40', '@'), handle),
+    (edge, ctx, path) => inGroup(edge, ctx, nameIn(path), handle),
+  ]),
+  ['GET', '/v1/queues', listQueues],
+  ...queueCalls.map(([method, pattern, handle]): [string, string, Handler] => [
+    method,
+    pattern,
+    (edge, ctx, path) => inQueue(edge, ctx, nameIn(path), handle),
   ]),
 ];
 

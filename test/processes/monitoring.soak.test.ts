@@ -15,6 +15,7 @@ import {
   pause,
   printNote,
   type RealCluster,
+  type RealNode,
   until,
   untilTrue,
   withRunningCluster,
@@ -111,6 +112,13 @@ class Prometheus {
 const substituted = (expr: string): string =>
   expr.replaceAll('$cluster', 'local').replaceAll('$instance', '127.0.0.1:.+').replaceAll('$__rate_interval', '10s');
 
+async function runJob(node: RealNode): Promise<void> {
+  const post = (path: string, body: object) =>
+    node.call(`/v1/queues/mails/${path}`, { body: JSON.stringify(body), withinMs: 2_000 });
+  await post('jobs', { value: 1 });
+  await post('complete', { receipt: (await post('claim?timeout=0', {})).json.receipt });
+}
+
 /** Starts clients that send a mix of valid and invalid requests. Returns a function that stops them. */
 function startVisits(cluster: RealCluster): () => Promise<void> {
   let stopping = false;
@@ -122,6 +130,7 @@ function startVisits(cluster: RealCluster): () => Promise<void> {
         }
         const putGroup = { method: 'PUT', body: '{"streams":"orders/*"}', withinMs: 2_000 };
         await node.call('/v1/groups/billing', putGroup).catch(() => undefined);
+        await runJob(node).catch(() => undefined);
       }
       await pause(50);
     }

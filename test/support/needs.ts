@@ -19,6 +19,7 @@ export const packages = {
   losetup: 'mount',
   mke2fs: 'e2fsprogs',
   perl: 'perl-base',
+  python3: 'python3',
   ip: 'iproute2',
   chromium: 'chromium',
   // Optional outside CI: page tests take half the CPU time with it (browser.ts).

@@ -8,16 +8,25 @@ import { lettersInWrite } from '../../groups/letters.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { positionsInWrite } from '../../groups/restoration.ts';
 import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
-import { envelopeContent, envelopePlace, listedRouting, notKept, streamName, tenant, time } from './streamSchemas.ts';
+import {
+  duplicates,
+  envelopeContent,
+  envelopePlace,
+  listedRouting,
+  notKept,
+  streamName,
+  tenant,
+  time,
+} from './streamSchemas.ts';
 
 export const groupName: Schema = { type: 'string', pattern: namePattern.source };
 
-const between = (minimum: number, maximum: number, description: string): Schema => ({
+export const between = (minimum: number, maximum: number, description: string): Schema => ({
   ...whole(description),
   minimum,
   maximum,
 });
-const cutText = (what: string): Schema => ({
+export const cutText = (what: string): Schema => ({
   type: 'string',
   description: `${what} It is cut at ${maxTextBytes} bytes.`,
 });
@@ -25,7 +34,7 @@ const receipt = (description: string): Schema => ({ type: 'string', description 
 
 const { minLeaseMs, maxWaitMs, maxTries, leaseMessages } = groupLimits;
 const streams: Schema = { ...streamName, description: 'The name of one stream, or a prefix such as `orders/*`.' };
-const tunable = {
+export const tunable = {
   lease_ms: between(
     minLeaseMs,
     maxWaitMs,
@@ -47,24 +56,25 @@ const tunable = {
     `The limit for that wait. Unless you set it, it is ${defaultSettings.maxBackoffMs}, or the maximum if \`backoff_ms\` is longer than that.`,
   ),
 };
-const flag = (description: string): Schema => ({ type: 'boolean', description });
+export const flag = (description: string): Schema => ({ type: 'boolean', description });
 const settings = {
   group: { ...groupName, description: 'The name of the group.' },
   streams,
   ...tunable,
   paused: flag('Whether the whole group is paused.'),
 };
-const limits = {
+export const limits = {
   limit: { ...ref('Limit'), description: 'The limit for all workers of the group together.' },
   tenant_limit: {
     ...ref('Limit'),
     description: 'The limit for each tenant. It does not apply to streams without a tenant.',
   },
 };
+const optionalSettings = { ...limits, queue: ref('GroupQueue') };
 const obstacles = ['concurrency', 'rate', 'hold'];
-const limitCauses = [...obstacles, ...obstacles.map((obstacle) => `tenant_${obstacle}`)];
+export const limitCauses = [...obstacles, ...obstacles.map((obstacle) => `tenant_${obstacle}`)];
 const limitStatus: Properties = {
-  ...limits,
+  ...optionalSettings,
   waits_for: {
     type: 'string',
     enum: limitCauses,
@@ -104,7 +114,7 @@ const history = object('The last ten minutes, as far as this node has seen them.
   step_ms: whole('The time between two lags.'),
   lags: { type: 'array', items: { type: ['integer', 'null'] }, description: 'The last one is the present lag.' },
 });
-const granted = whole('The time that was granted, in milliseconds. Renew the lease after a third of it.');
+export const granted = whole('The time that was granted, in milliseconds. Renew the lease after a third of it.');
 const failures = whole('How often the first unacknowledged message has failed.');
 const appends: Schema = {
   type: 'array',
@@ -165,9 +175,10 @@ export const groupSchemas = {
       },
       ...tunable,
       ...limits,
+      queue: { ...ref('GroupQueue'), description: 'It is ignored, so that listed settings can be sent back.' },
     },
   ),
-  GroupSettings: object('The settings of a consumer group.', settings, limits),
+  GroupSettings: object('The settings of a consumer group.', settings, optionalSettings),
   GroupSummary: object('A consumer group and its progress.', summary, {
     ...limitStatus,
     stalled,
@@ -212,6 +223,7 @@ export const groupSchemas = {
       error: { type: 'string', description: 'The error of the last failure.' },
       waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
       retry_at: time('When its back-off ends.'),
+      dying: flag('The message has failed for the last time, and the leader is about to write its dead letter.'),
       paused: flag('The stream is paused.'),
       waits_for: {
         type: 'string',
@@ -287,7 +299,7 @@ export const groupSchemas = {
   LeasedMessage: object(
     'An envelope with a receipt.',
     { ...envelopePlace, receipt: receipt('Names this message in `ack` or `fail`.') },
-    envelopeContent,
+    { ...envelopeContent, job: ref('LeasedJob') },
   ),
   Renewed: object('A lease that starts again.', {
     offsets: { type: 'array', maxItems: 0, description: 'Always empty.' },
@@ -312,6 +324,11 @@ export const groupSchemas = {
     { receipt: receipt("The last message that was handled. The lease's own receipt acknowledges nothing.") },
     {
       appends,
+      outcome: object(
+        'For a message with `job`, makes that job done. If it has been cancelled, the answer is `LEASE_LOST`.',
+        {},
+        { result: { description: 'The result of the job.' } },
+      ),
       keep_place: flag(
         "Returns the stream to its place in the queue, instead of the back. It needs the lease's own receipt, no `appends`, and log format 7.",
       ),
@@ -331,6 +348,7 @@ export const groupSchemas = {
     { receipt: receipt("The message that failed, or the lease's own receipt if that is unknown.") },
     {
       error: cutText('What went wrong.'),
+      thrown: { ...ref('Thrown'), description: 'For a message with `job`, the error that its `attempts` will show.' },
       retry_after_ms: between(0, groupLimits.maxBackoffMs, 'Waits exactly this long, in place of the back-off.'),
       permanent: flag('Makes the message a dead letter at once.'),
       hold: {
@@ -344,6 +362,14 @@ export const groupSchemas = {
     },
   ),
   StreamChoice: object('Without a stream, the call is about the whole group.', {}, { stream: envelopePlace.stream }),
+  RetryChoice: object(
+    'Which back-offs to end. Exactly one field is required.',
+    {},
+    { stream: envelopePlace.stream, all: flag('Ends all back-offs that the group has now.') },
+  ),
+  StreamCount: object('The result of a retry with `all`.', {
+    streams: whole('The number of back-offs that this call ended.'),
+  }),
   LetterChoice: object(
     'Which dead letters the call is about. Without a field, it is about all.',
     {},
@@ -367,7 +393,7 @@ export const groupSchemas = {
             replaying: letters('The letters that wait for their replay.'),
           }),
         },
-        limits,
+        optionalSettings,
       ),
     },
   }),
@@ -403,6 +429,13 @@ export const groupSchemas = {
         description: 'At most one for each group and stream.',
       },
       resume: { type: 'array', items: groupName, maxItems: groupLimits.groups, description: 'The groups to resume.' },
+      queues: {
+        type: 'array',
+        items: ref('RestoredQueue'),
+        maxItems: groupLimits.groups,
+        description:
+          'It cannot go with the other fields. The queues change one by one, so repeat the call after an error. It needs log format 8, and `write:jobs/NAME/` too.',
+      },
     },
   ),
   LetterCount: object('The result of a replay or a discard.', {
@@ -416,6 +449,7 @@ export const groupSchemas = {
       ...envelopeContent,
       failures,
       error: { type: ['string', 'null'], description: 'The error of the last failure.' },
+      job: ref('DeadJob'),
       lost: whole('In a note, the number of trimmed messages.'),
     },
   ),
@@ -424,6 +458,6 @@ export const groupSchemas = {
     {
       offsets: { type: 'array', items: ref('Offset'), description: 'The new tail of each stream in `appends`.' },
     },
-    { not_kept: notKept },
+    { not_kept: notKept, duplicates },
   ),
 } as const satisfies Properties;

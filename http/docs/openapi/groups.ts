@@ -30,7 +30,7 @@ export const answerOf = (status: number, description: string, name: SchemaName, 
 
 const callErrors: readonly ErrorCode[] = writeErrors.filter((code) => code !== 'STREAM_NOT_FOUND');
 export const bodyErrors: readonly ErrorCode[] = [...callErrors, 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'];
-const resultErrors: readonly ErrorCode[] = [
+export const resultErrors: readonly ErrorCode[] = [
   ...appendErrors,
   'STREAM_LIMIT',
   'TIMER_LIMIT',

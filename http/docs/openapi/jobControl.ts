@@ -5,9 +5,11 @@ import { keyParameters, lineLimit, query } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { offsetOr, streamName } from './streamSchemas.ts';
 import { readErrors, readParameters, writeParameters } from './streams.ts';
-import { jsonContent, linesAnswer, ndjson, type Operation } from './vocabulary.ts';
+import { type Answer, jsonContent, linesAnswer, ndjson, type Operation } from './vocabulary.ts';
 
 type Words = Pick<Operation, 'id' | 'summary' | 'description'>;
+
+export const committed: Answer = { status: 204, description: 'The change is committed.', headers: ['Lamport-Time'] };
 
 const call = (action: string, words: Words) =>
   ({ ...writing, ...words, method: 'POST', path: `/v1/groups/:name/${action}`, bodyOptional: true }) as const;
@@ -16,10 +18,22 @@ const control = (action: string, words: Words): Operation => ({
   ...call(action, words),
   parameters: [groupParameter, ...writeParameters, ...keyParameters],
   body: jsonContent(schema('StreamChoice')),
-  answers: [{ status: 204, description: 'The change is committed.', headers: ['Lamport-Time'] }],
+  answers: [committed],
   errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND'],
   examples: [example(`/v1/groups/audit/${action}`, { stream: 'bank/a' }, 204, undefined)],
 });
+
+const retry: Operation = {
+  ...control('retry', {
+    id: 'retryStream',
+    summary: { en: 'End back-offs', es: 'Terminar las esperas' },
+    description:
+      'Ends the back-off of one stream now, if it has one. With `all`, it ends those of all streams. That can take several writes, so it takes no `Idempotency-Key`.',
+  }),
+  body: jsonContent(schema('RetryChoice')),
+  bodyOptional: false,
+  answers: [answerOf(200, 'With `all`, the changes are committed.', 'StreamCount'), committed],
+};
 
 const take = (action: string, words: Words): Operation => ({
   ...call(action, words),
@@ -72,8 +86,8 @@ const restore: Operation = {
   parameters: writeParameters,
   body: jsonContent(schema('Restoration')),
   bodyOptional: true,
-  answers: [{ status: 204, description: 'The change is committed.', headers: ['Lamport-Time'] }],
-  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'GROUP_RUNNING'],
+  answers: [committed],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', 'GROUP_RUNNING', 'GROUP_DIFFERS', 'GROUP_LIMIT'],
   examples: [example('/v1/restore', { resume: ['audit'] }, 204, undefined)],
 };
 
@@ -90,11 +104,7 @@ export const controlOperations: readonly Operation[] = [
     description:
       'Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one.',
   }),
-  control('retry', {
-    id: 'retryStream',
-    summary: { en: 'End a back-off', es: 'Terminar una espera' },
-    description: 'Ends the back-off of a stream now, if it has one. The body must name the stream.',
-  }),
+  retry,
   listLetters,
   take('replay', {
     id: 'replayDeadLetters',

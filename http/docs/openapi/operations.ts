@@ -10,6 +10,7 @@ import { incidentOperations } from './incidents.ts';
 import { controlOperations } from './jobControl.ts';
 import { liveOperations, socketOperation } from './live.ts';
 import { metricsOperations } from './metrics.ts';
+import { queueOperations } from './queues.ts';
 import { readOperations } from './reads.ts';
 import { sessionOperations } from './session.ts';
 import { statusOperations } from './status.ts';
@@ -25,6 +26,7 @@ const operations: readonly Operation[] = [
   ...groupOperations,
   ...controlOperations,
   groupDeletion,
+  ...queueOperations,
   ...statusOperations,
   ...clusterOperations,
   ...incidentOperations,

@@ -10,6 +10,7 @@ import { maxMessageBytes } from '../../messages/requests.ts';
 import { groupSchemas } from './groupSchemas.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
 import { enumOf, fields, nodeId, object, type Properties, positive, ref, type Schema, whole } from './jsonSchema.ts';
+import { queueSchemas } from './queueSchemas.ts';
 import { streamSchemas } from './streamSchemas.ts';
 
 const id = positive('The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.');
@@ -313,6 +314,7 @@ export const schemas = {
   ...incidentSchemas,
   ...streamSchemas,
   ...groupSchemas,
+  ...queueSchemas,
   Error: object('Why a request failed.', errorMembers, errorExtras),
 } as const satisfies Properties;
 

@@ -22,6 +22,12 @@ export const notKept: Schema = {
   description:
     'The streams that already existed without the `keep` that was asked for. Retention can remove their messages.',
 };
+export const duplicates: Schema = {
+  type: 'object',
+  additionalProperties: streamName,
+  description:
+    'For each job that was dropped because of its `unique` key, its stream and that of the job which has the key.',
+};
 
 const stream: Schema = { ...streamName, description: 'The name of the stream.' };
 const keep: Schema = { type: 'boolean', description: 'Whether the messages outlive retention.' };
@@ -38,7 +44,7 @@ export const tenant = (description: string): Schema => ({
   maxLength: maxTenantBytes,
   description,
 });
-const priority = (description: string): Schema => ({
+export const priority = (description: string): Schema => ({
   type: 'integer',
   minimum: 1,
   maximum: worstPriority,
@@ -113,6 +119,11 @@ export const streamSchemas = {
         description:
           'Finishes the stream: every consumer group passes all its messages, including these, and its leases end. It needs log format 7.',
       },
+      unique: object(
+        'For an append that adds a job: drops it while another job of its queue with this key has yet to start. The rest of the write goes ahead. It needs log format 8.',
+        { key: { ...streamName, description: "The key, which the job's message must also have as `unique`." } },
+        { replace: { type: 'boolean', description: 'Cancels the other job instead, and adds this one.' } },
+      ),
       ...newRouting,
     },
   ),
@@ -160,6 +171,7 @@ export const streamSchemas = {
     },
     {
       not_kept: notKept,
+      duplicates,
     },
   ),
   Stream: object(

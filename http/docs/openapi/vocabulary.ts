@@ -2,7 +2,7 @@
  * The types that describe this API. Each operation is described once, and the OpenAPI document (document.ts), the page at /docs
  * (../page.ts) and the tests are generated from that description.
  *
- * - Every route in app.ts, streams/routes.ts and groups/routes.ts has exactly one `Operation`, listed in operations.ts.
+ * - Every route in app.ts and in the files named routes.ts has exactly one `Operation`, listed in operations.ts.
  * - Limits, codes and texts that exist in the code are imported from it, never duplicated.
  * - Every example is a request that can be sent to a node unchanged, in the order of the operations. The example response has
  *   the same fields as the real one. Only a receipt must be replaced by the one that the claim really returned.
@@ -102,6 +102,7 @@ export const groups = {
   read: { en: 'Read', es: 'Leer' },
   streams: { en: 'Named streams', es: 'Flujos con nombre' },
   groups: { en: 'Consumer groups', es: 'Grupos de consumidores' },
+  queues: { en: 'Job queues', es: 'Colas de trabajos' },
   node: { en: 'Node', es: 'Nodo' },
   metrics: { en: 'Metrics', es: 'Métricas' },
   description: { en: 'API reference', es: 'Referencia de la API' },

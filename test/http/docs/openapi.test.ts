@@ -236,6 +236,9 @@ const Answers = suite('openapi responses');
 
 const api = new OpenApiValidator(documentOf(true));
 
+/** These would wait for a message or an outcome. */
+const longPolls = ['claimMessages', 'claimJob', 'awaitJobs'];
+
 /** The request of the operation's first example, with additions. */
 function requestOf(
   { id, method, examples }: Operation,
@@ -244,7 +247,7 @@ function requestOf(
   const [example] = examples;
   if (!example) throw new Error('an operation without an example');
   const { path, headers = {}, body } = example;
-  const added = more.query ?? (id === 'claimMessages' ? 'timeout=0' : undefined); // A claim would wait for a message.
+  const added = more.query ?? (longPolls.includes(id) ? 'timeout=0' : undefined);
   const query = added === undefined ? '' : `${path.includes('?') ? '&' : '?'}${added}`;
   const sent = more.body ?? body?.text;
   const all = { ...headers, ...(body && { 'Content-Type': body.type }), ...more.headers };

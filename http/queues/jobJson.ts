@@ -1,0 +1,83 @@
+/** Shows a job, from its record or from its dead letter. Pure. */
+import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { membersIn, membersOf } from '../../actors/protocol/formats/json.ts';
+import { noReason } from '../../actors/protocol/groups/rows.ts';
+import type { DeadJob } from '../../actors/protocol/jobs/letters.ts';
+import { type Outcome, originOf } from '../../actors/protocol/jobs/messages.ts';
+import { folderOf, keyOf } from '../../actors/protocol/jobs/names.ts';
+import type { JobStatus } from '../../actors/protocol/jobs/state.ts';
+import { offsetText } from '../request/offsets.ts';
+import { timeText } from '../request/times.ts';
+import { isJson } from '../streams/values.ts';
+import { objectJson, type Texts } from './objectJson.ts';
+import type { Contents, Snapshot } from './snapshots.ts';
+
+type Members = ReadonlyMap<string, string> | undefined;
+
+/** Any client may have written the message, so members of the wrong type are left out. */
+function optionsIn(message: Members): Texts {
+  const member = (name: string, opening: '"' | '{'): string | undefined =>
+    message?.get(name)?.startsWith(opening) ? message.get(name) : undefined;
+  return {
+    sequence: member('sequence', '"'),
+    schedule: member('schedule', '"'),
+    unique: member('unique', '"'),
+    headers: member('headers', '{'),
+  };
+}
+
+/** The failures are in the table until the job has an outcome. */
+export const endingOf = ({ failures, error }: JobStatus, outcome: Outcome | undefined): Texts => ({
+  failures: outcome?.failures ?? JSON.stringify(failures),
+  error: outcome?.error ?? JSON.stringify(error),
+  result: outcome?.result,
+});
+
+export function jobJson(
+  snapshot: Snapshot,
+  { first, outcome, progress, attempts }: Contents,
+  withValue: boolean,
+): string {
+  const { record, status, tenant } = snapshot;
+  const message = first && membersIn(first.value);
+  const origin = first && originOf(first);
+  return objectJson(
+    {
+      id: keyOf(record.name),
+      state: status.state,
+      until: status.until === undefined ? undefined : timeText(status.until),
+      waits_for: status.waitsFor,
+      limit: status.limit,
+      worker: status.worker,
+      letter: status.letter && offsetText(status.letter.offset),
+      added_at: origin?.addedAt,
+      due: origin?.due,
+      tenant,
+      priority: record.settings.priority,
+    },
+    {
+      ...endingOf(status, outcome),
+      progress: snapshot.progress && isJson(snapshot.progress.settings.contentType) ? progress?.toString() : undefined,
+      attempts: `[${attempts}]`,
+      ...optionsIn(message),
+      value: withValue ? message?.get('value') : undefined,
+    },
+  );
+}
+
+export function deadJobJson(job: DeadJob, letter: Lamport): string {
+  const message = membersOf(job.message);
+  return objectJson(
+    { id: job.id, state: 'dead', letter: offsetText(letter), ...job.routing },
+    {
+      added_at: job.addedAt,
+      due: job.due,
+      failures: job.failures,
+      error: job.error === 'null' ? JSON.stringify(noReason) : job.error,
+      attempts: `[${job.attempts}]`,
+      ...optionsIn(message),
+      ...(job.line && folderOf(job.line) === 'schedules' && { schedule: JSON.stringify(keyOf(job.line)) }),
+      value: message?.get('value'),
+    },
+  );
+}

@@ -1,0 +1,11 @@
+/** Builds JSON around the JSON of users, which must stay text so that large numbers keep all their digits. Pure. */
+
+export type Texts = Readonly<Record<string, string | undefined>>;
+
+/** The members of `texts` are JSON already. Undefined members are left out. */
+export function objectJson(values: object, texts: Texts): string {
+  let members = JSON.stringify(values).slice(1, -1);
+  for (const [name, json] of Object.entries(texts))
+    if (json !== undefined) members += `${members && ','}${JSON.stringify(name)}:${json}`;
+  return `{${members}}`;
+}

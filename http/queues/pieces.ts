@@ -1,0 +1,30 @@
+/** Reads many jobs for one answer, with a bound on the reads in progress and on the size of the answer. */
+import { HttpError } from '../answer/errors.ts';
+import { pieceBytes } from '../streams/reader.ts';
+
+const maxReadsAtOnce = 32;
+
+/** Resolves with the JSON of the first jobs, up to the one that fills about a megabyte. `bytesOf` estimates how much a job's read takes. */
+export async function readPiece<Job>(
+  jobs: readonly Job[],
+  bytesOf: (job: Job) => number,
+  read: (job: Job) => Promise<string | HttpError>,
+): Promise<string[] | HttpError> {
+  const texts: string[] = [];
+  for (let bytes = 0; texts.length < jobs.length; ) {
+    const reads: Promise<string | HttpError>[] = [];
+    let expectedBytes = 0;
+    for (const job of jobs.slice(texts.length, texts.length + maxReadsAtOnce)) {
+      reads.push(read(job));
+      expectedBytes += bytesOf(job);
+      if (expectedBytes >= pieceBytes) break;
+    }
+    for (const text of await Promise.all(reads)) {
+      if (text instanceof HttpError) return text;
+      texts.push(text);
+      bytes += Buffer.byteLength(text);
+      if (bytes >= pieceBytes) return texts;
+    }
+  }
+  return texts;
+}

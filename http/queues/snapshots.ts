@@ -1,0 +1,122 @@
+/**
+ * Reads jobs as of one commit.
+ *
+ * A *snapshot* has all that the table says about a job, and is taken without waiting. Its rows are immutable, and messages are read only
+ * up to their tails, so later commits do not show. If a cleanup removes the messages first, the snapshot is *outdated*.
+ */
+import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { isOpen } from '../../actors/protocol/jobs/marks.ts';
+import {
+  attemptsOf,
+  maxAttempts,
+  type Outcome,
+  outcomeIn,
+  outcomeStateOf,
+} from '../../actors/protocol/jobs/messages.ts';
+import { siblingOf } from '../../actors/protocol/jobs/names.ts';
+import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/protocol/jobs/state.ts';
+import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
+import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
+import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
+import { messagesBefore } from '../streams/scrollback.ts';
+import type { Queue } from './calls.ts';
+
+export interface Snapshot {
+  readonly view: StreamsView;
+  readonly record: JobRow;
+  readonly status: JobStatus;
+  readonly tenant: string | undefined;
+  readonly progress: StreamRow | undefined;
+  readonly attempts: StreamRow | undefined;
+}
+
+/** What a job's messages add to its snapshot. Retention may have removed some, if their stream is not kept. */
+export interface Contents {
+  readonly first: StreamMessage | undefined;
+  readonly outcome: Outcome | undefined;
+  readonly progress: Buffer | undefined;
+  readonly attempts: readonly string[];
+}
+
+/** A record has a few messages, unless a client has appended others. We look for its outcome among this many. */
+const maxRecordMessages = 100;
+const goneCodes: readonly ErrorCode[] = ['STREAM_NOT_FOUND', 'OFFSET_GONE'];
+
+const existing = (row: StreamRow | undefined): StreamRow | undefined => (row?.isDeleted ? undefined : row);
+export const recordNamed = ({ view }: Queue, stream: string): JobRow | undefined =>
+  asJob(existing(view.table.named(stream)));
+export const recordWithId = ({ view }: Queue, id: StreamId): JobRow | undefined => asJob(existing(view.table.get(id)));
+
+export function snapshotOf({ view, group }: Queue, record: JobRow): Snapshot {
+  const { table } = view;
+  const { name, job } = record;
+  return {
+    view,
+    record,
+    status: statusOf(table, group, record, view.streamClock()),
+    tenant: tenantOf(table, record),
+    progress: job.hasProgress && existing(table.named(siblingOf(name, 'progress'))),
+    attempts: job.hasAttempts && existing(table.named(siblingOf(name, 'attempts'))),
+  };
+}
+
+/** The last messages up to an offset. There are none if they have been removed. */
+async function lastOf(
+  streams: StreamsFacade,
+  view: StreamsView,
+  row: StreamRow | undefined,
+  count: number,
+  upTo = row?.tail ?? 0,
+): Promise<readonly StreamMessage[] | HttpError> {
+  const messages = row ? await messagesBefore(streams, view, row, upTo + 1, count) : [];
+  return messages instanceof HttpError && goneCodes.includes(messages.code) ? [] : messages;
+}
+
+function outcomeAmong(messages: readonly StreamMessage[], { job }: JobRow): Outcome | undefined {
+  const last = isOpen(job) ? undefined : messages.findLast(({ value }) => outcomeStateOf(value) === job.state);
+  return last && outcomeIn(last.value);
+}
+
+/** The outcome is nearly always the last message, so this rarely reads the job's value. */
+export async function readOutcome(
+  streams: StreamsFacade,
+  { view, record }: Pick<Snapshot, 'view' | 'record'>,
+): Promise<Outcome | undefined | HttpError> {
+  for (const count of [1, maxRecordMessages]) {
+    const messages = await lastOf(streams, view, record, count);
+    const outcome = messages instanceof HttpError ? messages : outcomeAmong(messages, record);
+    if (outcome) return outcome;
+  }
+  return undefined;
+}
+
+export async function readContents(
+  streams: StreamsFacade,
+  snapshot: Snapshot,
+): Promise<Contents | 'outdated' | HttpError> {
+  const { view, record } = snapshot;
+  const [own, progress, failed] = await Promise.all([
+    lastOf(streams, view, record, maxRecordMessages),
+    lastOf(streams, view, snapshot.progress, 1),
+    lastOf(streams, view, snapshot.attempts, maxAttempts),
+  ]);
+  if (own instanceof HttpError) return own;
+  if (progress instanceof HttpError) return progress;
+  if (failed instanceof HttpError) return failed;
+  const oldest = own[0]?.offset === record.first ? own : await lastOf(streams, view, record, 1, record.first);
+  if (oldest instanceof HttpError) return oldest;
+  const now = streams.view();
+  if (isError(now)) return refusalOf(now);
+  // Only a trim takes messages off the disk, even those of a deleted stream.
+  if (now.localStart > view.localStart || now.start > view.start) return 'outdated';
+  const outcome = outcomeAmong(own, record);
+  return {
+    first: oldest[0],
+    outcome,
+    progress: progress[0]?.value,
+    attempts: attemptsOf(
+      failed.map(({ value }) => value),
+      outcome,
+    ),
+  };
+}

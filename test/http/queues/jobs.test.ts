@@ -1,0 +1,217 @@
+/** Adding and running jobs over HTTP, and what their status says. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { clusterTests, errorOf } from '../../support/nodeCalls.ts';
+import { append, get, hasMetrics, post, put, timeAt, Wall } from '../jobCalls.ts';
+import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';
+
+const Jobs = suite('jobs over HTTP');
+const test = clusterTests(Jobs, { ports: new Wall().ports });
+const now = timeAt(0);
+const attempt = { worker: 'w', started_at: now, ended_at: now };
+
+test('each state has its status, its count, its listing and its metric', async ([one, two], cluster) => {
+  await new QueueCalls(two, 'states').addOneOfEach();
+  const queue = new QueueCalls(one, 'states');
+  const [{ letter } = {}] = await get(one, 'groups/states/dead');
+  const failed = (message: string): Json => ({
+    failures: 1,
+    error: message,
+    attempts: [{ ...attempt, error: { name: 'Error', message } }],
+  });
+  const expected = {
+    delayed: { until: timeAt(7_200_000) },
+    waiting: { waits_for: 'worker' },
+    running: { worker: 'w', failures: 0 },
+    retrying: { until: timeAt(3_600_000), ...failed('later') },
+    done: { result: 7, attempts: [attempt] },
+    dead: { letter, ...failed('no') },
+    cancelled: {},
+  };
+  for (const [state, details] of Object.entries(expected)) {
+    const status = { id: state, state, added_at: now, attempts: [], ...details };
+    assert.equal(await queue.status(state), status);
+    assert.equal((await queue.pages(`state=${state}`)).flat(), [{ ...status, value: state }]);
+    assert.is((await queue.counts())[state], 1);
+    await hasMetrics(one, `queue_jobs{queue="states",state="${state}"} 1`);
+  }
+  await hasMetrics(
+    cluster.leader,
+    ...['done', 'dead', 'cancelled'].map((outcome) => `queue_outcomes_total{queue="states",outcome="${outcome}"} 1`),
+    'queue_waiting_seconds_count{queue="states"} 4',
+    'queue_running_seconds_count{queue="states"} 3',
+  );
+});
+
+test('a waiting job says what holds it back, and a sequence runs in order', async ([one]) => {
+  const queue = new QueueCalls(one, 'reasons');
+  await queue.post('/pause');
+  await queue.put({ limit: { concurrency: 1 } });
+  await queue.add('b', { sequence: 'x/y' });
+  await queue.add('a', { sequence: 'x/y' });
+  assert.is((await queue.status('b')).waits_for, 'pause');
+  assert.is((await queue.call('POST', '/claim?timeout=0', {})).status, 204);
+  await queue.post('/resume');
+  const { id, receipt } = await queue.claim();
+  await queue.add('c');
+  const { waits_for, limit } = await queue.status('c');
+  assert.equal([id, (await queue.status('a')).waits_for, waits_for, limit], ['b', 'sequence', 'limit', 'concurrency']);
+  await queue.post('/job/cancel', { id: 'c' });
+  await queue.post('/complete', { receipt });
+  assert.is(await queue.run('/complete'), 'a');
+});
+
+test('a job keeps its options, and numbers keep all their digits', async ([one]) => {
+  const queue = new QueueCalls(one, 'exact');
+  const big = '[12345678901234567890123,1.0]';
+  const options = { id: 'a/b%*', tenant: 'acme', priority: 2, sequence: 's', headers: { trace: 't' } };
+  await queue.post('/jobs', `{"value":${big},${JSON.stringify(options).slice(1)}`);
+  const claim = await queue.call('POST', '/claim', {});
+  assert.match(`${claim.body}`, `"value":${big}`);
+  assert.equal([claim.json.id, claim.json.tenant, claim.json.headers], [options.id, 'acme', options.headers]);
+  await append(one, { stream: 'jobs/exact/progress/a%2Fb%25%2A', values: [10, 50], finish: {} });
+  const status = await queue.status(options.id);
+  assert.equal(status, { ...status, ...options, progress: 50 });
+  await queue.post('/complete', `{"receipt":"${claim.json.receipt}","result":${big}}`);
+  for (const path of ['/jobs', '/job?id=a/b%25*&value=true'])
+    for (const name of ['value', 'result']) assert.match(`${(await queue.call('GET', path)).body}`, `"${name}":${big}`);
+  assert.match(`${(await queue.call('POST', '/outcomes', { ids: [options.id] })).body}`, `"result":${big}`);
+});
+
+test('null is a value and a result', async ([one]) => {
+  const queue = new QueueCalls(one, 'null');
+  const { id } = await queue.post('/jobs', { value: null });
+  await queue.run('/complete', { result: null });
+  const { value, result } = await queue.get(`/job?id=${id}&value=true`);
+  assert.equal([value, result], [null, null]);
+});
+
+test(
+  'a delayed job runs when it is due, also with a sequence or a large value',
+  async ([one], cluster) => {
+    const queue = new QueueCalls(one, 'delays');
+    for (const sequence of [undefined, 's'])
+      for (const value of ['small', 'x'.repeat(5_000)]) {
+        const { id } = await queue.post('/jobs', { value, sequence, after_ms: 5_000 });
+        assert.is((await queue.status(id)).state, 'delayed');
+        await cluster.advance(5_100);
+        const job = await queue.claim();
+        assert.equal([job.id, job.value], [id, value]);
+        await queue.post('/complete', { receipt: job.receipt });
+      }
+  },
+  { nodes: 1 },
+);
+
+test('an id, an idempotency key or a unique key adds a job once', async ([one]) => {
+  const queue = new QueueCalls(one, 'once');
+  await queue.add('a');
+  assert.equal(await queue.add('a', { sequence: 's' }), { id: 'a', is_new: false });
+  const job = { value: 1, unique: 'page' };
+  const first = await queue.withKey('first').post('/jobs', job);
+  assert.equal(await queue.withKey('first').post('/jobs', job), { id: first.id, is_new: true });
+  assert.is(errorOf(await queue.withKey('first').call('POST', '/jobs', { value: 2 })), '422 KEY_REUSED');
+  for (let i = 0; i < 2; i++)
+    assert.equal(await queue.withKey('second').post('/jobs', job), { id: first.id, is_new: false });
+  assert.is((await queue.post('/jobs', { ...job, replace: true })).is_new, true);
+  assert.equal(await queue.counts(), { waiting: 2, cancelled: 1 });
+});
+
+test('a job shows its last five tries, across a death and a retry', async ([one]) => {
+  const queue = new QueueCalls(one, 'tries');
+  await queue.put({ tries: 6, backoff_ms: 0 });
+  await queue.add('a');
+  const errors = [1, 2, 3, 4, 5, 6].map((n) => ({ name: 'KeyError', message: `try ${n}`, stack: 'at main' }));
+  for (const error of errors) await queue.run('/fail', { error });
+  const tries = errors.map((error) => ({ ...attempt, error }));
+  const { state, attempts, error } = await queue.status('a');
+  assert.equal([state, error, attempts], ['dead', 'try 6', tries.slice(1)]);
+  await queue.act('/retry', { state: 'dead' });
+  await queue.run('/complete');
+  assert.equal((await queue.status('a')).attempts, [...tries.slice(2), attempt]);
+});
+
+test('the worker of a cancelled job has lost its lease', async ([one]) => {
+  const queue = new QueueCalls(one, 'lost');
+  await queue.add('a');
+  const { receipt } = await queue.claim();
+  assert.is((await queue.post('/renew', { receipt })).lease_ms, 30_000);
+  assert.equal(await queue.post('/job/cancel', { id: 'a' }), { state: 'cancelled' });
+  for (const [path, more] of [['/renew'], ['/complete'], ['/fail', { error: 'x' }]] as const)
+    assert.is(errorOf(await queue.call('POST', path, { receipt, ...more })), '409 LEASE_LOST');
+});
+
+test("the group's routes name the job, and take its outcome", async ([one]) => {
+  const queue = new QueueCalls(one, 'grouped');
+  await queue.add('a');
+  const endWith = async (path: string, fields: object): Promise<void> => {
+    const [{ receipt, job } = {}] = bodyOf(await queue.call('POST', '/claim', {}, 'groups')).messages as Json[];
+    assert.is((job as Json).id, 'a');
+    bodyOf(await queue.call('POST', path, { receipt, ...fields }, 'groups'));
+  };
+  await endWith('/fail', { error: 'x', thrown: { name: 'E', message: 'x' }, permanent: true });
+  assert.equal(await queue.ids('state=dead'), ['a']);
+  assert.match(`${(await queue.call('GET', '/dead', undefined, 'groups')).body}`, '"job":{"id":"a"');
+  await post(one, 'groups/grouped/replay');
+  await endWith('/ack', { outcome: { result: 1 } });
+  assert.is((await queue.status('a')).result, 1);
+});
+
+test('a bad job is refused, and declares no queue', async ([one]) => {
+  const queue = new QueueCalls(one, 'bad');
+  for (const [options, detail] of [
+    [{ value: undefined }, 'needs a "value"'],
+    [{ delay: 5 }, '"delay" is not a field'],
+    [{ id: '' }, 'not empty'],
+    [{ id: 17 }, '"id" must be a string'],
+    [{ id: 'x'.repeat(240) }, '"id" is too long by 3 bytes'],
+    [{ sequence: '\ud800' }, 'Unicode'],
+    [{ id: 'a', unique: 'b' }, 'only one of'],
+    [{ replace: true }, 'needs "unique"'],
+    [{ headers: { n: 1 } }, 'object of strings'],
+    [{ at: 'tomorrow' }, '"at" must be'],
+    [{ at: now, after_ms: 1 }, 'only one of'],
+    [{ priority: 0 }, '"priority" must be'],
+  ] as const) {
+    const answer = await queue.call('POST', '/jobs', { value: 1, ...options });
+    assert.is(errorOf(answer), '400 JOB_INVALID');
+    assert.match(`${answer.json.detail}`, detail);
+  }
+  assert.is(
+    errorOf(await queue.call('POST', '/jobs', { value: 'x'.repeat(2_200_000), sequence: 's' })),
+    '413 BODY_TOO_LARGE',
+  );
+  assert.is(errorOf(await queue.call('GET', '')), '404 QUEUE_NOT_FOUND');
+});
+
+test('a bad report leaves the job running', async ([one]) => {
+  const queue = new QueueCalls(one, 'reports');
+  await queue.add('a');
+  const { receipt } = await queue.claim();
+  for (const [path, body] of [
+    ['/complete', {}],
+    ['/complete', { receipt, value: 1 }],
+    ['/renew', { receipt, alone: true }],
+    ['/fail', { receipt }],
+    ['/fail', { receipt, error: 5 }],
+    ['/fail', { receipt, error: { message: 5 } }],
+    ['/fail', { receipt, error: 'x', permanent: true, retry_after_ms: 1 }],
+  ] as const)
+    assert.is(errorOf(await queue.call('POST', path, body)), '400 PARAMETER_INVALID', JSON.stringify(body));
+  assert.equal(await queue.counts(), { running: 1 });
+});
+
+test("a group with other streams is not taken for a queue's", async ([one]) => {
+  await put(one, 'groups/other', { streams: 'other/*' });
+  const queue = new QueueCalls(one, 'other');
+  for (const [path, body] of [
+    ['/jobs', { value: 1 }],
+    ['/claim', {}],
+    ['/pause', {}],
+  ] as const)
+    assert.is(errorOf(await queue.call('POST', path, body)), '409 GROUP_DIFFERS');
+  for (const path of ['/resume', '/complete'])
+    assert.is(errorOf(await queue.call('POST', path, {})), '404 QUEUE_NOT_FOUND');
+});
+
+Jobs.run();

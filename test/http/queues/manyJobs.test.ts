@@ -1,0 +1,131 @@
+/** Listing, retrying and cancelling many jobs over HTTP. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
+import { largeWrites } from '../../support/testCluster.ts';
+import { QueueCalls } from './queueCalls.ts';
+
+const Many = suite('many jobs over HTTP');
+const test = clusterTests(Many, { ...largeWrites, nodes: 1 });
+
+test('pages list each job once, with the dead ones last', async ([node]) => {
+  const queue = new QueueCalls(node, 'pages');
+  await queue.add('z');
+  await queue.kill();
+  await queue.addOneOfEach({ tenant: 'acme' });
+  await queue.add('é/1', { sequence: 's' });
+  const living = ['cancelled', 'delayed', 'done', 'retrying', 'running', 'waiting'];
+  for (const limit of [1, 3, 100]) {
+    assert.equal(await queue.ids(`limit=${limit}`), [...living, 'é/1', 'z', 'dead']);
+    assert.equal(await queue.ids(`limit=${limit}&tenant=acme`), [...living, 'dead']);
+    assert.ok((await queue.pages(`limit=${limit}`)).every((page) => page.length <= limit));
+  }
+});
+
+test('a page is bounded in its bytes, and in the jobs that it examines', async ([node]) => {
+  const queue = new QueueCalls(node, 'bounds');
+  for (const id of 'abcd') await queue.add(id, { value: 'x'.repeat(600_000), tenant: 'acme' });
+  await queue.fill(2_100);
+  const pages = await queue.pages('state=waiting&tenant=acme');
+  assert.equal(
+    pages.map((page) => page.length),
+    [0, 2, 2],
+  );
+});
+
+test(
+  'a dead job is listed and retried with its options after its cleanup and a trim',
+  async ([node], cluster) => {
+    const queue = new QueueCalls(node, 'gone');
+    await queue.put({ keep_finished: { seconds: 0 } });
+    await queue.add('a', { tenant: 'acme', priority: 1, sequence: 's', headers: { h: '1' } });
+    await queue.kill();
+    await queue.ids('state=dead');
+    const status = await queue.get('/job?id=a&value=true');
+    await cluster.advance(10_000);
+    await trimAll(node);
+    assert.is(errorOf(await queue.call('GET', '/job?id=a')), '404 JOB_NOT_FOUND');
+    assert.equal(await queue.pages('state=dead'), [[status]]);
+    assert.is(await queue.act('/retry', { state: 'dead', tenant: 'acme' }), 1);
+    const again = await queue.status('a');
+    for (const name of ['tenant', 'priority', 'sequence', 'headers', 'added_at'])
+      assert.equal(again[name], status[name], name);
+    assert.is(await queue.run('/complete'), 'a');
+  },
+  { nodes: 1 },
+);
+
+test('retry makes dead, retrying and delayed jobs wait', async ([node]) => {
+  const queue = new QueueCalls(node, 'retry');
+  await queue.addOneOfEach();
+  assert.is(await queue.act('/retry', { ids: [] }), 0);
+  assert.is(await queue.act('/retry', { state: 'dead', tenant: 'nobody' }), 0);
+  assert.is(await queue.act('/retry', { state: 'retrying' }), 1);
+  assert.is(await queue.act('/retry', { ids: ['dead', 'delayed', 'done', 'missing'] }), 2);
+  assert.equal(await queue.ids('state=waiting'), ['dead', 'delayed', 'retrying', 'waiting']);
+});
+
+test('cancel discards dead jobs only if it names their state', async ([node]) => {
+  const queue = new QueueCalls(node, 'cancel');
+  await queue.addOneOfEach({ tenant: 'acme' });
+  assert.is(await queue.act('/cancel', { tenant: 'acme' }), 4);
+  for (const id of ['done', 'dead', 'cancelled']) assert.equal(await queue.post('/job/cancel', { id }), { state: id });
+  assert.is(errorOf(await queue.call('POST', '/job/cancel', { id: 'missing' })), '404 JOB_NOT_FOUND');
+  assert.equal(await queue.counts(), { done: 1, dead: 1, cancelled: 5 });
+  assert.is(await queue.act('/cancel', { state: 'dead' }), 1);
+  const { state, letter } = await queue.status('dead');
+  assert.equal([state, letter, await queue.ids('state=dead')], ['dead', undefined, []]);
+  assert.equal(await queue.counts(), { done: 1, cancelled: 5 });
+});
+
+test('an action leaves later jobs alone, and a repeated step gets the same answer', async ([node]) => {
+  const queue = new QueueCalls(node, 'steps');
+  await queue.put();
+  await queue.fill(1_200);
+  const first = await queue.withKey('step').post('/cancel', { state: 'waiting' });
+  assert.ok(first.cursor);
+  await queue.add('later');
+  assert.equal(await queue.withKey('step').post('/cancel', { state: 'waiting' }), first);
+  assert.is(await queue.act('/cancel', { state: 'waiting', cursor: first.cursor }), 1_200 - Number(first.count));
+  assert.equal(await queue.ids('state=waiting'), ['later']);
+});
+
+test('a bad filter is refused, and changes nothing', async ([node]) => {
+  const queue = new QueueCalls(node, 'filters');
+  await queue.add('a', { after_ms: 3_600_000 });
+  await queue.add('b', { after_ms: 3_600_000 });
+  const { cursor } = await queue.get('/jobs?limit=1');
+  for (const query of [
+    'state=failed',
+    'state=dying',
+    'state=',
+    'tenant=',
+    'limit=0',
+    'cursor=x',
+    `cursor=${cursor}&state=dead`,
+  ]) {
+    const answer = await queue.call('GET', `/jobs?${query}`);
+    assert.is(errorOf(answer), '400 PARAMETER_INVALID', query);
+    assert.match(`${answer.json.detail}`, query.split('=')[0] as string);
+  }
+  assert.is(errorOf(await queue.call('GET', '/jobs?status=dead')), '400 UNKNOWN_PARAMETER');
+  const state = 'delayed';
+  const filters = [
+    {},
+    { state: 'failed' },
+    { state: 'done' },
+    { status: state },
+    { state, tenant: null },
+    { state, tenant: '' },
+    { state, ids: null },
+    { ids: 'a' },
+    { ids: ['a', 1] },
+    { state, cursor: 'x' },
+  ];
+  for (const filter of filters)
+    for (const action of ['/retry', '/cancel'])
+      assert.is(errorOf(await queue.call('POST', action, filter)), '400 PARAMETER_INVALID', JSON.stringify(filter));
+  assert.equal(await queue.counts(), { delayed: 2 });
+});
+
+Many.run();

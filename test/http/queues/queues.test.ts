@@ -1,0 +1,153 @@
+/** Declaring, changing and restoring queues over HTTP, with the rights and the log format that queues need. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { useFormat5 } from '../../formats/format5.ts';
+import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
+import { get, post } from '../jobCalls.ts';
+import { bodyOf, QueueCalls } from './queueCalls.ts';
+
+const Queues = suite('queues over HTTP');
+const test = clusterTests(Queues, { nodes: 1 });
+
+test('a queue keeps its settings, and declaring it again writes nothing', async ([node]) => {
+  const queue = new QueueCalls(node, 'set');
+  const own = { ready: true, keep_finished: { seconds: 60, count: 100_000 } };
+  await queue.put({ keep_finished: { seconds: 60 }, tries: 3 });
+  const { headers } = await queue.call('PUT', '', { lease_ms: 5_000 });
+  const again = await queue.call('PUT', '', '');
+  assert.equal(
+    [again.json, again.headers['lamport-time']],
+    [{ queue: 'set', paused: false, ...own }, headers['lamport-time']],
+  );
+  for (const bad of [
+    { keep_finished: { seconds: -1 } },
+    { keep_finished: { count: null } },
+    { keep_finished: {}, tries: 101 },
+    { streams: 'x' },
+  ])
+    assert.is(errorOf(await queue.call('PUT', '', bad)), '400 PARAMETER_INVALID');
+  const group = bodyOf(await queue.call('GET', '', undefined, 'groups'));
+  assert.equal([group.queue, group.tries, group.lease_ms], [own, 3, 5_000]);
+  assert.is(errorOf(await new QueueCalls(node, 'x'.repeat(60)).call('PUT', '', {})), '400 PARAMETER_INVALID');
+});
+
+test('a queue is not ready during its restore, and then counts the restored jobs', async ([node]) => {
+  const queue = new QueueCalls(node, 'back');
+  const begin = { queue: 'back', keep_finished: { seconds: 5, count: 6 }, restoring: true };
+  for (const bad of [{ queues: [begin], resume: ['x'] }, { queues: [begin, begin] }, { queues: [{ queue: 'back' }] }])
+    assert.is(errorOf(await post(node, 'restore', bad)), '400 PARAMETER_INVALID');
+  bodyOf(await post(node, 'restore', { queues: [begin] }));
+  await queue.fill(3);
+  const listed = { queue: 'back', paused: false, ready: false, keep_finished: begin.keep_finished };
+  assert.equal([await queue.put(), (await get(node, 'queues'))[0]], [listed, listed]);
+  const answers = await Promise.all([queue.call('GET', '/jobs'), queue.call('POST', '/claim', {})]);
+  for (const answer of answers) assert.is(errorOf(answer), '503 QUEUE_NOT_READY');
+  bodyOf(await post(node, 'restore', { queues: [{ queue: 'back', restoring: false }] }));
+  assert.equal(await queue.counts(), { waiting: 3 });
+  assert.equal((await queue.get('')).keep_finished, begin.keep_finished);
+});
+
+const roles = {
+  stranger: ['read:jobs/p/', 'write:jobs/p/'],
+  producer: ['write:jobs/q/'],
+  follower: ['read=jobs/q/a'],
+  reader: ['read:jobs/q/'],
+  canceller: ['read:jobs/q/', 'write:jobs/q/'],
+  worker: ['read:jobs/q/', 'write:jobs/q/', 'read=dead/q', 'write=dead/q'],
+} as const;
+const [guarded, ...tokens] = tokensFor(...Object.values(roles));
+const tokenOf = (role: string): Record<string, string> => bearer(tokens[Object.keys(roles).indexOf(role)]);
+
+/** Each call, with the roles that may make it besides a worker. */
+const calls: readonly (readonly [method: string, path: string, body: object | undefined, roles: string])[] = [
+  ['PUT', '', {}, 'producer canceller'],
+  ['PUT', '', { tries: 3 }, ''],
+  ['PUT', '', { keep_finished: {} }, ''],
+  ['POST', '/jobs', { id: 'a', value: 1 }, 'producer canceller'],
+  ['GET', '', undefined, 'reader canceller'],
+  ['GET', '/job?id=a', undefined, 'follower reader canceller'],
+  ['GET', '/jobs?state=done', undefined, 'reader canceller'],
+  ['GET', '/jobs?state=dead', undefined, ''],
+  ['GET', '/jobs', undefined, ''],
+  ['POST', '/job/cancel', { id: 'a' }, 'canceller'],
+  ['POST', '/outcomes', { ids: ['a'] }, 'follower reader canceller'],
+  ['POST', '/outcomes', { ids: ['a', 'b'] }, 'reader canceller'],
+  ['POST', '/retry', { state: 'dead' }, ''],
+  ['POST', '/cancel', { state: 'dead' }, ''],
+  ['POST', '/pause', {}, ''],
+  ['POST', '/resume', {}, ''],
+  ['POST', '/claim?timeout=0', {}, ''],
+];
+const reports = ['/renew', '/complete', '/fail'];
+
+test(
+  'each call needs its rights',
+  async ([node]) => {
+    for (const role of Object.keys(roles)) {
+      const queue = new QueueCalls(node, 'q', tokenOf(role));
+      for (const [method, path, body, allowed] of calls) {
+        const answer = await queue.call(method, path, body);
+        if (role === 'worker' || allowed.includes(role)) bodyOf(answer);
+        else assert.is(errorOf(answer), '403 RIGHT_MISSING', `${role} ${method} ${path}`);
+        if (role === 'producer' && path === '/jobs')
+          await post(node, 'queues/q/job/cancel', { id: 'a' }, bearer(ownerToken));
+      }
+      for (const path of reports) assert.is((await queue.call('POST', path, {})).status, role === 'worker' ? 400 : 403);
+      const restored = await post(node, 'restore', { queues: [{ queue: 'q', restoring: false }] }, tokenOf(role));
+      assert.is(restored.status, role === 'worker' ? 204 : 403);
+      const { body } = await callAt(node, '/v1/queues', { headers: tokenOf(role) });
+      assert.is(body.length > 0, /reader|canceller|worker/.test(role));
+    }
+  },
+  guarded,
+);
+
+test(
+  'the right to read one record does not show the failed tries',
+  async ([node]) => {
+    const queue = new QueueCalls(node, 'q', tokenOf('worker'));
+    await queue.add('a');
+    await queue.kill();
+    assert.equal((await new QueueCalls(node, 'q', tokenOf('follower')).status('a')).attempts, []);
+  },
+  guarded,
+);
+
+test(
+  'if only writes need a token, anyone may wait for jobs',
+  async ([node]) => {
+    const owner = new QueueCalls(node, 'q', bearer(ownerToken));
+    for (const [method, path, body] of calls) {
+      bodyOf(await owner.call(method, path, body));
+      const { status } = await new QueueCalls(node, 'q').call(method, path, body);
+      assert.is(status, method === 'GET' || path === '/outcomes' ? 200 : 401, path);
+    }
+  },
+  { nodes: 1, http: { apiToken: ownerToken } },
+);
+
+test(
+  'every call needs log format 8',
+  async ([node], cluster) => {
+    const upgrade = async (format: number): Promise<unknown> =>
+      bodyOf(await callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) }));
+    await useFormat5(cluster);
+    await upgrade(7);
+    const queue = new QueueCalls(node, 'q');
+    await queue.fill(2);
+    const answers = [await callAt(node, '/v1/queues'), await post(node, 'restore', { queues: [] })];
+    for (const [method, path, body] of calls) answers.push(await queue.call(method, path, body));
+    for (const path of reports) answers.push(await queue.call('POST', path, {}));
+    assert.equal(
+      answers.map(errorOf),
+      answers.map(() => '409 FORMAT_TOO_OLD'),
+    );
+    assert.equal(await get(node, 'groups'), []);
+    await upgrade(8);
+    await queue.run('/complete');
+    assert.equal(await queue.counts(), { waiting: 1, done: 1 });
+  },
+  { nodes: 1 },
+);
+
+Queues.run();
