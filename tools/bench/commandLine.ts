@@ -33,7 +33,9 @@ export interface BenchOptions {
   readonly gb?: number;
   /** Overrides the duration of `application-steady`. */
   readonly minutes?: number;
-  /** Selects the small sizes and short leases of `bad-days`. */
+  /** Overrides the smaller number of jobs in the `jobs-…` scenarios. */
+  readonly jobs?: number;
+  /** Selects the small sizes of `bad-days` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -56,7 +58,7 @@ export interface Choice {
 export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
                 [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--gb N] [--minutes N]
-                [--dir FOLDER] [--out FOLDER]
+                [--jobs N] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
 npm run bench -- --publish   measures all published figures in at most 100 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
@@ -79,6 +81,7 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --minutes N     duration of application-steady (default: 10, or 0.1 with --quick)
+  --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
   --out FOLDER    where to write bench-<time>.json and bench-<time>.svg (default: results)
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.
@@ -97,6 +100,7 @@ const sizes = [
   'log-mb',
   'gb',
   'minutes',
+  'jobs',
 ];
 const accepted = {
   flags: ['quick', 'list', 'publish', 'pages'],
@@ -140,6 +144,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const streams = given.integer('streams', { min: 10, max: 5_000_000 });
   const instances = given.integer('instances', { min: 10, max: 1_000_000 });
   const events = given.integer('events', { min: 10, max: 1_000_000 });
+  const jobs = given.integer('jobs', { min: 100, max: 400_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
   const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
   const minutes =
@@ -162,6 +167,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     ...(streams !== undefined && { streams }),
     ...(instances !== undefined && { instances }),
     ...(events !== undefined && { events }),
+    ...(jobs !== undefined && { jobs }),
     ...(logMb !== undefined && { logMb }),
     ...(gb !== undefined && { gb }),
     ...(minutes !== undefined && { minutes }),

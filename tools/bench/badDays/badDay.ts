@@ -2,7 +2,7 @@
  * A bad day is something that goes wrong for a queue, and the figures that say what it cost.
  *
  * To add one, write a BadDay in a file of its own, and name it in index.ts. Its rows then appear in the results and in the
- * published table. One that loads the machine needs a contest to itself, so that it does not disturb the others.
+ * published table. One that loads the machine would disturb the others, and belongs in scale/.
  */
 import type { Row } from '../book.ts';
 import type { Scene } from './scene.ts';

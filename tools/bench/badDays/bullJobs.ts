@@ -1,16 +1,43 @@
 /** Jobs on BullMQ, with the settings that come nearest to ours. */
-import { type Job, Queue, WaitingError, Worker } from 'bullmq';
-import type { JobLibrary } from './library.ts';
+import { Job, Queue, QueueEvents, WaitingError, Worker } from 'bullmq';
+import { Redis } from 'ioredis';
+import { type JobLibrary, pageLength } from './library.ts';
 
 export const bullJobs: JobLibrary = {
   open({ addresses: [connection], name, tries, backoffMs }) {
     const defaultJobOptions = { attempts: tries, backoff: { type: 'exponential', delay: backoffMs } };
     const queue = new Queue<{ job: number }>(name, { connection, defaultJobOptions });
+    // Each waiting call adds a listener.
+    queue.setMaxListeners(0);
+    let events: QueueEvents | undefined;
     return {
-      add: (jobs) => queue.addBulk(jobs.map((job) => ({ name: 'job', data: { job } }))),
+      add: async (jobs) =>
+        (await queue.addBulk(jobs.map((job) => ({ name: 'job', data: { job } })))).map(({ id }) => id!),
+      addOne: (job) => queue.add('job', { job }),
       isFinished: async () => (await queue.getJobCountByTypes('waiting', 'active', 'delayed')) === 0,
       dead: async () => (await queue.getFailed()).map(({ data }) => data.job),
-      close: () => queue.close(),
+      counts: async () => {
+        const { waiting, failed } = await queue.getJobCounts();
+        return { waiting: waiting!, dead: failed! };
+      },
+      retryDead: () => queue.retryJobs({ state: 'failed' }),
+      cancelWaiting: () => queue.drain(),
+      result: (id) => {
+        events ??= new QueueEvents(name, { connection }).setMaxListeners(0);
+        return new Job(queue, 'job', {}, {}, id).waitUntilFinished(events);
+      },
+      state: (id) => queue.getJobState(id),
+      cancel: async (id) => (await queue.remove(id)) === 1,
+      page: async (state) => (await queue.getJobs(state === 'done' ? 'completed' : state, 0, pageLength - 1)).length,
+      memoryBytes: async () => {
+        const redis = new Redis(connection);
+        const info = await redis.info('memory').finally(() => redis.disconnect());
+        return Number(/^used_memory:(\d+)/m.exec(info)![1]);
+      },
+      close: async () => {
+        await events?.close();
+        await queue.close();
+      },
     };
   },
 

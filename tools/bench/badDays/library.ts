@@ -9,12 +9,26 @@ export interface QueueSettings extends Pick<Sizes, 'concurrency' | 'leaseMs' | '
   readonly tries: number;
 }
 
+export const pageLength = 100;
+
 /** A queue as its producer and its operator see it. */
 export interface JobQueue {
-  add(jobs: readonly number[]): Promise<unknown>;
+  /** Resolves with the jobs' ids. */
+  add(jobs: readonly number[]): Promise<string[]>;
+  addOne(job: number): Promise<unknown>;
   /** Whether every job is done or dead. Call it only after a worker has run a job. */
   isFinished(): Promise<boolean>;
   dead(): Promise<number[]>;
+  counts(): Promise<{ readonly waiting: number; readonly dead: number }>;
+  retryDead(): Promise<unknown>;
+  cancelWaiting(): Promise<unknown>;
+  result(id: string): Promise<unknown>;
+  state(id: string): Promise<string>;
+  cancel(id: string): Promise<boolean>;
+  /** Fetches up to `pageLength` jobs with their values, and resolves with their number. */
+  page(state: 'waiting' | 'done'): Promise<number>;
+  /** What the server at the first address has allocated. */
+  memoryBytes(): Promise<number>;
   close(): Promise<void>;
 }
 
@@ -27,6 +41,7 @@ export interface JobWorker {
 }
 
 export interface JobLibrary {
-  open(settings: QueueSettings): JobQueue;
+  /** With `customFetch`, a library that can speak HTTP sends all its requests through that. */
+  open(settings: QueueSettings, customFetch?: typeof fetch): JobQueue;
   work(settings: QueueSettings, handle: Handler): JobWorker;
 }

@@ -2,6 +2,7 @@
 
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import { badDayContests } from '../badDays/index.ts';
+import { scaledComparisons } from '../badDays/scale/index.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { rateLimitUse } from '../groups/rateLimit.ts';
 import { bareServers, diskAlone } from '../limits.ts';
@@ -185,6 +186,7 @@ export const presets: readonly Comparison[] = [
     sides: (wanted) => among(wanted, [aged, onBull]),
     contests: () => badDayContests,
   },
+  ...scaledComparisons,
   {
     name: 'application-conflicts',
     words: 'placing orders when a tenth of the appends have an offset conflict, beside none',

@@ -52,9 +52,25 @@ export const steps: readonly Step[] = [
   { scenario: 'tls', options: '--runs 11 --seconds 0.3', seconds: 100, isOptional: true },
 ];
 
-/** `--publish --only` also accepts `post`, which is saved but appears in no table. */
+const secondsWithManyJobs = {
+  deaths: 300,
+  retry: 600,
+  cancel: 360,
+  results: 300,
+  lookups: 240,
+  'good-day': 240,
+  memory: 300,
+};
+
+/** `--publish --only` also accepts those with many jobs, which a whole run has no time for, and `post`, which appears in no table. */
 export const allSteps: readonly Step[] = [
   ...steps,
+  ...Object.entries(secondsWithManyJobs).map(([name, seconds]) => ({
+    scenario: `jobs-${name}`,
+    options: '--systems ours,redis --runs 3',
+    seconds,
+    needs: ['redis'],
+  })),
   { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
 

@@ -2,6 +2,9 @@
 import { regions } from '../../../scripts/wan/regions.ts';
 import { lowerBoundNote, rowIdOf } from '../badDays/badDay.ts';
 import { badDays } from '../badDays/index.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
+import { scaledRowIdOf, sizesOf } from '../badDays/scale/day.ts';
+import { scaledDays } from '../badDays/scale/index.ts';
 import { triesCompared } from '../badDays/sizes.ts';
 import {
   applicationRows,
@@ -237,6 +240,31 @@ function onBadDays(sheet: Sheet): string {
   );
 }
 
+/** A table for each of these scenarios that the result has, with a column for each system and size. */
+function withManyJobs(sheet: Sheet): string {
+  const names = { ours: systemNames.ours, [comparedRelease]: comparedRelease, bullmq: systemNames.bullmq };
+  const tables = scaledDays.flatMap((day) => {
+    const has = (id: string, jobs: number, system: string): boolean =>
+      figureIn(sheet.saved, day.name, scaledRowIdOf(day, id, jobs), system) !== undefined;
+    const columns = sizesOf(day.jobs)
+      .flatMap((jobs) => Object.entries(names).map(([system, name]) => ({ jobs, system, name })))
+      .filter(({ jobs, system }) => Object.keys(day.rows).some((id) => has(id, jobs, system)));
+    if (columns.length === 0) return [];
+    return table(
+      [`\`${day.name}\``, ...columns.map(({ jobs, name }) => `${name}, ${sheet.number(jobs, 'count')} jobs`)],
+      Object.entries(day.rows).map(([id, { words, unit }]) => [
+        words,
+        ...columns.map(({ jobs, system }) =>
+          has(id, jobs, system)
+            ? sheet.figure(day.name, scaledRowIdOf(day, id, jobs), badDayUnits[unit] ?? unit, system)
+            : '',
+        ),
+      ]),
+    );
+  });
+  return tables.join('\n\n') || 'These scenarios have no published figures yet.';
+}
+
 function conditions(sheet: Sheet): string {
   const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
     pairOf(sheet, scenario, id, '/s', sides);
@@ -408,6 +436,7 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   queue: queue(sheet),
   // Until the saved result has this scenario, the page keeps its own text there.
   ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': onBadDays(sheet) }),
+  'many-jobs': withManyJobs(sheet),
   conditions: conditions(sheet),
   limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),

@@ -1,0 +1,43 @@
+/** Runs the days with many jobs at tiny sizes, with real nodes and workers. Their times and rates are not judged. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { scaledRowIdOf, sizesOf } from '../../../tools/bench/badDays/scale/day.ts';
+import { scaledComparisons, scaledDays } from '../../../tools/bench/badDays/scale/index.ts';
+import { SampleStore } from '../../../tools/bench/book.ts';
+import type { BenchOptions } from '../../../tools/bench/commandLine.ts';
+import { compare } from '../../../tools/bench/comparison/compare.ts';
+
+const jobs = 100;
+/** BullMQ is left out if Redis is not installed. */
+const wanted: BenchOptions = {
+  ...{ isQuick: true, jobs, systems: ['ours', 'redis'] },
+  ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
+  ...{ scenarios: [], clients: [], dir: '', out: '' },
+};
+
+const Scale = suite('bench: many jobs');
+
+for (const day of scaledDays)
+  Scale(`${day.name} records every row at both sizes`, async () => {
+    const { sides, contests } = scaledComparisons.find(({ name }) => name === day.name)!;
+    const folder = mkdtempSync(join(tmpdir(), 'bench-many-jobs-'));
+    const book = new SampleStore();
+    try {
+      await compare({ scenario: day.name, book, folder, wanted, say() {} }, sides(wanted), contests(wanted));
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+    assert.equal(book.failures, []);
+    assert.equal(
+      book
+        .measured()
+        .figures.filter(({ system }) => system === 'ours')
+        .map(({ row }) => row),
+      sizesOf(jobs).flatMap((size) => Object.keys(day.rows).map((id) => scaledRowIdOf(day, id, size))),
+    );
+  });
+
+Scale.run();

@@ -1,0 +1,64 @@
+/** What a queue costs when nothing goes wrong: its rates, and the memory for a job. */
+import { inParallel } from '../../shop/shop.ts';
+import { pause, times } from '../../stage.ts';
+import type { JobQueue } from '../library.ts';
+import type { ScaledDay } from './day.ts';
+import { fill, msOf } from './turn.ts';
+
+const callers = 64;
+const collectEveryMs = 1_000;
+const readings = 20;
+const warmUpJobs = 2_000;
+
+export const goodDay: ScaledDay<'add' | 'work'> = {
+  name: 'jobs-good-day',
+  words: 'add and work when nothing goes wrong',
+  jobs: 5_000,
+  rows: {
+    add: { words: `add, ${callers} callers`, unit: 'jobs/s', best: 'high' },
+    work: { words: 'work', unit: 'jobs/s', best: 'high' },
+  },
+  begin: (turn) => async (jobs) => {
+    const queue = await turn.open();
+    // In 0.10.0, a queue has no group until a worker has run.
+    await fill(queue, 1);
+    await turn.workOff(queue, 1);
+    const addMs = await msOf(() => inParallel(callers, jobs, queue.addOne));
+    return { add: (1000 * jobs) / addMs, work: (1000 * jobs) / (await turn.workOff(queue, jobs)) };
+  },
+};
+
+/** With this environment, a node collects its garbage regularly, so its lowest reading is the memory that it needs. */
+export const collectingEnv: NodeJS.ProcessEnv = {
+  NODE_OPTIONS: `--expose-gc --import=data:text/javascript,setInterval(gc,${collectEveryMs}).unref()`,
+};
+
+async function neededBytes(queue: JobQueue): Promise<number> {
+  let lowest = Infinity;
+  for (const _ of times(readings)) {
+    await pause(collectEveryMs / 5);
+    lowest = Math.min(lowest, await queue.memoryBytes());
+  }
+  return lowest;
+}
+
+export const memory: ScaledDay<'bytes'> = {
+  name: 'jobs-memory',
+  words: "a server's memory for a waiting job",
+  jobs: 100_000,
+  isCumulative: true,
+  rows: { bytes: { words: 'memory for a waiting job', unit: 'bytes' } },
+  async begin(turn) {
+    const queue = await turn.open();
+    await fill(queue, warmUpJobs);
+    await turn.workOff(queue, warmUpJobs);
+    const before = await neededBytes(queue);
+    let count = 0;
+    return async (jobs) => {
+      await fill(queue, jobs - count);
+      count = jobs;
+      await pause(2 * turn.settleMs);
+      return { bytes: ((await neededBytes(queue)) - before) / jobs };
+    };
+  },
+};
