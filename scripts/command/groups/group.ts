@@ -40,7 +40,7 @@ A limit is a setting that holds for all workers together. With "none", each of t
 An ACTION applies to the whole group, unless you choose a stream or a letter:
 
   --pause, --resume     stop or start granting leases; resuming the group also ends its holds
-  --retry               end a stream's back-off now
+  --retry               end back-offs now
   --replay              deliver dead letters again, to this group only
   --discard             permanently give up on dead letters
   --stream STREAM       only this stream

@@ -1,11 +1,15 @@
-/** The part of `distributed-log group NAME` that pauses and resumes, ends a back-off, and replays or discards dead letters. */
+/** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../../client/connection/failure.ts';
+import { tooOld } from '../../../client/streams/calls.ts';
+import { groupPathOf } from '../../../client/workers/groupCalls.ts';
 import { parseOffset } from '../../../http/request/offsets.ts';
 import type { Arguments } from '../../arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
+import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 
 export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;
 type Action = (typeof actions)[number];
@@ -17,8 +21,8 @@ export function planAction(name: string, action: Action, given: Arguments): (con
   const isOffset = { test: (text: string) => parseOffset(text) !== undefined };
   const letter = given.matching('letter', 'a letter, as groups NAME --dead prints it', isOffset);
   const choice = { ...(stream !== undefined && { stream }), ...(letter !== undefined && { letter }) };
-  if (action === 'retry' && stream === undefined) given.faults.push('--retry: needs --stream');
   if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
+  if (action === 'retry' && stream === undefined) return (context) => retryAll(name, context);
 
   return async ({ log, signal, report }) => {
     const [group, options] = [log.group(name), { ...choice, signal }];
@@ -40,4 +44,17 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       );
     return say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
   };
+}
+
+async function retryAll(group: string, context: CommandContext): Promise<void> {
+  const headers = { 'Content-Type': 'application/json' };
+  const call = { path: `${groupPathOf(group)}/retry`, headers, body: '{"all":true}' };
+  const retrying = new StreamCalls(context)
+    .write<number>(call, (_, text) => objectIn(text).streams)
+    .catch((error: unknown) => {
+      // This is how nodes of 0.10.0 and earlier refuse the field.
+      throw hasCode(error, 'PARAMETER_INVALID') ? tooOld(error.outcome) : error;
+    });
+  const streams = await withUpgradeHint(retrying, '--retry without --stream');
+  await context.report({ group, streams }, `Ended the back-off of ${counted(streams, 'stream')}.`);
 }

@@ -1,5 +1,5 @@
 /** Formats a job's status, for people and as JSON. Pure. */
-import type { JobStatus } from '../../../client/node.ts';
+import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../../client/node.ts';
 import { counted } from '../shared/counted.ts';
 import { visible } from '../shared/visible.ts';
 
@@ -14,6 +14,18 @@ export const wordsOf = (id: string, status: JobStatus): string =>
   linesOf(`The job ${id}`, status)
     .map((line) => visible(line, true))
     .join('\n');
+
+export function wordsWithAttempts(id: string, status: DetailedJobStatus): string {
+  const { attempts } = status;
+  // A job that has never failed has nothing to explain.
+  if (!attempts.some(({ error }) => error)) return wordsOf(id, status);
+  return [wordsOf(id, status), 'Attempts:', ...attempts.map((each) => visible(lineOfAttempt(each), true))].join('\n');
+}
+
+function lineOfAttempt({ worker, startedAt, endedAt, error }: JobAttempt): string {
+  const outcome = error ? `${error.name}: ${error.message}` : 'done';
+  return `  ${startedAt.toISOString()}  ${worker || '(unnamed)'}  ${endedAt.getTime() - startedAt.getTime()} ms  ${outcome}`;
+}
 
 function linesOf(job: string, status: JobStatus): string[] {
   switch (status.state) {
@@ -43,5 +55,13 @@ function linesOf(job: string, status: JobStatus): string[] {
 const labelled = (label: string, value: unknown): string[] =>
   value === undefined ? [] : [`${label}: ${JSON.stringify(value)}`];
 
-export const jsonOf = (status: JobStatus): object =>
-  status.state === 'waiting' ? { state: status.state, waits_for: status.waitsFor } : status;
+export function jsonOf(status: DetailedJobStatus): object {
+  const fields = status.state === 'waiting' ? { state: status.state, waits_for: status.waitsFor } : status;
+  const attempts = status.attempts.map(({ worker, startedAt, endedAt, error }) => ({
+    worker,
+    started_at: startedAt,
+    ended_at: endedAt,
+    error,
+  }));
+  return { ...fields, attempts: attempts.length > 0 ? attempts : undefined };
+}

@@ -32,6 +32,8 @@ export interface CommandContext {
   readonly signal: AbortSignal;
 }
 
+export type Work = (context: CommandContext) => Promise<void>;
+
 export interface ClientCommand extends Accepted {
   readonly word: string;
   readonly summary: string;
@@ -39,7 +41,7 @@ export interface ClientCommand extends Accepted {
   readonly usage: string;
   readonly help: string;
   /** Reads the command's own options, and returns the function that does the work. */
-  plan(given: Arguments): (context: CommandContext) => Promise<void>;
+  plan(given: Arguments): Work;
 }
 
 export function clientCommand(one: ClientCommand): Command {
@@ -64,7 +66,7 @@ export function clientCommand(one: ClientCommand): Command {
 }
 
 async function run(
-  work: (context: CommandContext) => Promise<void>,
+  work: Work,
   { target, io, isJson }: Pick<CommandContext, 'target' | 'io' | 'isJson'>,
 ): Promise<number> {
   const stop = new AbortController();

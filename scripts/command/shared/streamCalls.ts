@@ -58,6 +58,7 @@ export interface SavedTimer extends Timing {
 export interface RawMessage {
   readonly offset: string;
   readonly value: Buffer;
+  readonly time?: Date | undefined;
   /** Only a message that a schedule has appended has this. */
   readonly due?: Date | undefined;
 }
@@ -208,7 +209,12 @@ export class StreamCalls {
     const firstPage = async (): Promise<Page> => {
       for await (const page of readPages<Stored>(this.source, stream, { after, signal: this.#caller.signal }, false)) {
         if (Number(page.headers.get('Stream-Id')) !== id) break;
-        const messages = page.messages.map(({ offset, due, value }) => ({ offset, due, value: Buffer.from(value) }));
+        const messages = page.messages.map(({ offset, time, due, value }) => ({
+          offset,
+          time,
+          due,
+          value: Buffer.from(value),
+        }));
         return { messages, next: page.next, isLast: page.headers.has('Stream-Up-To-Date') };
       }
       throw new LogError('STREAM_REPLACED', `the stream ${JSON.stringify(stream)} was deleted`);
@@ -223,9 +229,10 @@ export class StreamCalls {
       for await (const { messages, next } of readPages<Stored>(this.source, '*', { after, signal }, false))
         yield {
           next,
-          messages: messages.map(({ stream, offset, due, value }) => ({
+          messages: messages.map(({ stream, offset, time, due, value }) => ({
             stream,
             offset,
+            time,
             due,
             value: Buffer.from(value),
           })),
@@ -273,6 +280,23 @@ export class StreamCalls {
   /** Rejects with FORMAT_TOO_OLD before log format 7, which this call needs. With an empty body, it changes nothing. */
   requireFormat7(): Promise<void> {
     return this.send('POST', '/v1/restore', {});
+  }
+
+  /** Makes a read. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  get<T>(path: string, query: Readonly<Record<string, string>>, resultOf: (text: string) => T | undefined): Promise<T> {
+    return this.#explained(
+      ask(this.source, {
+        until: Date.now() + this.source.timeoutMs,
+        signal: this.#caller.signal,
+        tries: new Attempts('read'),
+        call: (tryMs) => ({ path: `${path}?${new URLSearchParams({ ...query, timeout: `${tryMs}` })}` }),
+        read: async ({ response }) => {
+          const result = resultOf(await response.text());
+          if (result === undefined) throw new InvalidAnswer(`an answer to ${path}`);
+          return result;
+        },
+      }),
+    );
   }
 
   /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */

@@ -23,7 +23,7 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   const again = `${called} streams --erase ${quoted(stream)}`;
   // A stream with a very long name cannot have a snapshot.
   const own = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);
-  const names = [...own, ...(await progressOf(stream, context))];
+  const names = [...own, ...(await helpersOf(stream, context))];
   const { deleted, letters, obstacles } = await orUnsure(removeAll(names, context), again, context);
   const words = [
     deleted.length > 0 ? `Deleted ${deleted.join(' and ')}.` : `There is no stream ${stream}.`,
@@ -36,13 +36,17 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
   if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
 }
 
-/** The stream with a job's progress, if there is one. A queue always finishes it, which tells it from another stream of that name. */
-async function progressOf(stream: string, context: CommandContext): Promise<string[]> {
-  const name = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, '$1progress/');
-  if (name === stream || nameError(name) !== null) return [];
-  for await (const [first] of new StreamCalls(context, { touches: false }).list({ prefix: name }))
-    return first?.stream === name && first.finish ? [name] : [];
-  return [];
+/** The streams with a job's progress and attempts. A queue always finishes them, which tells them from other streams of those names. */
+async function helpersOf(stream: string, context: CommandContext): Promise<string[]> {
+  const calls = new StreamCalls(context, { touches: false });
+  const found: string[] = [];
+  for (const folder of ['progress', 'attempts']) {
+    const name = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, `$1${folder}/`);
+    if (name === stream || nameError(name) !== null) continue;
+    const [first] = await calls.listPage({ prefix: name, limit: 1 });
+    if (first?.stream === name && first.finish) found.push(name);
+  }
+  return found;
 }
 
 async function removeAll(names: readonly string[], context: CommandContext) {
@@ -50,8 +54,10 @@ async function removeAll(names: readonly string[], context: CommandContext) {
   const { signal } = context;
   const deleted: string[] = [];
   const obstacles: string[] = [];
+  // The nodes delete a job's progress and attempts with its record, so we look at all streams before we delete one.
+  for (const name of names) if ((await stateOf(name, calls, signal)) === 'exists') deleted.push(name);
   for (const name of names) {
-    if ((await stateOf(name, calls, signal)) === 'exists' && (await calls.delete(name))) deleted.push(name);
+    if ((await stateOf(name, calls, signal)) === 'exists') await calls.delete(name);
     if ((await stateOf(name, calls, signal)) === 'held')
       obstacles.push(
         `Forks still hold the messages of ${name}. Delete the streams that are listed as "fork of ${name}".`,

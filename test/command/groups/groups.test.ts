@@ -125,7 +125,7 @@ Groups('invalid arguments are reported together', async (user) => {
     '--lease-ms',
     '--tries',
   ]);
-  assert.equal(await faultsOf('group g --retry --tries 2 --letter 7'), ['--retry', '--letter', '--retry', '--retry']);
+  assert.equal(await faultsOf('group g --retry --tries 2 --letter 7'), ['--retry', '--letter', '--retry']);
   assert.equal(await faultsOf('group g --delete --stream s'), ['--stream']);
   assert.equal(await faultsOf('read --group .. --stream s --last 1'), ['--group', '--group', '--group']);
 });

@@ -1,10 +1,11 @@
 /** `distributed-log jobs`, with workers of the library. */
 import * as assert from 'uvu/assert';
 import { connect, type Log, PermanentFailure } from '../../../client/node.ts';
+import { useFormat } from '../../formats/format5.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { Call, run } from '../running.ts';
-import { type User, userSuite } from '../user.ts';
+import { json, type User, userSuite } from '../user.ts';
 
 const Jobs = userSuite('distributed-log jobs');
 
@@ -72,12 +73,21 @@ test('shows why a job waits, its progress and its error, without control charact
     { worker: 'w1', backoffMs: 600_000 },
   );
   await shows('first', /^The job first is running on w1\.\nProgress: "half\\u009b"\n$/);
-  await shows('flaky', /will be retried at \S+, after 1 failure\.\nError: .*busy\n$/);
+  await shows(
+    'flaky',
+    /will be retried at \S+, after 1 failure\.\nError: .*busy\nAttempts:\n {2}\S+Z {2}w1 {2}\d+ ms {2}Error: busy\n$/,
+  );
+  const [attempt] = JSON.parse(await printed(user, 'jobs q flaky --json')).attempts;
+  assert.equal(Object.keys(attempt), ['worker', 'started_at', 'ended_at', 'error']);
+  assert.match(attempt.error.stack, 'jobs.test');
   await user.fails(
     'jobs q --id bad\x07 --add "die" --wait',
     /^Added the job bad\\u0007\.\n.*no\\u001b\[2J\\u000away\n$/,
   );
-  await shows('bad\x07', /^The job bad\\u0007 is dead, after 1 failure\.\nError: .*no\\u001b\[2J\\u000away\n$/);
+  await shows(
+    'bad\x07',
+    /^The job bad\\u0007 is dead, after 1 failure\.\nError: .*no\\u001b\[2J\\u000away\nAttempts:\n.*no\\u001b\[2J\\u000away\n$/,
+  );
 });
 
 test('cancels an unfinished job, and fails for a finished or unknown one', async (user, log) => {
@@ -107,10 +117,111 @@ test('says how to find the job after Ctrl-C, or if the answer is lost', async (u
   assert.match(err, /To check: .* jobs q [\w-]+\n$/);
 });
 
+test('adds a unique job once, or replaces it', async (user) => {
+  const { id } = JSON.parse(await printed(user, 'jobs q --add 1 --unique k --json'));
+  assert.is(
+    await printed(user, 'jobs q --add 2 --unique k'),
+    `The job ${id} has this key and has yet to start, so nothing was added.\n`,
+  );
+  assert.match(await printed(user, 'jobs q --add 3 --unique k --replace'), /^Added the job/);
+  assert.match(await printed(user, 'jobs q --list --state waiting'), /^waiting +\S+ {2}3\n$/);
+});
+
+test('counts, lists, retries and cancels many jobs, and pauses their queue', async (user, log) => {
+  for (const option of ['--json', '--list', '--cancel --state waiting'])
+    await user.fails(`jobs q ${option}`, /There is no queue q\./);
+  const values = Array.from({ length: 150 }, (_, i) => 100 + i);
+  await log.queue('q').addAll(values, (n) => ({ id: `${n}`, tenant: `t${Number(n) % 2}`, afterMs: 3_600_000 }));
+  assert.is(await printed(user, 'jobs q --pause'), 'The queue q is paused.\n');
+  const lines = (await printed(user, 'jobs q --list --json')).trimEnd().split('\n');
+  assert.equal(
+    lines.map((line) => JSON.parse(line).value),
+    values,
+  );
+  assert.is(await printed(user, 'jobs q --list --tenant t1 --limit 2'), 'delayed    101  101\ndelayed    103  103\n');
+  assert.is(await printed(user, 'jobs q --cancel --tenant t1'), 'Cancelled 75 jobs.\n');
+  assert.is(await printed(user, 'jobs q 100 102 100 --retry --json'), '{"queue":"q","count":2,"complete":true}\n');
+  await user.fails('jobs q 101 --retry', /1 id did not name a job that can be retried/);
+  assert.is((await user.exits(4, 'jobs q 104 none --cancel')).out, 'Cancelled 1 job.\n');
+  assert.equal((await printed(user, 'jobs')).split('\n'), [
+    'queue       delayed  waiting  running  retrying  done  dead  cancelled',
+    'q (paused)       72        2        0         0     0     0         76',
+    '',
+  ]);
+  await user.succeeds('jobs q --resume');
+  assert.is(JSON.parse(await printed(user, 'jobs q --json')).paused, false);
+});
+
+test('says how many jobs it has cancelled when a later step fails', async (user) => {
+  const answers = ['{"count":3,"cursor":"a"}', '{"count":4,"cursor":"b"}'];
+  const { code, out, err } = await behindProxy(
+    user.node.url,
+    ({ method }, response) => {
+      if (method !== 'POST') return;
+      const answer = answers.shift();
+      response
+        .writeHead(answer ? 200 : 403, { ...json, 'Lamport-Time': '1' })
+        .end(answer ?? '{"code":"RIGHT_MISSING","error":"No"}');
+    },
+    (url) => run([url], ['jobs', 'q', '--cancel', '--state', 'waiting']),
+  );
+  assert.equal([code, out], [4, 'Cancelled at least 7 jobs.\n']);
+  assert.match(err, 'To cancel the rest, run the same command again.');
+});
+
+/** Adds jobs that have reported progress and failed once, and now back off. */
+async function addRetrying(log: Log<string>, ids: readonly string[]): Promise<void> {
+  const queue = log.queue('q');
+  await queue.addAll(ids, (id) => ({ id: `${id}` }));
+  const worker = queue.work(({ progress }) => progress(1).then(() => Promise.reject(new Error('busy'))), {
+    backoffMs: 600_000,
+  });
+  await untilTrue('the failures', async () => (await queue.counts()).retrying === ids.length);
+  await worker.stop();
+}
+
+test('group --retry without a stream ends every back-off', async (user, log) => {
+  await addRetrying(log, ['a', 'b']);
+  assert.is(await printed(user, 'group q --retry'), 'Ended the back-off of 2 streams.\n');
+  assert.is((await log.queue('q').counts()).waiting, 2);
+});
+
+test('an erased job leaves no attempts, no progress and no timer', async (user, log) => {
+  await addRetrying(log, ['failed']);
+  assert.match(await printed(user, 'streams --erase jobs/q/failed'), 'and jobs/q/attempts/failed.');
+  for (const id of ['cancelled', 'delayed'])
+    await user.succeeds(`jobs q --id ${id} --sequence s --after-ms 3600000 --add 1`);
+  await user.succeeds('jobs q cancelled --cancel');
+  for (const id of ['cancelled', 'delayed']) await user.succeeds(`streams --erase jobs/q/${id}`);
+  assert.equal(
+    (await log.listStreams()).filter(({ messages, timers }) => messages > 0 || timers),
+    [],
+  );
+});
+
+test('handles single jobs in log format 7, and asks for an upgrade for the rest', async (user) => {
+  await useFormat(user.node.cluster, 7);
+  await user.succeeds('jobs q --id 1 --add 1');
+  await user.succeeds('group q --streams jobs/q/*');
+  for (const line of ['jobs', 'jobs q --list', 'jobs q 1 --retry', 'jobs q --pause', 'jobs q --add 1 --unique k'])
+    await user.fails(line, /does not support .* yet/);
+  assert.is(await printed(user, 'jobs q 1 --cancel'), 'The job 1 is cancelled.\n');
+});
+
 test('refuses bad arguments, and writes nothing', async (user, log) => {
   for (const [line, fault] of [
-    ['jobs', 'QUEUE: (nothing given)'],
-    ['jobs q', 'ID: (nothing given)'],
+    ['jobs --list', 'QUEUE: (nothing given)'],
+    ['jobs q --wait', 'ID: (nothing given)'],
+    ['jobs q  --cancel --state waiting', 'ID: (nothing given)'],
+    ['jobs q --cancel', '--cancel needs ids, --state or --tenant'],
+    ['jobs q --cancel --state waiting --tenant=', '--tenant: needs a value'],
+    ['jobs q --cancel --state waiting --limit 1', '--limit: needs --list'],
+    ['jobs q --cancel --state waiting --sequence s', '--sequence: needs --add'],
+    ['jobs q --retry --state done', '--state: done; accepted: delayed, retrying, dead'],
+    ['jobs q --list --state failed', '--state: failed; accepted: delayed'],
+    ['jobs q 17 --pause', '17: unexpected argument'],
+    ['jobs q --add 1 --unique k --id 1', 'cannot be used together'],
+    ['jobs q --add 1 --replace', '--replace: needs --unique'],
     ['jobs a/b --add 1', 'QUEUE: the name of a queue'],
     ['jobs q --add {to:1}', '--add: this is not JSON'],
     ['jobs q --add 9007199254740993', 'too large to stay exact'],
