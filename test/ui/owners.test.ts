@@ -30,6 +30,7 @@ Owners('own their streams, of which only records and events are not helpers', ()
     'snapshots/carts/12': '#workflows/carts/12 helper',
     'jobs/mail/a%2Fb': '#queues/mail/a%2Fb',
     'jobs/mail/progress/17': '#queues/mail/17 helper',
+    'jobs/mail/attempts/17': '#queues/mail/17 helper',
     'jobs/mail/sequences/jane': '#queues/mail helper',
     'jobs/mail/schedules/nightly': '#queues/mail helper',
     'orders/12': undefined,
@@ -41,6 +42,17 @@ Owners('own their streams, of which only records and events are not helpers', ()
     assert.is(owner && `${pageOf(owner)}${owner.isHelper ? ' helper' : ''}`, page, stream);
   }
   assert.equal(streamsFor(aShop(), 'a/b'), ['carts/a/b', 'jobs/mail/a%2Fb']);
+});
+
+Owners('include a declared queue that has one group, but not a plain group with such streams', () => {
+  const groups = [
+    { ...aGroup('pdf', 'jobs/pdf/*'), queue: { ready: true, keep_finished: { seconds: 1, count: 1 } } },
+    aGroup('raw', 'jobs/raw/*'),
+  ];
+  assert.equal(
+    workersOf(groups).map(({ kind }) => kind),
+    ['queue', 'group'],
+  );
 });
 
 Owners('are the only result of a search unless another stream has the same id', () => {

@@ -13,7 +13,7 @@ const test = hasBrowser() ? Looks : Looks.skip;
 const places = [
   ['queues', '.queue-list a:text("reports")'],
   ['queues/mail', 'a:text("first"), bdi:text-is("first")'],
-  ['queues/reports', '.job-search li'],
+  ['queues/reports', 'bdi:text-is("q3")'],
   ['queues/mail/running', '.job-state pre'],
   ['queues/mail/first', '.job-state pre'],
   ['queues/mail/dead%2F1', '.job-state pre'],

@@ -3,60 +3,72 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
 import { rowsIn, see } from '../support/dashboardPage.ts';
-import { goTo, markup, owner, withQueues } from './queuesWorld.ts';
+import { goTo, markup, owner, type QueuesWorld, withQueues } from './queuesWorld.ts';
 
 const Queues = suite('the Queues and Schedules pages');
 const test = hasBrowser() ? Queues : Queues.skip;
 
-test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
-  withQueues(async ({ log, open }) => {
-    const page = await open(owner, '?lang=en#queues');
-    const confirm = () => page.getByRole('button', { name: 'Confirm' }).click();
-    await see(page, 'No worker has started on this queue');
-    await page.getByRole('link', { name: 'mail', exact: true }).click();
-    await see(page, 'On hold by a handler');
-    assert.is(
-      (await rowsIn(page, 'Tenants that lag most'))[0],
-      'acme Waits for its concurrency limit 4 1 of 1 1 of 50',
-    );
-    assert.equal(await rowsIn(page, 'Dead'), [`dead/1 ${markup} Failed once Replay Discard`]);
-    await page.getByLabel('Job id').fill('17');
-    await page.keyboard.press('Enter');
-    await see(page, 'Its tenant has reached its limit of 1 at a time.');
-    await page.getByRole('button', { name: 'Cancel job' }).click();
+async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promise<void> {
+  // From log format 8, the first job creates the queue's group. Only after 30 seconds does the page know that no worker is there.
+  const unclaimed = isFormat7
+    ? 'No worker has started on this queue'
+    : '(It is ready, and waits for a worker|No worker is taking jobs)';
+  const page = await open(owner, '?lang=en#queues');
+  const confirm = () => page.getByRole('button', { name: 'Confirm' }).click();
+  await see(page, isFormat7 ? unclaimed : 'reports');
+  await page.getByRole('link', { name: 'mail', exact: true }).click();
+  await see(page, 'On hold by a handler');
+  assert.is((await rowsIn(page, 'Tenants that lag most'))[0], 'acme Waits for its concurrency limit 4 1 of 1 1 of 50');
+  assert.equal(await rowsIn(page, 'Dead'), [`dead/1 ${markup} Failed once Replay Discard`]);
+  await page.getByLabel('Job id').fill('17');
+  await page.keyboard.press('Enter');
+  await see(page, 'Its tenant has reached its limit of 1 at a time.');
+  await page.getByRole('button', { name: 'Cancel job' }).click();
+  await confirm();
+  await see(page, 'It was cancelled');
+  assert.is((await log.queue('mail').job('17').status()).state, 'cancelled');
+
+  for (const [place, text] of [
+    ['mail/second', 'It waits for an earlier job of its sequence: first'],
+    ['mail/first', /Its next try is not before.*Failed once.*the server is busy/],
+    ['mail/globex-ok', 'A handler has put its tenant on hold. It will not start before'],
+    ['mail/later', 'It is delayed until'],
+    ['mail/running', /It is with the worker worker-7.*"sent": 3/s],
+    ['mail/done', /Done.*Result.*<img src=x/s],
+    ['mail/dead%2F1', /Dead.*Replay.*<img src=x/s],
+    ['reports/q3', new RegExp(unclaimed)],
+  ] as const) {
+    await goTo(page, `#queues/${place}`);
+    await page.locator('.job-state', { hasText: text }).waitFor();
+  }
+  await log.group('mail').pause();
+  await goTo(page, '#queues/mail/18');
+  await see(page, 'The queue is paused.');
+  await log.group('mail').resume();
+
+  await goTo(page, '#schedules');
+  const rowOf = (name: string) => page.getByRole('row', { name: new RegExp(`^${name}`) });
+  for (const name of ['digest', 'nightly', 'poll']) {
+    await rowOf(name).getByRole('button', { name: 'Run now' }).click();
     await confirm();
-    await see(page, 'It was cancelled');
-    assert.is((await log.queue('mail').job('17').status()).state, 'cancelled');
+  }
+  await rowOf('digest').getByText('✓ Done').waitFor();
+  await rowOf('nightly')
+    .getByText(new RegExp(`Unfinished. ${unclaimed}`))
+    .waitFor();
+  assert.ok(await rowOf('nightly').getByRole('button').isDisabled());
+  await rowOf('poll').getByText('Appended at').waitFor();
+  assert.is(await page.locator('main img').count(), 0);
+  if (isFormat7) return;
 
-    for (const [place, text] of [
-      ['mail/second', 'It waits for an earlier job of its sequence: first'],
-      ['mail/first', /Its next try is not before.*Failed once.*the server is busy/],
-      ['mail/globex-ok', 'A handler has put its tenant on hold. It will not start before'],
-      ['mail/later', 'It is delayed until'],
-      ['mail/running', /It is with the worker worker-7.*"sent": 3/s],
-      ['mail/done', /Done.*Result.*<img src=x/s],
-      ['mail/dead%2F1', /Dead.*Replay.*<img src=x/s],
-      ['reports/q3', 'No worker has started on this queue'],
-    ] as const) {
-      await goTo(page, `#queues/${place}`);
-      await page.locator('.job-state', { hasText: text }).waitFor();
-    }
-    await log.group('mail').pause();
-    await goTo(page, '#queues/mail/18');
-    await see(page, 'The queue is paused.');
-    await log.group('mail').resume();
+  await goTo(page, '#queues/reports');
+  await page.getByLabel('Job id').fill('nightly');
+  await page.getByRole('link', { name: /^nightly@/ }).click();
+  await page.locator('.job-state', { hasText: new RegExp(unclaimed) }).waitFor();
+}
 
-    await goTo(page, '#schedules');
-    const rowOf = (name: string) => page.getByRole('row', { name: new RegExp(`^${name}`) });
-    for (const name of ['digest', 'nightly', 'poll']) {
-      await rowOf(name).getByRole('button', { name: 'Run now' }).click();
-      await confirm();
-    }
-    await rowOf('digest').getByText('✓ Done').waitFor();
-    await rowOf('nightly').getByText('Unfinished. No worker has started').waitFor();
-    assert.ok(await rowOf('nightly').getByRole('button').isDisabled());
-    await rowOf('poll').getByText('Appended at').waitFor();
-    assert.is(await page.locator('main img').count(), 0);
-  }));
+test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
+  withQueues((world) => checkPages(world, false)));
+test('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
 
 Queues.run();

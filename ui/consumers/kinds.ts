@@ -1,9 +1,9 @@
-/** Tells queues and workflows from plain consumer groups, by the pair of groups that each has, and links to their pages. Pure. */
+/** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
 import type { GroupSummary } from '../../client/types.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams'>;
 
-/** A queue, a workflow or a plain group. `helper` is a queue's NAME.dead, or a workflow's NAME.tasks. */
+/** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks, or the NAME.dead of a queue from before log format 8. */
 export interface Worker<G extends Named = GroupSummary> {
   readonly kind: 'queue' | 'workflow' | 'group';
   readonly name: string;
@@ -19,6 +19,7 @@ export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
     const { group: name, streams } = main;
     const deaths = streams === `jobs/${name}/*` && find(`${name}.dead`, `dead/${name}`);
     if (deaths) return { kind: 'queue', name, main, helper: deaths };
+    if ('queue' in main) return { kind: 'queue', name, main };
     const tasks = streams === `${name}/*` && find(`${name}.tasks`, `tasks/${name}/*`);
     return tasks ? { kind: 'workflow', name, main, helper: tasks } : { kind: 'group', name, main };
   });

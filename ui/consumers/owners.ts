@@ -22,7 +22,7 @@ function ownerIn({ kind, name }: Named, stream: string): Owner | undefined {
   const after = (prefix: string) => (stream.startsWith(prefix) ? stream.slice(prefix.length) : undefined);
   if (kind === 'queue' && after(`jobs/${name}/`)) {
     const { folder, key } = placeOf(layoutOf(name), stream);
-    return { kind, name, id: !folder || folder === 'progress' ? key : undefined, isHelper: !!folder };
+    return { kind, name, id: folder === 'sequences' || folder === 'schedules' ? undefined : key, isHelper: !!folder };
   }
   if (kind !== 'workflow') return undefined;
   // An id may contain slashes, but the key of a task does not.

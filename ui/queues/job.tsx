@@ -12,8 +12,9 @@ import { bytesIn, oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
 import { cut, layoutOf } from './jobs.ts';
+import { type JobView, viewOf } from './jobView.ts';
 import { Block, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
-import { type JobView, timeoutMs, viewOf } from './reads.ts';
+import { timeoutMs } from './reads.ts';
 
 const maxStreamBytes = 255;
 const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waiting: '', delayed: '', cancelled: '' };
@@ -21,7 +22,7 @@ const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waitin
 type Props = { readonly queue: string; readonly id: string };
 type ViewProps = Props & { readonly view: JobView };
 
-const isFinished = ({ status }: JobView): boolean => ['done', 'dead', 'cancelled'].includes(status.state);
+const isFinished = ({ job }: JobView): boolean => ['done', 'dead', 'cancelled'].includes(job.state);
 
 export function Job({ queue, id }: Props) {
   const w = words.value;
@@ -53,8 +54,8 @@ function LiveJob(props: Props) {
     <>
       <Progress {...read} />
       <Outcome />
-      {view?.status.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
-      {view && view.status.state !== 'unknown' && (
+      {view?.job.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
+      {view && view.job.state !== 'unknown' && (
         <>
           <State {...props} view={view} />
           <Facts {...props} view={view} />
@@ -64,20 +65,13 @@ function LiveJob(props: Props) {
   );
 }
 
-/** The reason was read after the status, so it decides. */
-function stateOf({ status, reason }: JobView): keyof typeof tones {
-  if (!reason) return status.state as keyof typeof tones;
-  if (reason.kind === 'running') return 'running';
-  return reason.kind === 'backingOff' ? 'retrying' : 'waiting';
-}
-
 function State({ queue, id, view }: ViewProps) {
   const [w, f] = [words.value, format.value];
-  const { status, reason, group, letter, stream = '', progress } = view;
-  const state = stateOf(view);
-  const failed = status.state === 'dead' ? status : view.isNext ? group?.position : undefined;
+  const { job, reason, group, stream = '' } = view;
+  const { letter, progress, failures = 0, error } = job;
+  const state = job.state as keyof typeof tones;
   const ofStream = { group: queue, targets: [{ stream }] };
-  const ofLetter = letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter: letter.letter }] };
+  const ofLetter = letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };
   return (
     <section class="panel job-state" aria-label={w.state}>
       <div class="panel-head">
@@ -88,8 +82,8 @@ function State({ queue, id, view }: ViewProps) {
         {ofLetter && <Action action="discard" {...ofLetter} />}
         <Cancel queue={queue} id={id} view={view} />
       </div>
-      {status.state === 'delayed' && <p>{w.delayedUntil(f.moment(+status.until))}</p>}
-      {status.state === 'cancelled' && <p>{w.wasCancelled}</p>}
+      {state === 'delayed' && <p>{w.delayedUntil(f.moment(Date.parse(job.until ?? '')))}</p>}
+      {state === 'cancelled' && <p>{w.wasCancelled}</p>}
       {reason && (
         <p>
           <ReasonText queue={queue} group={group} reason={reason} />
@@ -105,17 +99,17 @@ function State({ queue, id, view }: ViewProps) {
           <Value of={progress} />
         </>
       )}
-      {failed && (failed.failures > 0 || failed.error) && (
+      {(failures > 0 || error) && (
         <>
           <h4>
-            {failed.failures > 0 && `${w.failedTimes(failed.failures)}. `}
+            {failures > 0 && `${w.failedTimes(failures)}. `}
             {w.lastError}
           </h4>
-          <Block of={String(failed.error ?? '')} />
+          <Block of={String(error ?? '')} />
         </>
       )}
-      {status.state === 'done' && <h4>{status.result === undefined ? w.noResult : w.result}</h4>}
-      {status.state === 'done' && status.result !== undefined && <Value of={status.result} />}
+      {state === 'done' && <h4>{job.result === undefined ? w.noResult : w.result}</h4>}
+      {state === 'done' && job.result !== undefined && <Value of={job.result} />}
     </section>
   );
 }
@@ -162,10 +156,9 @@ function Cancel({ queue, id, view }: ViewProps) {
   );
 }
 
-function Facts({ queue, id, view: { added, group } }: ViewProps) {
+function Facts({ queue, id, view: { job } }: ViewProps) {
   const [w, f] = [words.value, format.value];
-  const { value, headers, sequence } = added?.value ?? {};
-  const { tenant, priority } = group?.position ?? {};
+  const { value, headers, sequence, schedule, tenant, priority, added_at } = job;
   const record = layoutOf(queue).streamOf(id);
   const fact = (label: string, content: ComponentChildren) =>
     content && (
@@ -177,11 +170,12 @@ function Facts({ queue, id, view: { added, group } }: ViewProps) {
   return (
     <section class="panel" aria-label={w.details}>
       <dl class="job-facts">
-        {fact(w.added, added?.time && f.moment(+added.time))}
+        {fact(w.added, added_at && f.moment(Date.parse(added_at)))}
         {fact(w.tenant, tenant && <Text of={tenant} />)}
         {fact(w.priority, priority)}
         {fact(w.sequence, typeof sequence === 'string' && <Text of={sequence} />)}
-        {fact(w.value, added && <Value of={value} />)}
+        {fact(w.schedule, typeof schedule === 'string' && <Text of={schedule} />)}
+        {fact(w.value, value !== undefined && <Value of={value} />)}
         {fact(w.headers, headers && <Value of={headers} />)}
       </dl>
       <a href={linkTo(record)}>{w.openRecord}</a>

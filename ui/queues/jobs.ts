@@ -1,6 +1,6 @@
 /** Names the jobs of a queue, and works out why one has not run. client/queues/layout.ts describes the streams. Pure. */
 import { Layout } from '../../client/queues/layout.ts';
-import type { GroupPosition, GroupSummary } from '../../client/types.ts';
+import type { GroupPosition, GroupSummary, JobStatus } from '../../client/types.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */
@@ -11,6 +11,28 @@ export type Standing = GroupSummary & {
     readonly waits_until?: string;
   };
 };
+
+/** The fields of `GET /v1/queues/QUEUE/job` that the dashboard uses. */
+export interface ShownJob {
+  readonly state: JobStatus['state'];
+  readonly until?: string | undefined;
+  readonly waits_for?: 'sequence' | 'pause' | 'limit' | 'worker';
+  readonly limit?: LimitCause | undefined;
+  readonly worker?: string;
+  readonly failures?: number | undefined;
+  readonly error?: string | undefined;
+  readonly result?: unknown;
+  readonly progress?: unknown;
+  /** The offset of its dead letter, if that is open. */
+  readonly letter?: string | undefined;
+  readonly added_at?: string | undefined;
+  readonly tenant?: string | undefined;
+  readonly priority?: number | undefined;
+  readonly sequence?: string | undefined;
+  readonly schedule?: string;
+  readonly headers?: object | undefined;
+  readonly value?: unknown;
+}
 
 export const isQueueName = (name: string): boolean => /^[a-z\d][\w.@-]{0,58}$/i.test(name);
 /** The dashboard finishes no job through this, so the limits for the cleanup do not matter. */
@@ -58,7 +80,7 @@ export const waitingCountOf = ({ lag, leased, backing_off }: GroupSummary): numb
 export type Reason =
   | { readonly kind: 'hidden' | 'noGroup' | 'passed' | 'queuePaused' | 'streamPaused' | 'archive' }
   | { readonly kind: 'running'; readonly worker: string; readonly leaseMs: number }
-  | { readonly kind: 'sequence'; readonly earlier: string }
+  | { readonly kind: 'sequence'; readonly earlier: string | undefined }
   | { readonly kind: 'backingOff'; readonly untilMs: number }
   | { readonly kind: 'limit'; readonly cause: LimitCause; readonly untilMs: number | undefined }
   | { readonly kind: 'noWorker'; readonly seconds: number }
@@ -73,10 +95,21 @@ export interface Evidence {
   readonly earlier?: string | undefined;
 }
 
-/** What an unfinished job that is due is doing, or waiting for. */
+/** Adds the details to what the nodes say about an unfinished job that is due. */
+export function reasonOfJob(job: ShownJob, { group, seesGroup, earlier }: Evidence): Reason {
+  if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
+  if (job.state === 'running') return { kind: 'running', worker: job.worker ?? '', leaseMs: group.lease_ms };
+  if (job.state === 'retrying') return { kind: 'backingOff', untilMs: Date.parse(job.until ?? '') };
+  if (job.waits_for === 'pause')
+    return { kind: group.position?.paused && !group.paused ? 'streamPaused' : 'queuePaused' };
+  if (job.waits_for === 'sequence') return { kind: 'sequence', earlier };
+  return group.position?.waits_for_archive ? { kind: 'archive' } : reasonOfReady(group, job.limit);
+}
+
+/** Works out from a stream's position what its next job is doing, or waiting for. */
 export function reasonOf({ group, seesGroup, earlier }: Evidence): Reason {
   if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
-  const { position, stalled } = group;
+  const { position } = group;
   if (!position || position.lag === 0) return { kind: 'passed' };
   if (position.worker !== null && earlier === undefined)
     return { kind: 'running', worker: position.worker, leaseMs: group.lease_ms };
@@ -85,13 +118,17 @@ export function reasonOf({ group, seesGroup, earlier }: Evidence): Reason {
   if (earlier !== undefined) return { kind: 'sequence', earlier };
   if (position.waits_for_archive) return { kind: 'archive' };
   if (position.retry_at) return { kind: 'backingOff', untilMs: Date.parse(position.retry_at) };
-  if (position.waits_for) {
-    const untilMs = position.waits_until ? Date.parse(position.waits_until) : undefined;
-    return { kind: 'limit', cause: position.waits_for, untilMs };
+  return reasonOfReady(group, position.waits_for);
+}
+
+function reasonOfReady({ position, stalled, leased }: Standing, cause: LimitCause | undefined): Reason {
+  if (cause) {
+    const untilMs = position?.waits_until ? Date.parse(position.waits_until) : undefined;
+    return { kind: 'limit', cause, untilMs };
   }
   // An idle worker leaves no trace, so only a stall shows that there is none.
   if (stalled?.cause === 'unclaimed') return { kind: 'noWorker', seconds: stalled.seconds };
-  return { kind: 'turn', running: group.leased };
+  return { kind: 'turn', running: leased };
 }
 
 /** The start of a text that may be long. It does not split a surrogate pair. */

@@ -72,7 +72,7 @@ export function ReasonText({ queue, group, reason }: ReasonProps) {
     case 'sequence':
       return (
         <>
-          {w.waitsForEarlier} <JobLink queue={queue} id={reason.earlier} />
+          {w.waitsForEarlier} {reason.earlier ? <JobLink queue={queue} id={reason.earlier} /> : '…'}
         </>
       );
     case 'backingOff':

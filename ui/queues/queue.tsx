@@ -136,7 +136,7 @@ function JobName({
   const layout = layoutOf(queue);
   const { folder, key } = placeOf(layout, stream);
   // Another program may have chosen a name that is no job's.
-  if (!key || folder === 'progress' || layout.streamOf(key, folder) !== stream)
+  if (!key || folder === 'progress' || folder === 'attempts' || layout.streamOf(key, folder) !== stream)
     return (
       <a href={linkTo(stream)}>
         <Text of={stream} />

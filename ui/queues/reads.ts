@@ -1,10 +1,9 @@
 /** The calls that the pages of queues and schedules make. */
-import { isJob, type JobMessage } from '../../client/queues/layout.ts';
-import type { Envelope, GroupPosition, GroupStatus, JobStatus, StreamReadOptions } from '../../client/types.ts';
+import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '../../client/types.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';
-import { idOf, layoutOf, listingsFor, queueIn, type Reason, reasonOf, runsQueue, type Standing } from './jobs.ts';
+import { idOf, layoutOf, listingsFor, queueIn, runsQueue, type Standing } from './jobs.ts';
 
 export const timeoutMs = 5_000;
 /** A filter makes the node read all dead letters. */
@@ -68,13 +67,18 @@ export async function standingIn(queue: string, stream: string, signal: AbortSig
 export type Letter = Readonly<Record<string, unknown> & { letter: string }>;
 
 /** The dead letters of one stream. They are read again only when the group's numbers of letters change. */
-interface Letters {
+export interface Letters {
   readonly version: string;
   readonly open: readonly Letter[];
   readonly replaying: readonly Letter[];
 }
 
-async function lettersIn(group: Standing, stream: string, signal: AbortSignal, before?: Letters): Promise<Letters> {
+export async function lettersIn(
+  group: Standing,
+  stream: string,
+  signal: AbortSignal,
+  before?: Letters,
+): Promise<Letters> {
   const version = `${stream} ${group.dead} ${group.replaying}`;
   if (before?.version === version) return before;
   const list = async (count: number | undefined, replaying: boolean): Promise<Letter[]> =>
@@ -87,7 +91,7 @@ async function lettersIn(group: Standing, stream: string, signal: AbortSignal, b
 }
 
 /** The id of the job that a sequence runs now or next. A replayed job goes first. */
-async function headOf({ position }: Standing, { replaying }: Letters, signal: AbortSignal) {
+export async function headOf({ position }: Standing, { replaying }: Letters, signal: AbortSignal) {
   if (replaying[0]) return idOf(replaying[0].value);
   if (!position?.lag) return undefined;
   const [next] = await messagesOf(position.stream, 1, { after: position.acknowledged_to ?? 'first', signal });
@@ -100,55 +104,4 @@ export async function nextJobIn(queue: string, stream: string, signal: AbortSign
     group &&
     headOf(group, await lettersIn({ ...group, dead: group.replaying ? group.dead : 0 }, stream, signal), signal)
   );
-}
-
-export interface JobView {
-  readonly status: JobStatus;
-  readonly added?: Envelope<JobMessage> | undefined;
-  /** The stream from which the job is delivered. */
-  readonly stream?: string;
-  readonly group?: Standing | undefined;
-  readonly letters?: Letters | undefined;
-  /** The job's dead letter, if that is open. */
-  readonly letter?: Letter | undefined;
-  /** Only an unfinished job that is due has one. */
-  readonly reason?: Reason;
-  /** Whether the failures in the group's position are this job's. */
-  readonly isNext?: boolean;
-  readonly progress?: unknown;
-}
-
-export async function viewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
-  const layout = layoutOf(queue);
-  const job = log.queue(queue).job(id);
-  // A token for this job alone may not read its sequence or its progress, which `status` needs.
-  const status = await job.status({ signal, timeoutMs }).catch((error): JobStatus => {
-    if (error.code !== 'RIGHT_MISSING' || seesGroupOf(queue)) throw error;
-    return { state: 'waiting', waitsFor: 'worker' };
-  });
-  if (status.state === 'unknown') return { status };
-  const [first] = await messagesOf(layout.streamOf(id), 1, { after: 'first', signal });
-  const added = isJob(first?.value) ? (first as Envelope<JobMessage>) : undefined;
-  const sequence = idOf({ id: added?.value.sequence });
-  const stream = sequence ? layout.streamOf(sequence, 'sequences') : layout.streamOf(id);
-  const group = await standingIn(queue, stream, signal);
-  const view = { status, added, stream, group };
-  if (status.state === 'done' || status.state === 'cancelled' || status.state === 'delayed') return view;
-
-  const letters = group && (await lettersIn(group, stream, signal, before?.letters));
-  // An earlier job may have had the same id.
-  const letter = letters?.open.findLast(
-    (each) => each.letter > (first?.offset ?? '') && (!sequence || idOf(each.value) === id),
-  );
-  if (status.state === 'dead') return { ...view, letters, letter };
-  // The nodes write the letter, but only a worker writes the outcome.
-  if (letter) {
-    const error = typeof letter.error === 'string' ? letter.error : '';
-    return { ...view, letters, letter, status: { state: 'dead', error, failures: Number(letter.failures) || 0 } };
-  }
-  const head = sequence && group && letters ? await headOf(group, letters, signal) : undefined;
-  const earlier = head === id ? undefined : head;
-  const reason = reasonOf({ group, seesGroup: seesGroupOf(queue), earlier });
-  const progress = status.state === 'running' ? status.progress : undefined;
-  return { ...view, letters, reason, isNext: earlier === undefined, progress };
 }

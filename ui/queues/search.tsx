@@ -17,8 +17,8 @@ type Found = { readonly queue: string; readonly id: string };
 
 async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
   const layout = layoutOf(queue);
-  // Three of the lines may be the folders of the helper streams.
-  const lines = await listStreams({ prefix: layout.streamOf(text), delimiter: '/', limit: shownJobs + 4 }, signal);
+  // Four of the lines may be the folders of the helper streams.
+  const lines = await listStreams({ prefix: layout.streamOf(text), delimiter: '/', limit: shownJobs + 5 }, signal);
   return lines.flatMap(({ stream }) => (stream ? { queue, id: placeOf(layout, stream).key } : []));
 }
 

@@ -1,0 +1,42 @@
+/** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
+import { listAt } from '../api.ts';
+import { layoutOf, type Reason, reasonOfJob, type ShownJob, type Standing } from './jobs.ts';
+import { joinedViewOf } from './joinedView.ts';
+import { type Letters, nextJobIn, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
+
+export interface JobView {
+  readonly job: ShownJob;
+  /** The stream from which the job is delivered. */
+  readonly stream?: string;
+  readonly group?: Standing | undefined;
+  /** Only an unfinished job that is due has one. */
+  readonly reason?: Reason;
+  /** What `joinedViewOf` keeps from one call to the next. */
+  readonly letters?: Letters | undefined;
+}
+
+/** A token for one job alone may lack a right that the route needs, and can still read the job's record. */
+const codesWithoutState = ['FORMAT_TOO_OLD', 'NOT_FOUND', 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'RIGHT_MISSING'];
+
+export async function viewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
+  const [job] = await listAt<ShownJob>(`/v1/queues/${queue}/job`, { id, value: true }, signal, timeoutMs).catch(
+    (error): ShownJob[] => {
+      if (error.code === 'JOB_NOT_FOUND') return [{ state: 'unknown' }];
+      if (codesWithoutState.includes(error.code)) return [];
+      throw error;
+    },
+  );
+  if (!job) return joinedViewOf(queue, id, signal, before);
+  if (!['waiting', 'running', 'retrying'].includes(job.state)) return { job };
+  const stream = deliveringStreamOf(queue, id, job);
+  const group = await standingIn(queue, stream, signal);
+  const head = job.waits_for === 'sequence' ? await nextJobIn(queue, stream, signal) : undefined;
+  const earlier = head === id ? undefined : head;
+  return { job, stream, group, reason: reasonOfJob(job, { group, seesGroup: seesGroupOf(queue), earlier }) };
+}
+
+function deliveringStreamOf(queue: string, id: string, { sequence, schedule }: ShownJob): string {
+  const layout = layoutOf(queue);
+  if (schedule) return layout.streamOf(schedule, 'schedules');
+  return sequence ? layout.streamOf(sequence, 'sequences') : layout.streamOf(id);
+}
