@@ -19,6 +19,8 @@ interface Options {
   readonly env?: NodeJS.ProcessEnv;
   /** Standard input is a terminal. */
   readonly isTTY?: boolean;
+  /** Runs in place of today's command. */
+  readonly main?: typeof runCommand;
 }
 
 function envFor(urls: readonly string[], env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
@@ -43,7 +45,11 @@ export class Call extends Printing {
   /** Standard output has taken a write when this resolves, and has failed if it rejects. */
   takeOutput: (text: string) => Promise<unknown> | undefined = () => undefined;
 
-  constructor(urls: readonly string[], words: readonly string[], { env = {}, isTTY = false }: Options = {}) {
+  constructor(
+    urls: readonly string[],
+    words: readonly string[],
+    { env = {}, isTTY = false, main = runCommand }: Options = {},
+  ) {
     super();
     const stdout = new Writable({
       write: (chunk, _, done) => {
@@ -61,7 +67,7 @@ export class Call extends Printing {
     });
     const stdin = Object.assign(this.stdin, { isTTY });
     const io = { env: envFor(urls, env), stdin, stdout, stderr, catchInterrupt: () => this.ctrlC.signal };
-    this.ended = runCommand(words, io).then((code) => ({ code, out: this.out, err: this.err }));
+    this.ended = main(words, io).then((code) => ({ code, out: this.out, err: this.err }));
   }
 }
 

@@ -5,7 +5,8 @@
  *
  * So no worker gets a message before every position is set, and the cluster shows how far an earlier run has come. While it has no
  * stream, the restore starts from the beginning. If it has streams and all groups are paused, the restore continues. If it has streams and
- * a group is running, it is in use: the restore then pauses nothing and writes to no stream, but only checks that nothing is missing.
+ * a group is running or a queue is ready, it is in use: the restore then pauses nothing and writes to no stream, but only checks that
+ * nothing is missing.
  */
 import { type GroupSummary, LogError } from '../../../client/node.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
@@ -17,6 +18,7 @@ import { hasCode, isMissing, type StreamCalls, withUpgradeHint } from '../shared
 import type { RestoreJob } from './jobs.ts';
 import { LettersRestore } from './lettersRestore.ts';
 import { LossNotes } from './lossNotes.ts';
+import type { QueuesRestore } from './queuesRestore.ts';
 import type { SavedPosition } from './savedGroups.ts';
 import type { StreamPiece } from './streamsFile.ts';
 
@@ -40,12 +42,16 @@ export class GroupsRestore {
   /** By the name of their stream. */
   readonly #letters = new Map<string, LettersRestore>();
   readonly #held = new Set<string>();
+  readonly #queues: QueuesRestore;
   readonly #calls: StreamCalls;
   readonly #job: RestoreJob;
+  /** The groups that the backup lacks, but that connected workers have created for its queues. They are paused and resumed too. */
+  #adopted: readonly GroupSummary[] = [];
   #stage: 'new' | 'paused' | 'inUse' = 'new';
 
-  constructor(groups: readonly ListedGroup[], calls: StreamCalls, job: RestoreJob) {
+  constructor(groups: readonly ListedGroup[], queues: QueuesRestore, calls: StreamCalls, job: RestoreJob) {
     this.#groups = groups;
+    this.#queues = queues;
     this.#calls = calls;
     this.#job = job;
     for (const letters of groups.map((group) => new LettersRestore(group))) this.#letters.set(letters.stream, letters);
@@ -57,6 +63,9 @@ export class GroupsRestore {
   /** If so, workers would get whatever is written to the streams. */
   get isInUse(): boolean {
     return this.#stage === 'inUse';
+  }
+  get #isEmpty(): boolean {
+    return this.count + this.#queues.count === 0;
   }
 
   /** Call this for each piece of the file, in order. */
@@ -72,11 +81,12 @@ export class GroupsRestore {
   }
 
   /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
-  async check(): Promise<void> {
-    if (this.count === 0) return;
+  async check(isVerified: boolean): Promise<void> {
+    if (this.#isEmpty) return;
     await withUpgradeHint(this.#calls.requireFormat7(), 'restoring consumer groups');
     const hasStreams = (await this.#calls.listPage({ limit: 1 })).length > 0;
     const existing = await this.#existing();
+    let isRunning = this.#queues.isAnyReady;
     for (const { group, streams } of this.#groups) {
       const found = existing.get(group);
       existing.delete(group);
@@ -87,8 +97,11 @@ export class GroupsRestore {
         );
       if (!found && hasStreams)
         throw new ExitError('failed', `the cluster has streams, but not the group ${group}: the cluster is not new`);
-      if (hasStreams && !this.isInUse) this.#stage = found?.paused ? 'paused' : 'inUse';
+      if (found && !found.paused) isRunning = true;
     }
+    if (hasStreams) this.#stage = isRunning && !isVerified ? 'inUse' : 'paused';
+    if (!this.isInUse) this.#adopted = [...existing.values()].filter((group) => this.#queues.owns(group));
+    for (const { group } of this.#adopted) existing.delete(group);
     if (existing.size > 0)
       this.#job.warn(
         `These groups are not in the backup, and get all restored messages: ${[...existing.keys()].join(', ')}\n`,
@@ -99,8 +112,9 @@ export class GroupsRestore {
 
   /** Call this before the first stream is written. A group that a worker has created gets the settings of the backup. */
   async createPaused(): Promise<void> {
+    for (const { group } of this.#adopted) await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
     if (this.#stage !== 'new') return;
-    for (const { group, paused, letters, ...settings } of this.#groups) {
+    for (const { group, paused, letters, queue, ...settings } of this.#groups) {
       try {
         await this.#calls.send('PUT', groupPathOf(group), { ...noLimits, ...settings });
         await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
@@ -126,7 +140,7 @@ export class GroupsRestore {
     try {
       await this.#calls.send('POST', restorePath, { positions });
     } catch (error) {
-      if (hasCode(error, 'GROUP_RUNNING')) await this.#requirePaused();
+      if (hasCode(error, 'GROUP_RUNNING')) await this.requirePaused();
       if (!isMissing(error) || !placements.some((each) => each.mayHaveExpired())) throw error;
       if (placements.length === 1) return;
       const half = Math.ceil(placements.length / 2);
@@ -140,11 +154,16 @@ export class GroupsRestore {
     for (const letters of this.#letters.values()) await letters.apply(this.#calls);
   }
 
-  /** This is the last step of a restore. */
+  /** A queue cannot become ready while its helper group is paused, so a pause of that group is not restored. */
+  async resumeHelpers(): Promise<void> {
+    const helpers = [...this.#groups, ...this.#adopted].filter((group) => this.#queues.isHelper(group));
+    if (helpers.length > 0) await this.#calls.send('POST', restorePath, { resume: helpers.map(({ group }) => group) });
+  }
+
+  /** From here on, workers get messages. */
   async resume(): Promise<void> {
-    if (this.count === 0) return;
-    if (!this.isInUse) await this.#requirePaused();
-    const resume = this.#groups.filter(({ paused }) => !paused).map(({ group }) => group);
+    if (this.#isEmpty) return;
+    const resume = [...this.#groups.filter(({ paused }) => !paused), ...this.#adopted].map(({ group }) => group);
     await this.#calls.send('POST', restorePath, { resume });
     const { lost } = this.notes;
     if (lost > 0)
@@ -153,9 +172,12 @@ export class GroupsRestore {
       );
   }
 
-  async #requirePaused(): Promise<void> {
+  async requirePaused(): Promise<void> {
+    if (this.#isEmpty) return;
     const existing = await this.#existing();
-    const names = this.#groups.map(({ group }) => group).filter((group) => !existing.get(group)?.paused);
+    const names = [...this.#groups, ...this.#adopted]
+      .map(({ group }) => group)
+      .filter((group) => !existing.get(group)?.paused);
     if (names.length === 0) return;
     throw new ExitError(
       'failed',

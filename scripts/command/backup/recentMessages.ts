@@ -9,7 +9,14 @@ import type { ListedStream } from '../../../client/node.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
 import type { ScratchFile } from './scratchFile.ts';
 
-type Entry = [previousStart: number, previousBytes: number, stream: string, offset: string, base64: string];
+type Entry = [
+  previousStart: number,
+  previousBytes: number,
+  stream: string,
+  offset: string,
+  base64: string,
+  timeMs: number | null,
+];
 
 const slots = 2 ** 21;
 /** A search gives up after this much of the file, which bounds its time and memory. */
@@ -32,7 +39,7 @@ export class RecentMessages {
   async catchUp(after: string): Promise<void> {
     for await (const { messages, next } of this.#calls.scan(this.#after > after ? this.#after : after)) {
       let [text, end] = ['', this.#file.size];
-      for (const { stream, offset, value } of messages) {
+      for (const { stream, offset, time, value } of messages) {
         const slot = crc32(stream) % slots;
         const record = JSON.stringify([
           this.#starts[slot],
@@ -40,6 +47,7 @@ export class RecentMessages {
           stream,
           offset,
           value.toString('base64'),
+          time?.getTime(),
         ]);
         const bytes = Buffer.byteLength(record);
         [this.#starts[slot], this.#sizes[slot], end, text] = [end, bytes, end + bytes, text + record];
@@ -55,11 +63,16 @@ export class RecentMessages {
     let [start, bytes] = [this.#starts[slot] ?? 0, this.#sizes[slot] ?? 0];
     for (let searched = bytes; found.length < count; searched += bytes) {
       if (bytes === 0 || searched > maxSearchBytes) return undefined;
-      const [previousStart, previousBytes, stream, offset, base64]: Entry = JSON.parse(
+      const [previousStart, previousBytes, stream, offset, base64, timeMs]: Entry = JSON.parse(
         `${this.#file.read(start, bytes)}`,
       );
       if (offset <= after) return undefined;
-      if (stream === row.stream && offset <= row.tail) found.push({ offset, value: Buffer.from(base64, 'base64') });
+      if (stream === row.stream && offset <= row.tail)
+        found.push({
+          offset,
+          time: timeMs === null ? undefined : new Date(timeMs),
+          value: Buffer.from(base64, 'base64'),
+        });
       [start, bytes] = [previousStart, previousBytes];
     }
     return found.reverse();

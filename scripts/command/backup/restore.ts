@@ -30,7 +30,7 @@ export const restore = clientCommand({
   usage: 'FILE',
   help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
 upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
-Named streams and consumer groups are restored from FILE.streams, if it exists, and so never from standard input. Messages of
+Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
 streams get new offsets. The groups are paused until all is restored, and then continue where they were.
 
   --json                print JSON: {"count":1000}`,

@@ -280,7 +280,7 @@ class Draft {
     let count = known?.count ?? 0;
     for await (const messages of this.#source.calls.pages(row, page)) {
       const wanted = messages.filter((message) => message.offset <= this.offset);
-      file.append(messageLines(row, wanted));
+      file.append(messageLines(row, wanted, count === 0));
       count += wanted.length;
       if (wanted.length < messages.length) break;
     }

@@ -10,9 +10,10 @@
  *
  * A message keeps its exact bytes. `base64` replaces `value` if they are not JSON, or contain a line break. A stream
  * whose oldest messages were truncated has `"truncated":true`. savedGroups.ts describes what groups add to the header and to streams,
- * and savedFinish.ts what a finish adds.
+ * and savedFinish.ts what a finish adds. The first message of a job's record also has its `time` (addedTimes.ts).
  * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
+import { placeOf } from '../../../actors/protocol/jobs/names.ts';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
@@ -86,13 +87,20 @@ export function settingsOf(row: StreamSettings & Pick<ListedStream, 'truncated_t
   return { stream, content_type, keep, closed, ttl_seconds, expires_at, truncated, tenant, priority };
 }
 
-export function messageLines({ content_type }: StreamSettings, messages: readonly RawMessage[]): string {
+export function messageLines(
+  { stream, content_type }: StreamSettings,
+  messages: readonly RawMessage[],
+  areFirst: boolean,
+): string {
   const hasJson = isJson(content_type);
   const contentOf = (value: Buffer): string =>
     hasJson && !value.includes('\n') && !value.includes('\r')
       ? `"value":${value}`
       : `"base64":"${value.toString('base64')}"`;
-  return messages.map(({ offset, value }) => `{"offset":"${offset}",${contentOf(value)}}\n`).join('');
+  const place = areFirst && hasJson ? placeOf(stream) : undefined;
+  const time = place && !place.folder ? messages[0]?.time : undefined;
+  const timeOf = (index: number): string => (time && index === 0 ? `"time":"${time.toISOString()}",` : '');
+  return messages.map(({ offset, value }, i) => `{"offset":"${offset}",${timeOf(i)}${contentOf(value)}}\n`).join('');
 }
 
 const timingOf = ({ at, cron, time_zone, every_ms }: Timing): Timing => ({ at, cron, time_zone, every_ms });
@@ -125,6 +133,8 @@ export interface StreamPiece {
   readonly values: readonly Buffer[];
   /** The offsets that the values had in the old log. */
   readonly offsets: readonly string[];
+  /** The time of the first value, if the backup has it. */
+  readonly time?: Date | undefined;
   readonly finish?: SavedFinish | undefined;
   readonly isLast: boolean;
   /** The last piece has the stream's timers, and the positions of groups in it. */
@@ -144,15 +154,26 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
   let values: Buffer[] = [];
   let offsets: string[] = [];
   let timers: SavedTimer[] = [];
+  let time: Date | undefined;
   let bytes = 0;
   function* endPiece(isLast: boolean): Generator<StreamPiece> {
     const positions = (isLast && stream?.positions?.map((position) => savedPositionOf(position, count))) || [];
     const finish = stream && savedFinishOf(stream, offsets, count === values.length);
     if (stream)
-      yield { settings: settingsOf(stream), values, offsets, finish, isLast, timers: isLast ? timers : [], positions };
+      yield {
+        settings: settingsOf(stream),
+        values,
+        offsets,
+        time,
+        finish,
+        isLast,
+        timers: isLast ? timers : [],
+        positions,
+      };
     if (isLast) timers = [];
     values = [];
     offsets = [];
+    time = undefined;
     bytes = 0;
   }
   for await (const lines of linesOf(path, reading)) {
@@ -169,6 +190,7 @@ export async function* piecesIn(path: string, reading: Reading, names?: NameSet)
       }
       const { offset, value } = entry;
       if (values.length === pieceMessages || (bytes > 0 && bytes + value.length > pieceBytes)) yield* endPiece(false);
+      if (count === 0) time = entry.time;
       values.push(value);
       offsets.push(offset);
       count++;
@@ -201,7 +223,8 @@ class StreamsParser {
     if (number === 1) this.#groups = new Set((objectIn(text) as Header).saved_groups?.map(({ group }) => group));
     if (number === 1 || text.trim() === '') return undefined;
     if (this.#isComplete) throw this.#fault('nothing may follow the line with the totals');
-    const fields: Partial<StreamLine & Totals & SavedTimer & { offset: unknown; schedule: unknown }> = objectIn(text);
+    const fields: Partial<StreamLine & Totals & SavedTimer & { offset: unknown; time: unknown; schedule: unknown }> =
+      objectIn(text);
     if (isSettings(fields)) {
       if (this.#names?.add(fields.stream) === false) throw this.#fault('this stream is in the file twice');
       if (!arePositions(fields.positions ?? [], this.#groups))
@@ -238,9 +261,11 @@ class StreamsParser {
     if (typeof offset !== 'string' || !value?.length)
       throw this.#fault('this is neither a stream nor a message of one');
     if (offset <= this.#lastOffset) throw this.#fault('the messages of a stream must be in order');
+    const time = fields.time === undefined ? undefined : new Date(`${fields.time}`);
+    if (Number.isNaN(time?.getTime())) throw this.#fault('the time of this message is damaged');
     this.#messages++;
     this.#lastOffset = offset;
-    return { offset, value: Buffer.from(value) };
+    return { offset, time, value: Buffer.from(value) };
   }
 
   end(): void {

@@ -5,9 +5,12 @@ import type { ListedStream } from '../../../client/node.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { isPipe } from '../shared/inputs.ts';
 import { isSchedule, StreamCalls, type StreamSettings, withUpgradeHint } from '../shared/streamCalls.ts';
+import { AddedTimes } from './addedTimes.ts';
+import { Checkpoint } from './checkpoint.ts';
 import { GroupsRestore } from './groupsRestore.ts';
 import type { RestoreJob } from './jobs.ts';
 import { NameSet } from './nameSet.ts';
+import { QueuesRestore } from './queuesRestore.ts';
 import { RowFinder } from './rowFinder.ts';
 import type { KeepLimits } from './savedFinish.ts';
 import {
@@ -17,6 +20,7 @@ import {
   type StreamPiece,
   settingsOf,
   streamsPathOf,
+  type Totals,
   unsavedGroupsIn,
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
@@ -25,6 +29,11 @@ export interface StreamsPlan {
   readonly calls: StreamCalls;
   readonly names: NameSet;
   readonly groups: GroupsRestore;
+  readonly queues: QueuesRestore;
+  readonly addedTimes: AddedTimes;
+  readonly checkpoint: Checkpoint;
+  /** What the checkpoint of an earlier run says. */
+  readonly verified: Totals | undefined;
   /** The streams that are restored without their expiry time. */
   readonly overdue: ReadonlySet<string>;
   readonly isStale: boolean;
@@ -43,16 +52,23 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const header = await headerOf(path, job);
   if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const [calls, names, overdue] = [new StreamCalls(job), new NameSet(), new Set<string>()];
-  const groups = new GroupsRestore(header.saved_groups ?? [], calls, job);
-  const plan = { calls, names, groups, overdue, isStale: header.stale === true };
+  const queues = new QueuesRestore(header.saved_groups ?? [], calls, job);
+  const groups = new GroupsRestore(header.saved_groups ?? [], queues, calls, job);
+  const addedTimes = new AddedTimes([...queues.saved.keys()]);
+  const checkpoint = new Checkpoint(header, calls);
+  const verified = await checkpoint.read();
+  const isStale = header.stale === true;
+  const plan = { calls, names, groups, queues, addedTimes, checkpoint, verified, overdue, isStale };
   const finder = new RowFinder(calls);
   let needsFormat7 = false;
   let hasFinishes = false;
   for await (const piece of piecesIn(path, job, names)) {
     const { settings, isLast, timers, positions } = piece;
     groups.learn(piece);
+    queues.learn(settings.stream);
+    addedTimes.learn(piece);
     hasFinishes ||= piece.finish !== undefined;
-    if (!isLast) continue;
+    if (!isLast || verified) continue;
     needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
     const { stream, expires_at } = settings;
     const row = await finder.find(stream);
@@ -69,8 +85,9 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const unsaved = unsavedGroupsIn(header);
   if (unsaved.length > 0) job.warn(wordsOfUnsavedGroups(unsaved));
   if (names.size === 0 && groups.count === 0) return undefined;
-  await checkNothingElse(plan);
-  await groups.check();
+  if (!verified) await checkNothingElse(plan);
+  await queues.check();
+  await groups.check(verified !== undefined);
   if (needsFormat7) await withUpgradeHint(calls.requireFormat7(), 'schedules, tenants and priorities');
   else if (hasFinishes) await withUpgradeHint(calls.requireFormat7(), 'finished streams');
   return { ...plan, beganAt: Date.now() };
@@ -85,8 +102,13 @@ const completed = (row: ListedStream, { closed, truncated, tenant, priority }: S
   priority: row.priority ?? priority,
 });
 
-export const piecesToRestore = ({ groups }: StreamsPlan, job: RestoreJob): AsyncGenerator<StreamPiece> =>
-  groups.notes.addTo(piecesIn(streamsPathOf(job.path), job));
+export function piecesToRestore(
+  { groups, queues, addedTimes }: StreamsPlan,
+  job: RestoreJob,
+): AsyncGenerator<StreamPiece> {
+  const pieces = piecesIn(streamsPathOf(job.path), job);
+  return groups.notes.addTo(queues.count > 0 ? addedTimes.addTo(pieces) : pieces);
+}
 
 export const wantedOf = (settings: StreamSettings, { overdue }: Pick<StreamsPlan, 'overdue'>): StreamSettings =>
   overdue.has(settings.stream) ? { ...settings, expires_at: undefined } : settings;

@@ -2,7 +2,7 @@
  * The part of `restore` that reads `FILE.streams`.
  *
  * The file is read three times: to check (streamsPlan.ts), to write (streamsWrite.ts) and to verify (streamsVerify.ts). Only a hash of
- * each name stays in memory. Consumer groups are paused meanwhile (groupsRestore.ts).
+ * each name stays in memory. Consumer groups are paused meanwhile (groupsRestore.ts), and queues are suspended (queuesRestore.ts).
  *
  * An interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
  */
@@ -19,14 +19,16 @@ import { writeStreams } from './streamsWrite.ts';
 
 export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { signal, warn } = job;
-  const { groups } = plan;
+  const { groups, queues, checkpoint } = plan;
   try {
-    await groups.createPaused();
-    if (!groups.isInUse) await writeStreams(plan, job);
-    const { totals, lateLimits } = await verifyAndPlace(plan, job);
-    await groups.markLetters();
-    await setLimits(lateLimits, plan);
+    const totals = plan.verified ?? (await writeAndVerify(plan, job));
+    const hasCheckpoint = queues.count > 0 && !groups.isInUse;
+    if (hasCheckpoint && !plan.verified) await checkpoint.write(totals);
+    await queues.release();
+    await groups.resumeHelpers();
+    await queues.untilReady();
     await groups.resume();
+    if (hasCheckpoint) await checkpoint.remove();
     const expired = plan.names.size - totals.streams;
     if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
     if (plan.isStale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
@@ -39,6 +41,20 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
     throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
   }
+}
+
+async function writeAndVerify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
+  const { groups, queues } = plan;
+  if (!groups.isInUse) {
+    await groups.createPaused();
+    await queues.suspend();
+    await writeStreams(plan, job);
+  }
+  const { totals, lateLimits } = await verifyAndPlace(plan, job);
+  await groups.markLetters();
+  await setLimits(lateLimits, plan);
+  if (!groups.isInUse) await groups.requirePaused();
+  return totals;
 }
 
 async function setLimits(appends: readonly LateLimits[], { calls }: StreamsPlan): Promise<void> {

@@ -1,0 +1,172 @@
+/** Job queues in a backup, also beside the library and the commands of 0.10.0. */
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import { useFormat } from '../../formats/format5.ts';
+import { libraryOf } from '../../support/releases.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { behindProxy } from '../proxy.ts';
+import { run } from '../running.ts';
+import { asUser, json, type User, userSuite } from '../user.ts';
+import {
+  addJobs,
+  finishes,
+  hasStates,
+  hourMs,
+  pictureOf,
+  runReleased,
+  unfinished,
+  withLog,
+  workUntil,
+} from './queuesWorld.ts';
+
+const Backup = userSuite('backup and restore of job queues');
+const released = await libraryOf('0.10.0');
+
+async function backUp(user: User): Promise<string> {
+  const file = join(user.folder, 'backup');
+  await user.succeeds(['backup', file]);
+  return file;
+}
+
+const useFormat7 = ({ node }: User): Promise<void> => useFormat(node.cluster, 7);
+
+/** The end of a back-off is converted between two clocks, so it can move a little. */
+const withoutBackoffs = (picture: readonly object[]): object[] =>
+  picture.map((job) =>
+    Object(job).state === 'retrying' ? { ...job, until: Date.parse(Object(job).until) > Date.now() + 9 * hourMs } : job,
+  );
+
+Backup(
+  'jobs are as they were, also runs of schedules, unique jobs, and dead jobs without their record',
+  async (user) => {
+    const runs = ['dead-run', 'dead-replayed-run', 'failing-run', 'done-run'];
+    const forgotten = ['dead-gone', 'dead-replayed-gone', 'dead-reused', 'dead-replayed-reused'];
+    await withLog(user, (log) =>
+      addJobs(log, undefined, async () => {
+        const queue = log.queue<string>('q');
+        for (const name of runs) await queue.schedule(name, name, { everyMs: 24 * hourMs, at: new Date() });
+        await untilTrue('the runs', async () => (await queue.counts()).waiting === runs.length);
+        await queue.addAll(forgotten, (id) => ({ id, tenant: 'bolt' }));
+        await queue.add('failing-unique', { unique: 'freed' });
+        await workUntil(log, 10, 4);
+        for (const id of forgotten) await log.stream(`jobs/q/${id}`).delete();
+        for (const id of forgotten.slice(2)) await queue.add('newer', { id });
+        await queue.add('unique', { unique: 'held' });
+      }),
+    );
+    const file = await backUp(user);
+    await asUser(async (other) => {
+      await other.succeeds(['restore', file]);
+      assert.equal(withoutBackoffs(await pictureOf(other)), withoutBackoffs(await pictureOf(user)));
+      assert.match((await other.succeeds('jobs q --unique held --add "duplicate"')).out, 'nothing was added');
+      await other.succeeds('jobs q --unique freed --add "freed"');
+      await finishes(other, [
+        ...unfinished,
+        ...runs.slice(0, 3),
+        ...forgotten,
+        'newer',
+        'newer',
+        'failing-unique',
+        'unique',
+        'freed',
+      ]);
+    })();
+  },
+);
+
+Backup('a restore continues after a failure at any step, and workers of 0.10.0 then run its jobs', async (user) => {
+  await withLog(user, addJobs);
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    const tried = new Set<string>();
+    // Each run is refused at the first write that no earlier run has tried.
+    for (let code: number | null = 1; code !== 0; ) {
+      const before = tried.size;
+      const ran = await behindProxy(
+        other.node.url,
+        ({ method, url = '', headers }, res) => {
+          const write = `${method} ${url.split('?')[0]} ${headers['content-length']}`;
+          if (method === 'GET' || tried.has(write)) return;
+          tried.add(write);
+          res.writeHead(403, json).end('{"code":"RIGHT_MISSING","error":"No"}');
+        },
+        (url) => run([url], ['restore', file]),
+      );
+      code = ran.code;
+      assert.is(code === 0, tried.size === before, ran.err);
+    }
+    assert.not.match((await other.succeeds('streams')).out, 'restore-');
+    assert.equal(withoutBackoffs(await pictureOf(other)), withoutBackoffs(await pictureOf(user)));
+    await finishes(other, unfinished, released);
+  })();
+});
+
+Backup('a paused queue stays paused, and a second restore never takes it out of service', async (user) => {
+  await user.succeeds('jobs q --id 1 --add 1');
+  await user.succeeds('jobs q --pause');
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    for (let i = 0; i < 2; i++) await other.succeeds(['restore', file]);
+    await other.succeeds('jobs q 1 --cancel');
+    await other.fails(['restore', file], /differs from the backup/);
+    assert.match((await other.succeeds('jobs')).out, /^q \(paused\)( +0){6} +1$/m);
+    await useFormat7(other);
+    await other.fails(['restore', file], /does not support the queues of this backup yet/);
+  })();
+});
+
+Backup('connected workers get each job once, even if the backup has no group for their queue', async (user) => {
+  const values = ['a', 'b', 'c'];
+  await withLog(user, (log) => log.queue('q').addAll(values, (id) => ({ id: `${id}`, sequence: 's' })), released);
+  const file = await backUp(user);
+  for (const library of [undefined, released])
+    await asUser((other) =>
+      withLog(
+        other,
+        async (log) => {
+          const runs: unknown[] = [];
+          log.queue('q').work(({ value }) => void runs.push(value));
+          await untilTrue('the worker to declare its queue', async () => (await other.run('jobs q')).code === 0);
+          await other.succeeds(['restore', file]);
+          await log.queue('q').job('c').result({ timeoutMs: 30_000 });
+          assert.equal(runs, values);
+        },
+        library,
+      ),
+    )();
+});
+
+Backup('a job whose last failure has no letter yet is dead after the restore', async (user) => {
+  await useFormat7(user);
+  await user.succeeds('group q --streams jobs/q/*');
+  await user.succeeds('group q.dead --streams dead/q');
+  await user.succeeds('jobs q --id dying --add "dying"');
+  const { receipt } = await user.node.json<{ receipt: string }>('POST', '/v1/groups/q/claim', {});
+  await user.node.call('POST', '/v1/groups/q/fail', { receipt, error: 'no way', permanent: true });
+  assert.not.match((await user.succeeds('streams')).out, 'dead/q');
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    await other.succeeds(['restore', file]);
+    assert.match((await other.succeeds('jobs q --list --state dead')).out, /^dead +dying .*no way\n$/);
+    await finishes(other, ['dying']);
+  })();
+});
+
+for (const format of [7, 8])
+  Backup(`a backup that 0.10.0 makes of log format ${format} is restored by both releases`, async (user) => {
+    const library = format === 7 ? released : undefined;
+    if (format === 7) await useFormat7(user);
+    await withLog(user, (log) => addJobs(log, library), library);
+    const file = join(user.folder, 'backup');
+    await runReleased(user, 'backup', file);
+    for (const isReleased of [false, true])
+      await asUser(async (other) => {
+        await (isReleased ? runReleased(other, 'restore', file) : other.succeeds(['restore', file]));
+        // The released command does not declare a queue that has only one group. The first worker or producer does.
+        if (isReleased && format === 8) await other.node.call('PUT', '/v1/queues/q', {});
+        await hasStates(other);
+        await finishes(other, unfinished);
+      })();
+  });
+
+Backup.run();
