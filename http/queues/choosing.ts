@@ -6,7 +6,7 @@ import { isChosen } from '../../actors/protocol/jobs/actions.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import { type ChosenLetter, maxJobsInStep } from '../../actors/protocol/jobs/requests.ts';
+import type { ChosenLetter } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
@@ -16,8 +16,8 @@ import { deadRowOf } from '../groups/letters.ts';
 import { StreamReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';
 
-/** A step looks at no more rows than this, so that it does not hold up the node (R76). */
-const maxRowsInStep = 5_000;
+/** A step looks at this many rows for each job that it has room for, so that it does not hold up the node (R76). */
+const rowsPerJob = 5;
 const letterBytesInStep = 512 * 1024;
 const noContents = Buffer.alloc(0);
 
@@ -68,10 +68,12 @@ function chooseRecords(
     return { jobs: records.filter(matches).map(({ id }) => id), next };
   }
   const jobs: StreamId[] = [];
+  const { sweepRows } = table.sizes;
   let rows = 0;
   for (const row of candidatesOf(table, filter, after)) {
     if (matches(asJob(row))) jobs.push(row.id);
-    if (jobs.length === maxJobsInStep || ++rows === maxRowsInStep) return { jobs, next: { upTo, after: row.name } };
+    if (jobs.length === sweepRows || ++rows === rowsPerJob * sweepRows)
+      return { jobs, next: { upTo, after: row.name } };
   }
   return { jobs, next: allLetters };
 }
@@ -97,7 +99,7 @@ async function chooseLetters(
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
   const read = await new StreamReader(streams, view, row, from, letterBytesInStep).next();
   if (read instanceof HttpError) return read;
-  const messages = read.slice(0, maxJobsInStep);
+  const messages = read.slice(0, view.table.sizes.sweepRows);
   const ids = filter.ids && new Set(filter.ids);
   const letters: ChosenLetter[] = [];
   for (const message of messages) {

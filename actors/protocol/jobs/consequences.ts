@@ -37,18 +37,18 @@ interface Write {
 }
 
 export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
-  const consequences: Consequence[] = [];
+  const consequences: { readonly rank: number; readonly consequence: Consequence }[] = [];
   let at = firstAt;
   for (const step of write.steps) {
     const consequence = consequenceOf(write, step, at);
-    // New copies must be linked to their jobs before anything advances their line.
-    if (consequence && step.head.kind === 'append' && isLine(folderOf(step.head.name)))
-      consequences.unshift(consequence);
-    else if (consequence) consequences.push(consequence);
+    if (consequence) consequences.push({ rank: rankOf(step.head), consequence });
     at += 1 + step.messages.length;
   }
-  return consequences;
+  return consequences.sort((a, b) => a.rank - b.rank).map(({ consequence }) => consequence);
 }
+
+/** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */
+const rankOf = (head: Operation): number => (head.kind !== 'append' ? 2 : isLine(folderOf(head.name)) ? 0 : 1);
 
 /** Logs operations of the leader's own as if a client had asked for them. */
 export function logWithConsequences(journal: Journal, steps: readonly Step<Operation>[]): void {

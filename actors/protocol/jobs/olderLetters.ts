@@ -1,10 +1,12 @@
 /** Links a dead letter that the sweep has found to its job (R93). A restore changes all offsets, so the contents decide. */
+
 import { objectIn } from '../formats/json.ts';
 import { noStream } from '../groups/letters.ts';
 import type { Point } from '../groups/rows.ts';
 import type { ChorePorts } from '../streams/journal.ts';
 import type { StreamMessage } from '../streams/reading.ts';
 import type { StreamId } from '../streams/rows.ts';
+import type { StreamTable } from '../streams/table.ts';
 import type { Task } from '../task.ts';
 import { companionIn } from './declaring.ts';
 import type { Keeper } from './keeper.ts';
@@ -22,6 +24,10 @@ export interface LetterMatch {
   /** The records that hold the same job as the letter. */
   readonly records: readonly StreamId[];
 }
+
+/** A worker of 0.10.0 records a death some time after its letter. This is how far that has come. */
+export const recordedIn = (table: StreamTable, queue: string, letters: StreamId): Point =>
+  companionIn(table, queue)?.positionIn(letters) ?? { offset: Infinity, count: Infinity };
 
 function isSameJob(first: Buffer, message: string): boolean {
   const [own, other] = [first, message]
@@ -52,13 +58,13 @@ export function* matchLetter(
 export function adoptLetter(keeper: Keeper, match: LetterMatch): boolean {
   const { table, group } = keeper;
   const { stream, letter, dead } = match;
-  if (group.letters.isFinished(letter.count) || (table.get(stream)?.cut.count ?? Infinity) >= letter.count) return true;
+  if ((table.get(stream)?.cut.count ?? Infinity) >= letter.count) return true;
   const linked = recordOfLetter(table, dead, letter);
   const records = match.records.flatMap((id) => asJob(table.get(id)) ?? []);
   const record = linked ?? records.find((each) => couldHaveDied(keeper, each, letter));
   const isReplaying = group.letters.isReplaying(letter);
-  // A worker of 0.10.0 records a death some time after its letter.
-  const isUnrecorded = (companionIn(table, group.row.name)?.positionIn(stream).count ?? Infinity) < letter.count;
+  const isUnrecorded = recordedIn(table, group.row.name, stream).count < letter.count;
+  if (group.letters.isFinished(letter.count) && !isOpen(record?.job)) return true;
   const isOlder = group.row.queue?.phase !== 'restored';
   // The job was cancelled while its last try failed, or while it was being replayed.
   if (!record && (isOlder || isReplaying || isUnrecorded) && records.some(({ job }) => job.state === 'cancelled')) {

@@ -11,7 +11,7 @@ import { isOpen, type JobMark, type JobState, type StoredState } from './marks.t
 import { lastPartOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
 import { stateAt } from './table.ts';
 
-export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'groups' | 'timers' | 'jobs'>;
+export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'groups' | 'timers' | 'jobs' | 'sizes'>;
 
 /** The row of a job's record. */
 export type JobRow = StreamRow & { readonly job: JobMark };

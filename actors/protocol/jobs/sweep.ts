@@ -24,11 +24,11 @@ import { logWithConsequences, noteSideStream } from './consequences.ts';
 import { readsAtOnce } from './deaths.ts';
 import { beginPhase } from './declaring.ts';
 import { Keeper } from './keeper.ts';
-import { jobOfCopy, jobOfTimer, linkCopy, startRun } from './lines.ts';
+import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
 import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
 import { digestOf, outcomeStateOf, textOf } from './messages.ts';
 import { type Folder, folderOf, prefixOf, siblingOf, streamOf } from './names.ts';
-import { adoptLetter, matchLetter } from './olderLetters.ts';
+import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
 import { type JobRow, jobAt, stateOf, timerOf } from './state.ts';
 import { stateAt } from './table.ts';
 
@@ -164,7 +164,7 @@ export class Sweep {
     let copies: StreamMessage[] = [];
     let bytes = 0;
     for (const line of lines) {
-      yield* this.#removeStrayTimers(line);
+      yield* this.#linkTimers(line);
       for (let after = 0; after < line.tail && !this.#isOutdated; ) {
         after = Math.max(after, this.#firstNeededIn(line.id));
         const messages = (yield* read(line.id, after, sizes.partBytes)).slice(0, sizes.sweepRows);
@@ -201,7 +201,7 @@ export class Sweep {
   }
 
   /** Before log format 8, a delayed job that was cancelled left its timer in its sequence. */
-  *#removeStrayTimers({ id }: StreamRow): Task {
+  *#linkTimers({ id }: StreamRow): Task {
     const { committed } = this.#ports;
     const prefix = prefixOf(this.#row.name);
     for (let from: string | null = ''; from !== null && !this.#isOutdated; ) {
@@ -209,8 +209,8 @@ export class Sweep {
       for (const { name } of timersOf(committed.timers.all, id, from))
         if (names.push(name) === timerLimits.inWrite) break;
       from = names.length === timerLimits.inWrite ? nextAfter(names.at(-1) as string) : null;
-      const strays = names.filter((name) => committed.named(prefix + name)?.job?.line !== id);
-      if (strays.length > 0) yield* this.#write((keeper) => removeIfStray(keeper, id, strays));
+      const unlinked = names.filter((name) => committed.named(prefix + name)?.job?.line !== id);
+      if (unlinked.length > 0) yield* this.#write((keeper) => linkOrRemove(keeper, id, unlinked));
       else if (from !== null) yield* this.#ports.pause(0);
     }
   }
@@ -234,10 +234,12 @@ export class Sweep {
     const group = this.#group;
     const dead = ports.committed.named(deadLettersOf(this.#row.name));
     for (let after = from; dead && after < dead.tail && !this.#isOutdated; ) {
-      after = Math.max(after, group.letters.passed.offset, ports.committed.get(dead.id)?.cut.offset ?? 0);
+      const recorded = recordedIn(ports.committed, this.#row.name, dead.id);
+      const settled = Math.min(group.letters.passed.offset, recorded.offset);
+      after = Math.max(after, settled, ports.committed.get(dead.id)?.cut.offset ?? 0);
       const letters = (yield* ports.read(dead.id, after, ports.sizes.partBytes)).slice(0, ports.sizes.sweepRows);
       after = letters.at(-1)?.offset ?? dead.tail;
-      const unfinished = letters.filter(({ count }) => !group.letters.isFinished(count));
+      const unfinished = letters.filter(({ count }) => count > recorded.count || !group.letters.isFinished(count));
       const matches = yield* this.#readEach(unfinished, (letter) =>
         matchLetter(ports, this.#row.name, letter, this.#isRestored),
       );
@@ -287,11 +289,13 @@ function advanceLine(keeper: Keeper, { id }: StreamRow): void {
 }
 
 /** A timer may have any name, so the id in its message decides whether it has an open job. */
-function removeIfStray(keeper: Keeper, line: StreamId, names: readonly string[]): void {
+function linkOrRemove(keeper: Keeper, line: StreamId, names: readonly string[]): void {
   const strays = names.filter((name) => {
     const timer = keeper.table.timers.get(line, name);
     const record = timer && (jobOfTimer(keeper, name) ?? jobOfCopy(keeper, Buffer.from(timer.value)));
     return timer && (!record || (record.job.line !== unknownLine && record.job.line !== line));
   });
   if (strays.length > 0) keeper.removeTimers(line, strays);
+  const row = keeper.table.get(line);
+  for (const name of names) if (row && keeper.table.timers.get(line, name)) linkTimer(keeper, row, name);
 }

@@ -76,7 +76,7 @@ export class StreamTable {
   readonly jobs: JobTable;
   /** If this is a draft, the committed table that it builds on. */
   readonly #base: StreamTable | undefined;
-  readonly #sizes: StreamSizes;
+  readonly sizes: StreamSizes;
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
   /** The number of forks of each stream that has any. */
   readonly #forks: Map<StreamId, number>;
@@ -95,7 +95,7 @@ export class StreamTable {
   erasures: readonly Erasures[] = [];
 
   constructor(sizes: StreamSizes = streamSizes, base?: StreamTable) {
-    this.#sizes = sizes;
+    this.sizes = sizes;
     this.#base = base;
     this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams(sizes.cachedRows);
     this.groups = new GroupTable(this.streams, sizes, base?.groups);
@@ -113,7 +113,7 @@ export class StreamTable {
 
   /** A table that can run ahead of this one, and shares its rows. This one must get the same writes, and no others. */
   draft(): StreamTable {
-    return new StreamTable(this.#sizes, this);
+    return new StreamTable(this.sizes, this);
   }
 
   get(id: StreamId): StreamRow | undefined {

@@ -114,6 +114,7 @@ Groups('after a lease has run out, each of its messages is leased alone', () => 
 
 Groups('a node that dies before it writes the dead letter changes neither the failures nor the error', () => {
   const world = new GroupWorld({ tries: 1 });
+  world.format = 7;
   world.claim();
   world.say('fail', world.receipt(1));
   world.claim();
@@ -122,17 +123,25 @@ Groups('a node that dies before it writes the dead letter changes neither the fa
   assert.is(world.claim(), 'done');
 });
 
-Groups('the last try is followed by no back-off, unless tries are unlimited', () => {
-  for (const tries of [2, 0]) {
-    const world = new GroupWorld({ tries });
-    for (let i = 0; i < 2; i++) {
-      world.passDeadlines();
-      world.claim();
-      world.say('fail', world.receipt(1));
+Groups(
+  'the last try is followed by the dead letter, or before log format 8 by no back-off, unless tries are unlimited',
+  () => {
+    for (const [tries, format, wait] of [
+      [2, 8, 'forLetter'],
+      [2, 7, false],
+      [0, 8, true],
+    ] as const) {
+      const world = new GroupWorld({ tries });
+      world.format = format;
+      for (let i = 0; i < 2; i++) {
+        world.passDeadlines();
+        world.claim();
+        world.say('fail', world.receipt(1));
+      }
+      assert.equal([world.position.failures, world.position.isBackingOff], [2, wait]);
     }
-    assert.equal([world.position.failures, world.position.isBackingOff], [2, tries === 0]);
-  }
-});
+  },
+);
 
 Groups('a back-off doubles with each failure, up to ten minutes', () => {
   const waits = [1, 2, 3, 11, 5_000].map((failures) => backoffMsOf(defaultSettings, failures));

@@ -67,6 +67,9 @@ function pass(progress: Progress, tail: Lamport): void {
   progress.position = tail;
 }
 
+export const isDeadLetter = (head: Operation | undefined): boolean =>
+  head?.kind === 'append' && head.name.startsWith('dead/');
+
 type Place = Pick<Position, 'group' | 'stream' | 'offset' | 'count'>;
 const keyOf = ({ group, stream, offset, count }: Place): string => `${group} ${stream} ${offset} ${count}`;
 
@@ -147,7 +150,7 @@ export class GroupLedger {
     });
   }
 
-  #placed(next: Position, { at, appendedAt, isOwn }: Logging): void {
+  #placed(next: Position, { at, appendedAt, isOwn, steps }: Logging): void {
     const wrong = (invariant: 'I28' | 'I29', words: string): void =>
       this.#invariants.report(invariant, `at ${at}, in stream ${next.stream} of group ${next.group}, ${words}`);
     const group = this.#table.groups.get(next.group);
@@ -161,6 +164,9 @@ export class GroupLedger {
     if (next.count > count && mayBeRestored) {
       this.counts.positionsRestored++;
       progress.traces.push({ kind: 'restored', count: next.count - count });
+    } else if (isBackingOff === 'forLetter' && next.count !== count) {
+      if (!isOwn || next.count !== count + 1 || !isDeadLetter(steps[1]?.head))
+        wrong('I28', `a dying position moves from ${count} to ${next.count} messages, but not with its letter (R90)`);
     } else if (next.count !== count && (next.count < count || !lease || next.lease || isOwn))
       wrong('I28', `the position moves from ${count} to ${next.count} messages, but not by an acknowledgement`);
     if (next.lease && !lease && (isPaused || group.row.isPaused)) wrong('I28', 'a lease is granted during a pause');

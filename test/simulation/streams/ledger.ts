@@ -5,12 +5,14 @@
  * It also tells the history checkers what clients cannot know: when writes without an answer took effect, which streams expired,
  * and what a rescue lost.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamsView } from '../../../actors/facade.ts';
 import type { Index, Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import { isFollowUp } from '../../../actors/protocol/streams/loggedWrites.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
 import { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
@@ -57,7 +59,18 @@ class Replayed {
     this.finishes = new FinishLedger(this.table, invariants);
   }
 
-  apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
+  /** The leader writes many deaths at once. Each is a position and its letter, and is checked as a write of its own (R90). */
+  apply(write: LoggedWrite, appendedAt: number, now: number): void {
+    if (!isFollowUp(write.tag)) return this.#apply(write, appendedAt, now);
+    for (let i = 0, { firstAt } = write; i < write.steps.length; ) {
+      const steps = write.steps.slice(i, i + (write.steps[i + 1]?.head.kind === 'append' ? 2 : 1));
+      this.#apply({ ...write, steps, firstAt }, appendedAt, now);
+      i += steps.length;
+      for (const { messages } of steps) firstAt += 1 + messages.length;
+    }
+  }
+
+  #apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
     const [first] = steps;
     if (!first || first.head.kind === 'checkpoint') return;
     const signature = signatureOfLogged(first, this.table);

@@ -3,7 +3,7 @@ import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import type { Invariants } from '../../support/invariants.ts';
-import type { Logging } from '../groups/ledger.ts';
+import { isDeadLetter, type Logging } from '../groups/ledger.ts';
 
 interface Pending {
   readonly stream: StreamId;
@@ -24,7 +24,7 @@ export class TimerLedger {
     if (head.kind === 'delete' || (head.kind === 'append' && head.close))
       for (const [key, { stream }] of this.pending) if (stream === head.id) this.#cancel(key);
     if (head.kind !== 'append') return;
-    if (!isOwn) {
+    if (!isOwn || isDeadLetter(head)) {
       for (const { name, dueAt, value } of head.timers) {
         this.#cancel(`${head.id} ${name}`);
         if (value !== null) this.pending.set(`${head.id} ${name}`, { stream: head.id, dueAt, value });

@@ -1,0 +1,66 @@
+/** Checks the invariants of a queue (R89) against all rows of a committed table. */
+import * as assert from 'uvu/assert';
+import { isOpen, storedStates } from '../../../actors/protocol/jobs/marks.ts';
+import { folderOf, isLine, siblingOf } from '../../../actors/protocol/jobs/names.ts';
+import {
+  isActive,
+  type JobRow,
+  jobAt,
+  positionOf,
+  recordsIn,
+  stateOf,
+  type Table,
+  timerOf,
+} from '../../../actors/protocol/jobs/state.ts';
+import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import { timersOf } from '../../../actors/protocol/streams/timers.ts';
+
+export function audit(table: Table, queue: string): void {
+  const group = table.groups.named(queue)!;
+  if (!isActive(group)) return;
+  const rows = Array.from(table.streams.within(rangeBelow(`jobs/${queue}/`)), ({ row }) => row);
+  const records = rows.filter(({ name }) => !folderOf(name)) as JobRow[];
+  for (const record of records) {
+    const { id, name, job, count } = record;
+    assert.ok(job, `${name} has no mark`);
+    const position = positionOf(group, record);
+    const about = `${name} ${JSON.stringify([job, position])}`;
+    if (!isOpen(job)) {
+      const isAtRest = !table.timers.hasAny(id) && group.lagOf(table.streams.get(id)!) === 0;
+      assert.ok(isAtRest && job.unique === undefined, `a job has ended, but may run: ${about}`);
+      continue;
+    }
+    assert.is(job.state, stateOf(table, group, record), about);
+    const willRun = job.letter
+      ? group.letters.taken.get(job.letter.count)?.waitsIn === position.stream
+      : timerOf(table, record) || (job.copy?.count ?? (job.line ? 0 : count)) > position.count;
+    assert.ok(willRun, `an open job will never run: ${about}`);
+    if (job.unique) assert.is(table.jobs.withKey(queue, job.unique), id, `two jobs have one key: ${about}`);
+    if (job.copy) assert.is(table.jobs.withCopy(job.line!, job.copy.count), id, about);
+  }
+  for (const state of storedStates) {
+    const names = records.filter(({ job }) => job.state === state).map(({ name }) => name);
+    assert.equal(
+      [table.jobs.countOf(queue, state), Array.from(recordsIn(table, queue, state), ({ name }) => name)],
+      [names.length, names],
+    );
+  }
+  for (const [stream, letters] of group.letters.waiting)
+    for (const letter of letters)
+      assert.ok(
+        jobAt(table, { ...group.positionIn(stream), letter }),
+        `the letter ${letter.offset} waits without a job`,
+      );
+  for (const { id, name, count, cut } of rows) {
+    const folder = folderOf(name);
+    if (folder === 'attempts')
+      assert.ok(table.named(siblingOf(name))?.job?.hasAttempts && count - cut.count <= 20, `${name} has leaked`);
+    if (isLine(folder) && folder !== 'schedules')
+      for (const timer of timersOf(table.timers.all, id))
+        assert.is(
+          table.named(`jobs/${queue}/${timer.name}`)?.job?.state,
+          'delayed',
+          `a stray timer ${timer.name} in ${name}`,
+        );
+  }
+}

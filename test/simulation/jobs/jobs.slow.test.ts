@@ -1,0 +1,175 @@
+/** The nodes own a job's life (R89 to R94), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Position } from '../../../actors/protocol/groups/rows.ts';
+import { isActive, jobAt } from '../../../actors/protocol/jobs/state.ts';
+import { keptAppend } from '../../../actors/protocol/streams/requests.ts';
+import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
+import { seeds } from '../../support/seeds.ts';
+import { putGroup, remove } from '../../support/streamWorld.ts';
+import { nodes } from '../namedStreamsWorld.ts';
+import { audit } from './audit.ts';
+import { jobSteps, QueueWorld, step } from './queueWorld.ts';
+
+const Jobs = suite('jobs in a cluster');
+const streamSizes = { sweepRows: 3, partBytes: 1_000, checkpointGapBytes: 8_000, imageGapBytes: 3_000, cachedRows: 4 };
+
+Jobs("a stream's name alone does not make it a job", async () => {
+  const world = new QueueWorld(1);
+  await world.ask(putGroup('q', 'jobs/q/*'));
+  await world.ask(...jobSteps('a', 1));
+  await world.run(100);
+  assert.is(world.table.named('jobs/q/a')?.job, null);
+  await world.ask(putGroup('q.dead', 'dead/q'));
+  await world.run(100);
+  assert.equal(world.counts, { waiting: 1 });
+});
+
+Jobs(
+  'a new leader writes the letter of a job that has died under the old one, although the queue is paused',
+  async () => {
+    const world = new QueueWorld(1);
+    await world.declare();
+    await world.ask(...jobSteps('a', 1));
+    const { group, stream, lease, offset, count } = (await world.claim())!;
+    await world.ask(step({ kind: 'control', group, action: 'pause', stream: null }));
+    const receipt = { stream, lease: lease!.number, offset, count };
+    void world.write(3, [step({ kind: 'fail', group, receipt, error: 'no', isPermanent: true })]);
+    // The followers get the failure, but the leader does not hear of that.
+    for (const follower of [1, 2]) world.cluster.pause(follower);
+    await world.run(50);
+    world.cluster.crash(3);
+    for (const follower of [1, 2]) world.cluster.resume(follower);
+    await world.run(10_000);
+    assert.equal(
+      [world.counts, (await world.openLetters()).length, world.table.get(stream)?.job?.state],
+      [{ dead: 1 }, 1, 'dead'],
+    );
+  },
+);
+
+Jobs('a job that fails for ever keeps few attempts, and they go with its record', async () => {
+  const world = new QueueWorld(1);
+  await world.ask(putGroup('q', 'jobs/q/*', { tries: 0, backoffMs: 0 }));
+  await world.declare();
+  await world.ask(...jobSteps('a', 1));
+  const { tail } = world.table.named('jobs/q/a')!;
+  for (let tries = 1; tries <= 22; tries++) {
+    await world.fail((await world.claim())!);
+    const { count, cut } = world.table.named('jobs/q/attempts/a')!;
+    assert.ok(count - cut.count >= Math.min(tries, 5) && count - cut.count <= 10, `${tries} tries`);
+  }
+  assert.equal([world.table.named('jobs/q/a')?.tail, world.group.lag], [tail, 1]);
+  await world.ask(remove('jobs/q/a'));
+  assert.is(world.table.size, 0);
+});
+
+Jobs('a message that can have no record is refused by a sequence', async () => {
+  const world = new QueueWorld(1);
+  await world.declare();
+  assert.is(await world.ask(step(keptAppend('jobs/q/sequences/s'), { value: 1 })), 'notJob');
+});
+
+/** Each function does one thing that a client or an operator can do. */
+function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
+  const leases: Position[] = [];
+  const maybe = <T>(chance: number, value: T): T | undefined => (random.chance(chance) ? value : undefined);
+  const some = <T>(all: readonly T[]): T[] => all.filter(() => random.chance(0.3));
+  const anyId = (): string => `j${random.int(40)}`;
+  const rows = () => Array.from(world.table.streams.within(rangeBelow('jobs/q/')), ({ row }) => row);
+  let value = 0;
+  const add = () => {
+    const unique = maybe(isActive(world.group) ? 0.3 : 0, { key: `k${random.int(2)}`, replaces: random.chance(0.5) });
+    const options = { sequence: maybe(0.5, `s${random.int(3)}`), afterMs: maybe(0.3, 1 + random.int(3_000)), unique };
+    return world.ask(...jobSteps(anyId(), ++value, options));
+  };
+  const claim = async () => {
+    const lease = await world.claim();
+    if (lease) leases.push(lease);
+  };
+  const settle = () => {
+    const [lease] = leases.splice(random.int(leases.length + 1), 1);
+    return (
+      lease &&
+      (isActive(world.group) && random.chance(0.3) ? world.complete(lease) : world.fail(lease, random.chance(0.5)))
+    );
+  };
+  const replay = async () => {
+    const letters = some(await world.openLetters());
+    return isActive(world.group)
+      ? world.act(random.pick(['retry', 'retry', 'cancel']), { letters })
+      : world.replayPlainly(letters);
+  };
+  const cancelByAppend = () => {
+    const row = world.table.named(`jobs/q/${anyId()}`);
+    if (!row || row.finish?.keepSeconds != null) return;
+    const timers = [{ name: 'run', value: null, ms: 0, isDelay: false }];
+    const finish = { keepSeconds: 0, keepStreams: null };
+    return world.ask(step(keptAppend(row.name, { expected: row.tail, finish, timers }), { state: 'cancelled' }));
+  };
+  const schedule = () => {
+    const timer = { name: 'run', value: `{"value":${++value}}`, ms: 0, isDelay: false, schedule: { everyMs: 1_000 } };
+    return world.ask(step(keptAppend('jobs/q/schedules/tick', { timers: [timer] })));
+  };
+  const truncateLetters = async () => {
+    const dead = world.table.named('dead/q');
+    if (dead)
+      await world.ask(
+        step({ kind: 'truncate', name: dead.name, id: dead.id, cut: { offset: dead.tail, count: dead.count } }),
+      );
+  };
+  const rare = [
+    schedule,
+    // In any other phase, a letter can be the only trace of a death.
+    () => isActive(world.group) && truncateLetters(),
+    () => isActive(world.group) && world.ask(remove('dead/q')),
+    () => world.ask(remove(`jobs/q/${anyId()}`)),
+    () => world.declare(true, 0),
+    () => world.run(6_000),
+    () => world.restartAll(),
+    () => {
+      world.fill(60);
+      world.trimAll(3);
+    },
+  ];
+  return [
+    ...[add, claim, settle].flatMap((move) => Array(5).fill(move)),
+    replay,
+    cancelByAppend,
+    () => world.act(random.pick(['retry', 'cancel']), { jobs: some(some(rows())).map(({ id }) => id) }),
+    () => world.run(random.int(500)),
+    () => random.chance(0.3) && world.declare(world.group.row.queue ? false : null, 0),
+    () => random.pick(rare)(),
+  ];
+}
+
+for (const seed of seeds(40))
+  Jobs(`the marks stay true, and every job ends and is cleaned up, seed ${seed}`, async () => {
+    const random = new SeededRandom(seed);
+    const world = new QueueWorld(seed, { streamSizes });
+    await world.ask(putGroup('q', 'jobs/q/*', { tries: 3, backoffMs: 200, leaseMs: 2_000 }));
+    const moves = movesIn(world, random);
+    for (let i = 0; i < 400; i++) {
+      await random.pick(moves)();
+      audit(world.table, 'q');
+    }
+    await world.declare(false, 0);
+    await world.run(10_000);
+    await world.ask(
+      step(keptAppend('jobs/q/schedules/tick', { timers: [{ name: 'run', value: null, ms: 0, isDelay: false }] })),
+    );
+    world.restartAll();
+    for (const node of nodes) audit(world.view(node).table, 'q');
+
+    await world.act('retry', { letters: await world.openLetters() });
+    for (let lease = await world.claim(); lease; lease = await world.claim()) {
+      assert.ok(jobAt(world.table, lease), 'a lease has no job');
+      assert.is(await world.complete(lease), 'done');
+    }
+    await world.run(30_000);
+    const left = Array.from(world.table.streams.within(rangeBelow('jobs/q/')), ({ row }) => row.name);
+    assert.equal([world.counts, left.filter((name) => !name.includes('/schedules/'))], [{}, []]);
+  });
+
+Jobs.run();

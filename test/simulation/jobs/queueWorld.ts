@@ -1,0 +1,113 @@
+/** The queue `q` in a simulated cluster, with the requests of its producers, workers and operators. */
+import type { Position } from '../../../actors/protocol/groups/rows.ts';
+import { deadJobIn } from '../../../actors/protocol/jobs/letters.ts';
+import type { ActionRequest } from '../../../actors/protocol/jobs/requests.ts';
+import { countsOf } from '../../../actors/protocol/jobs/state.ts';
+import {
+  type AppendRequest,
+  keptAppend,
+  noMessage,
+  type StreamRequest,
+} from '../../../actors/protocol/streams/requests.ts';
+import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import { World } from '../namedStreamsWorld.ts';
+
+export const noCleanup = { keepSeconds: null, keepStreams: null };
+export const step = (head: StreamRequest, ...values: unknown[]): Step<StreamRequest> => ({
+  head,
+  messages: values.map((value) => Buffer.from(JSON.stringify(value))),
+});
+
+export interface JobOptions {
+  readonly sequence?: string | undefined;
+  readonly afterMs?: number | undefined;
+  readonly unique?: AppendRequest['unique'] | undefined;
+}
+
+/** The appends of a job, in the documented layout. */
+export function jobSteps(
+  id: string,
+  value: unknown,
+  { sequence, afterMs, unique }: JobOptions = {},
+): Step<StreamRequest>[] {
+  const job = { value, id: sequence && id, sequence, unique: unique?.key };
+  const timers = afterMs
+    ? [{ name: sequence ? id : 'run', value: JSON.stringify(job), ms: afterMs, isDelay: true }]
+    : [];
+  const record = keptAppend(`jobs/q/${id}`, { expected: noMessage, ...(unique && { unique }) });
+  if (!sequence) return [step(afterMs ? { ...record, finish: noCleanup, timers } : record, job)];
+  const line = keptAppend(`jobs/q/sequences/${sequence}`, { timers });
+  return [step({ ...record, finish: noCleanup }, job), afterMs ? step(line) : step(line, job)];
+}
+
+export class QueueWorld extends World {
+  /** The node that takes all calls. */
+  readonly at = 1;
+
+  get table() {
+    return this.view(this.at).table;
+  }
+  get group() {
+    return this.table.groups.named('q')!;
+  }
+  get counts() {
+    return Object.fromEntries(Object.entries(countsOf(this.table, this.group)).filter(([, count]) => count > 0));
+  }
+
+  ask(...steps: Step<StreamRequest>[]): Promise<string> {
+    return this.written(this.at, ...steps);
+  }
+  declare(isRestoring: boolean | null = null, keepSeconds = 3_600): Promise<string> {
+    return this.ask(step({ kind: 'putQueue', name: 'q', keep: { keepSeconds, keepStreams: null }, isRestoring }));
+  }
+
+  async claim(): Promise<Position | undefined> {
+    const claim = step({ kind: 'claim', group: this.group.row.id, worker: 'w', max: 1 });
+    const outcome = await this.until(this.write(this.at, [claim]));
+    const head = outcome.kind === 'done' ? outcome.steps?.[0]?.head : undefined;
+    return head?.kind === 'position' ? head.position : undefined;
+  }
+  async complete({ group, stream, lease, letter, offset, count }: Position): Promise<string> {
+    const row = this.table.get(stream);
+    const read = row && !letter ? await this.read(this.at, row.name, offset) : [];
+    const receipt = {
+      stream,
+      lease: lease!.number,
+      offset: letter?.offset ?? (Number(read[0]?.[0]) || 0),
+      count: count + 1,
+    };
+    return this.ask(step({ kind: 'ack', group, receipt }), step({ kind: 'complete' }, { state: 'done' }));
+  }
+  fail({ group, stream, lease, offset, count }: Position, isPermanent = false): Promise<string> {
+    const receipt = { stream, lease: lease!.number, offset, count };
+    return this.ask(step({ kind: 'fail', group, receipt, error: 'no', isPermanent }));
+  }
+
+  act(action: ActionRequest['action'], fields: Partial<ActionRequest>): Promise<string> {
+    const nothing = { state: null, upTo: 0, jobs: [], letters: [], cursor: null };
+    return this.ask(step({ kind: 'actOnJobs', group: this.group.row.id, action, ...nothing, ...fields }, 'the call'));
+  }
+  async openLetters() {
+    const cut = this.table.named('dead/q')?.cut;
+    const read = cut ? ((await this.read(this.at, 'dead/q', cut.offset)) as [number, string][]) : [];
+    return read
+      .map(([offset, text], i) => ({ offset, count: cut!.count + i + 1, record: 0, contents: Buffer.from(text) }))
+      .filter(({ count, contents }) => this.group.letters.isOpen(count) && deadJobIn('q', contents));
+  }
+  /** Replays letters as a node does in a group that is no queue. */
+  replayPlainly(letters: Awaited<ReturnType<QueueWorld['openLetters']>>): Promise<string> {
+    const taken = letters.map(({ offset, count, contents }) => ({
+      offset,
+      count,
+      origin: JSON.parse(`${contents}`).stream,
+    }));
+    return this.ask(
+      step({
+        kind: 'takeLetters',
+        group: this.group.row.id,
+        stream: this.table.named('dead/q')?.id ?? 0,
+        letters: taken,
+      }),
+    );
+  }
+}
