@@ -285,7 +285,8 @@ for (const version of [5, 6, 7]) {
       await cluster.ready();
       mustMatch(await settingsOf(node), recording.settings, 'the settings');
       mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-      if (version >= 7) await node.logged('image_loaded');
+      // The image's layout has changed since, so the node must notice that and read its log.
+      if (version >= 7) await node.logged('image_dropped');
       await continuesAll(node, recording, version);
 
       // Without the archive, only its copy in the log can supply the kept stream.
