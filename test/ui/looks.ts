@@ -15,7 +15,7 @@ import { anActorsHello } from './actorsWorld.ts';
 import { aTracedHello } from './traceWorld.ts';
 
 const longText = 'a message that is longer than any table is wide, and goes on and on '.repeat(3);
-const cutContent = /: (a message that is longer|\{"(stream|offset|type|\$step|\$failed)":)/;
+const cutContent = /: (a message that is longer|\{"(stream|offset|type|state|\$step|\$failed)":)/;
 
 export function aBusyHello(parts: HelloParts = {}): ReturnType<typeof aHello> {
   const now = Date.now();

@@ -20,8 +20,8 @@ export function StreamMessages() {
   const isBusy = !!own.value?.view?.metrics.streams?.perSecond;
   const hasGroups = state.application.value.groups > 0;
   const workers = useWorkers(hasGroups);
-  // Most messages of a workflow are in its helper streams, which are hidden.
-  const count = workers?.some(({ helper }) => helper) ? 150 : 50;
+  // Many messages of a workflow or a queue are in its helper streams, which are hidden.
+  const count = workers?.some(({ kind }) => kind !== 'group') ? 150 : 50;
   const read = usePolled((signal) => prefixPage(call, '*', `last=${count}`, signal), {
     pauseMs: () => (isBusy ? 1000 : 10_000),
     inputs: [isBusy, count],
