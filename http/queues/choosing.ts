@@ -6,7 +6,7 @@ import { isChosen } from '../../actors/protocol/jobs/actions.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
-import type { ChosenLetter } from '../../actors/protocol/jobs/requests.ts';
+import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
@@ -68,12 +68,11 @@ function chooseRecords(
     return { jobs: records.filter(matches).map(({ id }) => id), next };
   }
   const jobs: StreamId[] = [];
-  const { sweepRows } = table.sizes;
+  const maxJobs = jobsInStep(table.sizes);
   let rows = 0;
   for (const row of candidatesOf(table, filter, after)) {
     if (matches(asJob(row))) jobs.push(row.id);
-    if (jobs.length === sweepRows || ++rows === rowsPerJob * sweepRows)
-      return { jobs, next: { upTo, after: row.name } };
+    if (jobs.length === maxJobs || ++rows === rowsPerJob * maxJobs) return { jobs, next: { upTo, after: row.name } };
   }
   return { jobs, next: allLetters };
 }
@@ -99,7 +98,7 @@ async function chooseLetters(
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
   const read = await new StreamReader(streams, view, row, from, letterBytesInStep).next();
   if (read instanceof HttpError) return read;
-  const messages = read.slice(0, view.table.sizes.sweepRows);
+  const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
   const letters: ChosenLetter[] = [];
   for (const message of messages) {

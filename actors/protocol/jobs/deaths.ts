@@ -3,6 +3,7 @@
  *
  *   the dying positions in the committed table --> read their messages --> one batch with the letters
  */
+
 import { deadLetterOf, deliveredFieldsOf, maxLetterBytes } from '../groups/deadLetters.ts';
 import { withoutBackoff } from '../groups/failures.ts';
 import type { Group } from '../groups/group.ts';
@@ -16,8 +17,9 @@ import { all, run, type Task } from '../task.ts';
 import { logWithConsequences } from './consequences.ts';
 import { jobFieldsOf, jobMemberOf } from './letters.ts';
 import { withState } from './marks.ts';
-import { attemptsOf } from './messages.ts';
+import { attemptsOf, maxAttempts } from './messages.ts';
 import { siblingOf } from './names.ts';
+import { jobsInStep } from './requests.ts';
 import { asOpenJob, jobAt, keepsJobs } from './state.ts';
 
 export const readsAtOnce = 16;
@@ -35,7 +37,8 @@ export function* recordDeaths(ports: ChorePorts): Task {
   const groups = committed.groups.all.filter(({ dying }) => dying.size > 0);
   const lists = groups.map((group) => ({ group, streams: group.dying.values() }));
   const readings: Task<Death>[] = [];
-  for (let round = 0; round * groups.length < sizes.sweepRows; round++)
+  const rounds = Math.max(...groups.map(({ dying }) => dying.size));
+  for (let round = 0; round < rounds && readings.length < jobsInStep(sizes); round++)
     for (const { group, streams } of lists) {
       const { value: stream } = streams.next();
       if (stream !== undefined) readings.push(deathAt(ports, group, group.positionIn(stream)));
@@ -61,7 +64,7 @@ function* deathAt({ committed, read }: ChorePorts, group: Group, position: Posit
   const [first] = !record ? [] : message.offset === record.first ? [message] : yield* read(record.id, 0, 1);
   if (!record || !first)
     return { position, letter: { message, contents: deadLetterOf(deliveredFieldsOf(message, !!letter), position) } };
-  const failed = yield* readWhole(read, committed.named(siblingOf(record.name, 'attempts')));
+  const failed = yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts')));
   const job = jobMemberOf(source, first, attemptsOf(failed.map(({ value }) => value)));
   return {
     position,
@@ -69,12 +72,11 @@ function* deathAt({ committed, read }: ChorePorts, group: Group, position: Posit
   };
 }
 
-/** Reads a short stream. */
-function* readWhole(read: ReadMessages, row: StreamRow | undefined): Task<StreamMessage[]> {
-  const messages: StreamMessage[] = [];
+function* lastAttemptsIn(read: ReadMessages, row: StreamRow | undefined): Task<StreamMessage[]> {
+  let messages: StreamMessage[] = [];
   for (let after = row?.cut.offset ?? 0; row && after < row.tail; ) {
     const more = yield* read(row.id, after, readBytes);
-    messages.push(...more);
+    messages = messages.concat(more).slice(-maxAttempts);
     after = more.at(-1)?.offset ?? row.tail;
   }
   return messages;

@@ -19,7 +19,7 @@ import type { StreamTable } from '../streams/table.ts';
 import { isOpen, type JobMark, type OutcomeState, type QueueSettings, withOutcome, withState } from './marks.ts';
 import { cancelledOutcome, maxAttempts, repeatable, skippedOutcome } from './messages.ts';
 import { folderOf, siblingOf } from './names.ts';
-import { asJob, asOpenJob, isActive, type JobRow, jobAt, stateOf, timerOf } from './state.ts';
+import { asJob, asOpenJob, isLinked, type JobRow, jobAt, stateOf, timerOf } from './state.ts';
 import { QueueStats } from './stats.ts';
 
 /** A stream that is finished with these gets no lease, and is not cleaned up by itself. */
@@ -146,7 +146,7 @@ export class Keeper {
     const current = jobAt(table, position);
     if (current) this.restate(current.id);
     // Until the sweep is done, a copy without a known record may still be that of an open job.
-    if (position.lease || !isActive(group)) return;
+    if (position.lease || !isLinked(group)) return;
     if (position.count >= line.cut.count + messagesPerTruncation) this.#truncate(line, position);
     if (current) return;
     const next = this.#beforeNextJob(line, position);

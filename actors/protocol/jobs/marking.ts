@@ -10,9 +10,9 @@ import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { noCleanup } from './keeper.ts';
 import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from './marks.ts';
-import { outcomeStateOf, textOf } from './messages.ts';
+import { isWake, outcomeStateOf, textOf } from './messages.ts';
 import { folderOf, ownTimer, siblingOf } from './names.ts';
-import { isActive, queueOf } from './state.ts';
+import { isLinked, queueOf } from './state.ts';
 
 /** Call this on a write that has just been decided. It changes the operations in place. */
 export function markAppends(table: StreamTable, steps: readonly Step<Operation>[], at: Lamport): void {
@@ -25,7 +25,7 @@ export function markAppends(table: StreamTable, steps: readonly Step<Operation>[
     if (folder === 'progress' && table.named(siblingOf(head.name))?.job) Object.assign(head, { finish: noCleanup });
     if (folder) continue;
     const before = head.settings ? undefined : table.get(head.id);
-    Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isActive(group), at) });
+    Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
   }
 }
 
@@ -41,13 +41,17 @@ function markAfter(
   if (outcome) return withOutcome(mark, outcome, outcome === 'dead' ? mark?.letter : undefined);
   // Only its first message can tell whether an older job has a sequence.
   if (!mark) return before?.count && !isSwept ? undefined : markOfNewJob(head, message);
-  if (isOpen(mark)) return mark.state === 'delayed' ? withState(mark, 'waiting', at) : mark;
-  return { ...mark, ...markOfNewJob(head, message), since: at, letter: undefined };
+  if (!isOpen(mark)) return { ...mark, ...markOfNewJob(head, message), since: at, letter: undefined };
+  const due = mark.state === 'delayed' ? withState(mark, 'waiting', at) : mark;
+  // A job runs where its copy arrives, even if it names a sequence.
+  return mark.line !== undefined && !mark.copy && !mark.letter && !head.finish && !isWake(message)
+    ? { ...due, line: undefined }
+    : due;
 }
 
 /** The record of a job with a delay or a sequence is finished from the start, so that no worker takes the job from there. */
 export function markOfNewJob({ finish, timers }: AppendOperation, message: Buffer): JobMark {
   if (!finish) return plainMark('waiting');
   const state = timers.some(({ name, value }) => name === ownTimer && value !== null) ? 'delayed' : 'waiting';
-  return textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);
+  return timers.length === 0 || textOf(objectIn(message).sequence) ? { state, line: unknownLine } : plainMark(state);
 }

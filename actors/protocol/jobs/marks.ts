@@ -64,9 +64,10 @@ export function withOutcome(mark: JobMark | null | undefined, state: OutcomeStat
 
 /**
  * All records of an `active` queue have true marks. In one that is `sweeping` or has been `restored`, the leader is still reading the
- * older ones (R93). It leaves the streams of a `suspended` one alone. The order is part of the log format.
+ * older ones (R93). In a `linked` one, it only has to move the lines past their ended jobs. It leaves the streams of a `suspended` one
+ * alone. The order is part of the log format.
  */
-const queuePhases = ['active', 'sweeping', 'restored', 'suspended'] as const;
+const queuePhases = ['active', 'sweeping', 'restored', 'suspended', 'linked'] as const;
 export type QueuePhase = (typeof queuePhases)[number];
 
 /** The row of a queue's group has these. */

@@ -1,6 +1,6 @@
 /** Reads and builds the messages in a queue's streams. Any client may have written them, so nothing here relies on their form. Pure. */
 import { crc32 } from 'node:zlib';
-import { membersIn, objectIn, objectText } from '../formats/json.ts';
+import { membersIn, objectIn, objectText, oneLine } from '../formats/json.ts';
 import { type Lease, noReason, type Point, type Position } from '../groups/rows.ts';
 import { offsetText, timeText } from '../streams/envelopes.ts';
 import type { StreamMessage } from '../streams/reading.ts';
@@ -36,7 +36,15 @@ export function isWake(message: Buffer): boolean {
 }
 
 export const textOf = (value: unknown): string | undefined => (typeof value === 'string' && value ? value : undefined);
-export const digestOf = (message: Buffer): number => crc32(JSON.stringify(objectIn(message).value ?? null));
+
+/** What two copies of a job have in common. It is taken from the text, because a parsed value may be too deep to be encoded again. */
+export function contentsOf(message: Buffer): string {
+  const members = membersIn(message);
+  return members
+    ? ['value', 'headers', 'sequence'].map((name) => oneLine(members.get(name) ?? '')).join()
+    : `${message}`;
+}
+export const digestOf = (message: Buffer): number => crc32(contentsOf(message));
 
 /** The message with other members, which are given as JSON. Those that are undefined are removed. */
 export function withMembers(message: Buffer, members: Readonly<Record<string, string | undefined>>): Buffer {

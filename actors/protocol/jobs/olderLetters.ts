@@ -1,6 +1,6 @@
 /** Links a dead letter that the sweep has found to its job (R93). A restore changes all offsets, so the contents decide. */
 
-import { objectIn } from '../formats/json.ts';
+import { parsed } from '../formats/json.ts';
 import { noStream } from '../groups/letters.ts';
 import type { Point } from '../groups/rows.ts';
 import type { ChorePorts } from '../streams/journal.ts';
@@ -12,7 +12,7 @@ import { companionIn } from './declaring.ts';
 import type { Keeper } from './keeper.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import { isOpen, type QueueSettings, withOutcome } from './marks.ts';
-import { deadOutcome, isWake } from './messages.ts';
+import { contentsOf, deadOutcome, isWake, textOf } from './messages.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
 import { asJob, type JobRow, positionOf, timerOf } from './state.ts';
 
@@ -29,12 +29,7 @@ export interface LetterMatch {
 export const recordedIn = (table: StreamTable, queue: string, letters: StreamId): Point =>
   companionIn(table, queue)?.positionIn(letters) ?? { offset: Infinity, count: Infinity };
 
-function isSameJob(first: Buffer, message: string): boolean {
-  const [own, other] = [first, message]
-    .map(objectIn)
-    .map(({ value, headers, sequence }) => JSON.stringify([value, headers, sequence]));
-  return own === other || isWake(Buffer.from(message));
-}
+const isSameJob = (first: Buffer, copy: Buffer): boolean => contentsOf(first) === contentsOf(copy) || isWake(copy);
 
 export function* matchLetter(
   { committed, read }: ChorePorts,
@@ -49,7 +44,7 @@ export function* matchLetter(
   for (const name of recordOfLetter(committed, dead, letter) ? [] : [dead.spareRecord, dead.record]) {
     const record = committed.named(name);
     const [first] = record && (isRestored || record.first < offset) ? yield* read(record.id, 0, 1) : [];
-    if (first && isSameJob(first.value, dead.message)) records.push(first.row.id);
+    if (first && isSameJob(first.value, Buffer.from(dead.message))) records.push(first.row.id);
   }
   return { stream: row.id, letter, dead, records };
 }
@@ -74,8 +69,10 @@ export function adoptLetter(keeper: Keeper, match: LetterMatch): boolean {
   if (isReplaying) return isOpen(linked?.job) || adoptReplay(keeper, record, match);
   if (!record || linked) return true;
   const mark = withOutcome(record.job, 'dead', letter);
-  const { failures, error } = objectIn(`{"failures":${dead.failures ?? 0},"error":${dead.error ?? null}}`);
-  const outcome = deadOutcome({ failures: Number(failures), error: typeof error === 'string' ? error : null }, letter);
+  const outcome = deadOutcome(
+    { failures: Number(dead.failures) || 0, error: textOf(parsed(dead.error)) ?? null },
+    letter,
+  );
   const finish = (group.row.queue as QueueSettings).keep;
   const isAppended = (isOpen(record.job) || isUnrecorded) && keeper.append(record.name, { finish }, [outcome], mark);
   if (!isAppended) keeper.mark(record, mark);

@@ -1,8 +1,10 @@
 /** What a client asks of a queue, besides appends and the requests to its group. The leader decides these in decide.ts. */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader } from '../formats/bytes.ts';
 import { type GroupId, type Point, readPoint, writePoint } from '../groups/rows.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from '../streams/finish.ts';
+import type { StreamSizes } from '../streams/limits.ts';
 import {
   readList,
   readNumber,
@@ -35,6 +37,8 @@ export interface ChosenLetter extends Point {
 
 export const jobActions = ['retry', 'cancel'] as const;
 export const maxJobsInStep = 1_000;
+/** How many jobs one batch changes. The simulator lowers that. */
+export const jobsInStep = ({ sweepRows }: StreamSizes): number => Math.min(sweepRows, maxJobsInStep);
 
 /**
  * One step of a call on many jobs (R92). A node has chosen them, and the leader leaves out those that have changed since. The request has

@@ -30,6 +30,8 @@ export function queueNamed({ groups }: Pick<Table, 'groups'>, name: string | und
 export const keepsJobs = (group: Group | undefined): group is Group =>
   group?.row.queue !== undefined && group.row.queue.phase !== 'suspended';
 export const isActive = (group: Group | undefined): boolean => group?.row.queue?.phase === 'active';
+/** Whether every open job is known, with its copy or its letter. */
+export const isLinked = (group: Group): boolean => isActive(group) || group.row.queue?.phase === 'linked';
 
 /** The queue of which this is a stream, unless that is suspended. */
 export function queueOf(table: Table, stream: string): Group | undefined {

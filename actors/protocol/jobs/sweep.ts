@@ -1,7 +1,7 @@
 /**
  * The chore that gives marks to the jobs that a queue had before it was declared, or that a restore has written (R93).
  *
- *   the records --> their progress and attempts --> the lines --> the dead letters --> the queue is active
+ *   the records --> their progress and attempts --> the lines --> the dead letters --> `linked`: advance the lines --> `active`
  *
  * Clients go on writing meanwhile, and their writes have their usual consequences. So each step reads the committed log, and looks at
  * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have marks.
@@ -26,9 +26,10 @@ import { beginPhase } from './declaring.ts';
 import { Keeper } from './keeper.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
 import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
-import { digestOf, outcomeStateOf, textOf } from './messages.ts';
+import { digestOf, isWake, outcomeStateOf, textOf } from './messages.ts';
 import { type Folder, folderOf, prefixOf, siblingOf, streamOf } from './names.ts';
 import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
+import { jobsInStep } from './requests.ts';
 import { type JobRow, jobAt, stateOf, timerOf } from './state.ts';
 import { stateAt } from './table.ts';
 
@@ -36,7 +37,7 @@ import { stateAt } from './table.ts';
 const leasedLetterMs = 100;
 
 export const needsSweep = ({ row: { queue } }: Group): boolean =>
-  queue?.phase === 'sweeping' || queue?.phase === 'restored';
+  queue !== undefined && queue.phase !== 'active' && queue.phase !== 'suspended';
 
 /** What the messages of a record say. */
 interface Findings {
@@ -52,7 +53,7 @@ export class Sweep {
   readonly #group: Group;
   /** After a restore, the offsets of different streams say nothing about their order. */
   readonly #isRestored: boolean;
-  #row: GroupRow;
+  readonly #row: GroupRow;
   /** The queue has been deleted, or has begun another phase. */
   #isOutdated = false;
 
@@ -64,7 +65,12 @@ export class Sweep {
     this.#isRestored = group.row.queue?.phase === 'restored';
   }
 
-  *run(): Task {
+  /** Takes the queue to its next phase. */
+  run(): Task {
+    return this.#row.queue?.phase === 'linked' ? this.#advanceLines() : this.#link();
+  }
+
+  *#link(): Task {
     yield* this.#pages(undefined, (rows) => this.#markRecords(rows.filter(({ name }) => !folderOf(name))));
     for (const folder of ['progress', 'attempts'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, (keeper, row) => this.#adoptSideStream(keeper, row)));
@@ -72,13 +78,13 @@ export class Sweep {
     yield* this.#pages('schedules', (rows) => this.#linkRuns(rows));
     // A replay that dies before the first round has reached its letter leaves a new one.
     yield* this.#adoptLetters(yield* this.#adoptLetters(0));
-    yield* this.#write(({ journal, group }) => {
-      beginPhase(journal, group, 'active');
-      this.#row = group.row;
-    });
-    // If the leader changes now, a line is advanced at its next lease instead.
+    yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'linked'));
+  }
+
+  *#advanceLines(): Task {
     for (const folder of ['sequences', 'schedules'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, advanceLine));
+    yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'active'));
   }
 
   *#write(write: (keeper: Keeper) => void): Task {
@@ -104,7 +110,7 @@ export class Sweep {
     const { committed, sizes } = this.#ports;
     let range: NameRange | null = rangeBelow(prefixOf(this.#row.name) + (folder ? `${folder}/` : ''));
     while (range && !this.#isOutdated) {
-      const { streams, rest } = committed.streams.step(range, sizes.sweepRows);
+      const { streams, rest } = committed.streams.step(range, jobsInStep(sizes));
       if (streams.length > 0) yield* use(streams.map(({ row }) => row));
       range = rest;
     }
@@ -121,17 +127,25 @@ export class Sweep {
 
   *#markRecords(rows: readonly StreamRow[]): Task {
     const findings = yield* this.#readEach(rows, (row) => this.#findingsOf(row));
+    const changed: StreamRow[] = [];
     yield* this.#each(rows, (keeper, row, i) => {
       const found = findings[i];
       if (row.job) keeper.restate(row.id);
+      else if (found?.line !== undefined && row.tail !== rows[i]?.tail) changed.push(row);
       else if (found) keeper.mark(row, markFor(keeper, row, found));
       condemnIfSpent(keeper, row.id);
     });
+    // A timer has fired since the read, and its message decides where the job runs.
+    if (changed.length > 0) yield* this.#markRecords(changed);
   }
 
   /** Returns undefined if the record has a mark, or if none of its messages is left. */
-  *#findingsOf({ id, job, count, cut, tail, finish }: StreamRow): Task<Findings | undefined> {
-    if (job || count === 0) return undefined;
+  *#findingsOf({ id }: StreamRow): Task<Findings | undefined> {
+    const { committed } = this.#ports;
+    const row = committed.get(id);
+    if (!row || row.job || row.count === 0) return undefined;
+    const { count, cut, tail, finish } = row;
+    const hasTimer = committed.timers.hasAny(id);
     if (count === 1 && !finish && !this.#isRestored) return {};
     const [last] = yield* this.#ports.read(id, tail - 1, 1);
     const outcome = last && outcomeStateOf(last.value);
@@ -144,8 +158,11 @@ export class Sweep {
     const { name } = this.#row;
     const schedule = finish && textOf(fields.schedule);
     if (schedule) return { line: streamOf(name, schedule, 'schedules'), digest: digestOf(first.value) };
-    const sequence = finish && textOf(fields.sequence);
-    return { line: sequence ? streamOf(name, sequence, 'sequences') : undefined, unique: textOf(fields.unique) };
+    const unique = textOf(fields.unique);
+    const sequence = textOf(fields.sequence);
+    const hasOwnCopy = finish?.count !== count && !(last && isWake(last.value));
+    if (hasOwnCopy || (!sequence && (count > 1 || hasTimer))) return { unique };
+    return { line: streamOf(name, sequence ?? '', 'sequences'), unique };
   }
 
   #adoptSideStream(keeper: Keeper, row: StreamRow): void {
@@ -167,12 +184,12 @@ export class Sweep {
       yield* this.#linkTimers(line);
       for (let after = 0; after < line.tail && !this.#isOutdated; ) {
         after = Math.max(after, this.#firstNeededIn(line.id));
-        const messages = (yield* read(line.id, after, sizes.partBytes)).slice(0, sizes.sweepRows);
+        const messages = (yield* read(line.id, after, sizes.partBytes)).slice(0, jobsInStep(sizes));
         // A worker may have truncated the line during the read.
         after = messages.at(-1)?.offset ?? (this.#firstNeededIn(line.id) > after ? after : line.tail);
         copies.push(...messages);
         for (const { value } of messages) bytes += value.length;
-        if (copies.length < sizes.sweepRows && bytes < sizes.partBytes) continue;
+        if (copies.length < jobsInStep(sizes) && bytes < sizes.partBytes) continue;
         yield* this.#linkCopies(copies);
         copies = [];
         bytes = 0;
@@ -237,7 +254,7 @@ export class Sweep {
       const recorded = recordedIn(ports.committed, this.#row.name, dead.id);
       const settled = Math.min(group.letters.passed.offset, recorded.offset);
       after = Math.max(after, settled, ports.committed.get(dead.id)?.cut.offset ?? 0);
-      const letters = (yield* ports.read(dead.id, after, ports.sizes.partBytes)).slice(0, ports.sizes.sweepRows);
+      const letters = (yield* ports.read(dead.id, after, ports.sizes.partBytes)).slice(0, jobsInStep(ports.sizes));
       after = letters.at(-1)?.offset ?? dead.tail;
       const unfinished = letters.filter(({ count }) => count > recorded.count || !group.letters.isFinished(count));
       const matches = yield* this.#readEach(unfinished, (letter) =>

@@ -7,6 +7,7 @@
  */
 
 import { Heap } from '../heap.ts';
+import { isOpen } from '../jobs/marks.ts';
 import { finishGraceMs, finishOf } from './finish.ts';
 import { formatOfSharedLeases } from './limits.ts';
 import type { Stream } from './packing.ts';
@@ -24,11 +25,12 @@ export const canExpire = ({ isDeleted, settings: { ttlSeconds, expiresAt } }: St
 type Obligations = Pick<StreamTable, 'timers' | 'groups'>;
 
 /**
- * Whether the stream holds something that would be lost with it: a pending timer (R71), or a group's pause (R73). Leaders of 0.9.0 do
- * not look at pauses, so those count only from log format 7. Otherwise the outcome would depend on which node leads.
+ * Whether the stream holds something that would be lost with it: a pending timer (R71), a job that is being replayed (R91), or a group's
+ * pause (R73). Leaders of 0.9.0 do not look at pauses, so those count only from log format 7. Otherwise the outcome would depend on which
+ * node leads.
  */
-function isPinned({ timers, groups }: Obligations, { id, name }: StreamRow, format: number): boolean {
-  if (timers.hasAny(id)) return true;
+function isPinned({ timers, groups }: Obligations, { id, name, job }: StreamRow, format: number): boolean {
+  if (timers.hasAny(id) || (job?.letter && isOpen(job))) return true;
   return format >= formatOfSharedLeases && groups.covering(name).some((group) => group.held.get(id)?.isPaused);
 }
 

@@ -53,6 +53,9 @@ export function audit(table: Table, queue: string): void {
       );
   for (const { id, name, count, cut } of rows) {
     const folder = folderOf(name);
+    const position = group.positionIn(id);
+    if (isLine(folder) && !position.lease && position.count < count)
+      assert.ok(jobAt(table, position), `${name} waits for no job`);
     if (folder === 'attempts')
       assert.ok(table.named(siblingOf(name))?.job?.hasAttempts && count - cut.count <= 20, `${name} has leaked`);
     if (isLine(folder) && folder !== 'schedules')

@@ -10,7 +10,7 @@ import { seeds } from '../../support/seeds.ts';
 import { putGroup, remove } from '../../support/streamWorld.ts';
 import { nodes } from '../namedStreamsWorld.ts';
 import { audit } from './audit.ts';
-import { jobSteps, QueueWorld, step } from './queueWorld.ts';
+import { jobSteps, noCleanup, QueueWorld, step } from './queueWorld.ts';
 
 const Jobs = suite('jobs in a cluster');
 const streamSizes = { sweepRows: 3, partBytes: 1_000, checkpointGapBytes: 8_000, imageGapBytes: 3_000, cachedRows: 4 };
@@ -70,6 +70,35 @@ Jobs('a message that can have no record is refused by a sequence', async () => {
   await world.declare();
   assert.is(await world.ask(step(keptAppend('jobs/q/sequences/s'), { value: 1 })), 'notJob');
 });
+
+Jobs('a job that waits for its replay in a sequence is not cleaned up', async () => {
+  const world = new QueueWorld(1);
+  await world.declare(null, 0);
+  await world.ask(...jobSteps('a', 1, { sequence: 's' }));
+  await world.fail((await world.claim())!, true);
+  await world.run(100);
+  await world.act('retry', { letters: await world.openLetters() });
+  await world.run(20_000);
+  assert.equal(world.counts, { waiting: 1 });
+});
+
+for (const isDeclared of [true, false])
+  Jobs(`a job runs where its copy arrives, whatever it says of a sequence (declared: ${isDeclared})`, async () => {
+    const world = new QueueWorld(1);
+    if (isDeclared) await world.declare();
+    const delayed = { value: 1, id: 'a', sequence: 's' };
+    const timers = [{ name: 'run', value: JSON.stringify(delayed), ms: 500, isDelay: true }];
+    await world.ask(step(keptAppend('jobs/q/a', { finish: noCleanup, timers }), delayed));
+    const copied = { value: 2, id: 'b' };
+    await world.ask(
+      step(keptAppend('jobs/q/b', { finish: noCleanup }), copied),
+      step(keptAppend('jobs/q/sequences/s'), copied),
+    );
+    await world.declare();
+    await world.run(1_000);
+    for (const _ of 'ab') await world.complete((await world.claim())!);
+    assert.equal(world.counts, { done: 2 });
+  });
 
 /** Each function does one thing that a client or an operator can do. */
 function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
