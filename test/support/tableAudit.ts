@@ -77,7 +77,11 @@ function compareGroup(group: Group, all: readonly Stream[]): Comparisons {
     lags: [group.lags, new Map(tracked.map(({ id, lag }) => [id, lag]))],
     held: [group.held, new Map(held.map(({ id, position }) => [id, position]))],
     leased: [group.leased, sumOf(held, ({ position }) => !!position?.lease)],
-    backingOff: [group.backingOff, sumOf(held, ({ position }) => !!position?.isBackingOff)],
+    dying: [
+      group.dying,
+      new Set(held.filter(({ position }) => position?.isBackingOff === 'forLetter').map(({ id }) => id)),
+    ],
+    backingOff: [group.backingOff + group.dying.size, sumOf(held, ({ position }) => !!position?.isBackingOff)],
     postponed: [group.postponed, sumOf(held, ({ position }) => position?.isBackingOff === 'forArchive')],
     paused: [group.pausedStreams, sumOf(held, ({ position }) => !!position?.isPaused)],
     reserved: [

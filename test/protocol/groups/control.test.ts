@@ -1,9 +1,11 @@
 /** Retries that a worker controls, pauses, and the states of dead letters (R72 to R74). */
+
 import { hash } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Deadlines } from '../../../actors/protocol/groups/deadlines.ts';
 import { hasUsedAllTries } from '../../../actors/protocol/groups/failures.ts';
+import { buried } from '../../../actors/protocol/groups/leases.ts';
 import type { ControlRequest } from '../../../actors/protocol/groups/requests.ts';
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { Checkpoint } from '../../../actors/protocol/streams/checkpoint.ts';
@@ -60,7 +62,7 @@ Control("a worker's own wait is exact and counts as a try, and a new leader wait
   assert.equal([3_000, 5_000, -3_600_000].map(restUnder), [2_000, 0, 5_000]);
   world.passDeadlines();
   assert.ok(hasUsedAllTries(world.group.row, world.fail({ retryAfterMs: 5_000 })));
-  assert.is(world.group.ready.size, 1);
+  assert.is(world.group.dying.size, 1);
 });
 
 Control('a permanent failure uses up all tries of one message, and must name it', () => {
@@ -68,9 +70,8 @@ Control('a permanent failure uses up all tries of one message, and must name it'
   assert.is(world.fail({ isPermanent: true }, 5).failures, 0);
   const failure = { receipt: world.receipt(2), error: 'gone', isPermanent: true };
   world.write(toGroup({ kind: 'fail', group: world.group.row.id, ...failure }));
-  world.claim();
   assert.equal([world.position.count, hasUsedAllTries(world.group.row, world.position)], [1, true]);
-  world.say('ack', world.receipt(2));
+  world.own(buried(world.position, world.receipt(2)));
   assert.not(hasUsedAllTries(world.group.row, world.position));
 });
 

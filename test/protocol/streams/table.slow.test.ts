@@ -165,7 +165,7 @@ Table("keeps each group's lag, leases and ready streams in step with its rows", 
       assert.ok(group.ready.size >= Math.min(2, ready.length));
       assert.ok([...group.ready].every((id) => ready.some(({ stream }) => stream === id)));
       assert.equal(
-        [group.lag, group.leased, group.backingOff],
+        [group.lag, group.leased, group.backingOff + group.dying.size],
         [
           streams.reduce((sum, { lag }) => sum + lag, 0),
           streams.filter(({ lease }) => lease).length,
@@ -243,7 +243,7 @@ Table('has an image whose bytes change only together with the number of its layo
   world.write(toGroup({ kind: 'claim', group: 1, worker: 'w', max: 1 }));
   world.write(append('p/b', { finish: { keepSeconds: 1, keepStreams: null } }));
   const bytes = Buffer.concat([...encodeImage(world.table.image().image, 300)]);
-  assert.equal([imageLayout, crc32(bytes)], [3, 2_283_567_314]);
+  assert.equal([imageLayout, crc32(bytes)], [4, 1_582_881_358]);
 });
 
 Table('has drafts that run ahead of it, and show all writes however many of them it has got', () => {
