@@ -4,7 +4,7 @@ import { noStream } from '../../actors/protocol/groups/letters.ts';
 import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
-import type { QueueFields } from '../queues/settings.ts';
+import { type QueueFields, queueFieldsOf } from '../queues/settings.ts';
 import { offsetText } from '../request/offsets.ts';
 import { timeText } from '../request/times.ts';
 import { isDying, settingsOf } from './listing.ts';
@@ -38,7 +38,12 @@ export interface ListedPosition {
 }
 
 export function groupsLineOf({ all }: GroupsSnapshot): string {
-  const groups = all.map((group) => ({ ...settingsOf(group.row), letters: takenLettersOf(group) }));
+  const groups = all.map((group) => ({
+    ...settingsOf(group.row),
+    // A group that is created with these settings begins the restore of its queue (queues/restoring.ts).
+    queue: group.row.queue && { ...queueFieldsOf(group.row.queue), restoring: true },
+    letters: takenLettersOf(group),
+  }));
   return `${JSON.stringify({ groups })}\n`;
 }
 

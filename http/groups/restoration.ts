@@ -22,6 +22,8 @@ interface NamedPosition extends Omit<PlaceRequest, 'kind' | 'group' | 'stream' |
 export interface Restoration {
   readonly positions: readonly NamedPosition[];
   readonly resume: readonly string[];
+  /** A restore ends with a call that has only `resume`, even if that is empty. */
+  readonly isEnd: boolean;
   /** A call with these has no other fields. */
   readonly queues: readonly PutQueueRequest[] | undefined;
 }
@@ -40,7 +42,7 @@ export function restorationIn(body: Buffer): Restoration | HttpError {
   const resume = names.filter((name) => typeof name === 'string');
   if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
   const queues = fields.has('queues') ? queuesIn(fields) : undefined;
-  return fields.error ?? { positions, resume, queues };
+  return fields.error ?? { positions, resume, isEnd: fields.has('resume') && positions.length === 0, queues };
 }
 
 function queuesIn(fields: Fields): PutQueueRequest[] {

@@ -2,19 +2,18 @@
 import type { StreamsView } from '../../actors/facade.ts';
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
-import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
-import { formatOfRestoredGroups } from '../../actors/protocol/streams/limits.ts';
+import { formatOfJobs, formatOfRestoredGroups } from '../../actors/protocol/streams/limits.ts';
 import type { RefusalReason } from '../../actors/protocol/streams/operations.ts';
 import { refuse, sendNothing } from '../answer/answer.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { denialToWork, withQueues } from '../queues/calls.ts';
+import { putQueues, releasesFor } from '../queues/restoring.ts';
 import { nextToken } from '../request/lamportTime.ts';
-import { type Call, callOf } from '../request/writes.ts';
+import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { submit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
-import { denialToUse, errorFor as groupErrorFor, groupFailureOf } from './calls.ts';
+import { denialToUse, groupFailureOf } from './calls.ts';
 import { type Restoration, restorationIn } from './restoration.ts';
 
 /** A call with an empty body writes nothing. It shows whether the cluster can restore groups. */
@@ -25,9 +24,8 @@ export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void
   if (restoration instanceof HttpError) return refuse(ctx, restoration);
   const view = await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true });
   if (view instanceof HttpError) return refuse(ctx, view);
-  if (view.format < formatOfRestoredGroups)
+  if (view.format < (restoration.queues ? formatOfJobs : formatOfRestoredGroups))
     return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
-  if (restoration.queues) return restoreQueues(edge, ctx, restoration.queues, view, call);
   const ids = new Map<string, GroupId>();
   for (const name of new Set([...restoration.positions.map(({ group }) => group), ...restoration.resume])) {
     const row = view.table.groups.named(name)?.row;
@@ -38,33 +36,14 @@ export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void
   }
   const requests = requestsFor(restoration, ids, view);
   if (requests instanceof HttpError) return refuse(ctx, requests);
-  if (requests.length === 0) {
-    setHeaders(ctx, { 'Lamport-Time': nextToken(call.lamportTime, view.commit) });
-    return sendNothing(ctx);
-  }
+  setHeaders(ctx, { 'Lamport-Time': nextToken(call.lamportTime, view.commit) });
+  const queues = restoration.queues ?? (restoration.isEnd ? releasesFor(edge, ctx, view) : []);
+  if (!(await putQueues(edge, ctx, queues, call))) return;
+  if (requests.length === 0) return sendNothing(ctx);
   const steps = requests.map((head) => ({ head, messages: [] }));
   const result = await submit(edge, ctx, steps, call);
   if (result?.head?.kind === 'refused') refuse(ctx, errorFor(result.head.reason));
   else if (result) sendNothing(ctx);
-}
-
-/** Each queue takes a write of its own, because the leader checks the limit on groups against the table before a write. */
-async function restoreQueues(
-  edge: WriteNeeds,
-  ctx: Exchange,
-  requests: readonly PutQueueRequest[],
-  view: StreamsView,
-  call: Call,
-): Promise<void> {
-  const checked = requests.map(({ name }) => denialToWork(edge, ctx, name)).find(Boolean) ?? withQueues(view);
-  if (checked instanceof HttpError) return refuse(ctx, checked);
-  setHeaders(ctx, { 'Lamport-Time': nextToken(call.lamportTime, view.commit) });
-  for (const head of requests) {
-    const result = await submit(edge, ctx, [{ head, messages: [] }], call);
-    if (!result) return;
-    if (result.head?.kind === 'refused') return refuse(ctx, groupErrorFor(result.head, head.name));
-  }
-  sendNothing(ctx);
 }
 
 function requestsFor(

@@ -1,4 +1,4 @@
-/** Creating, changing, pausing and deleting a group. Each is one write. */
+/** Creating, changing, pausing and deleting a group. */
 
 import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
@@ -6,6 +6,7 @@ import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange, LiveExchange } from '../answer/exchange.ts';
+import { putQueues, suspensionFor } from '../queues/restoring.ts';
 import { Fields } from '../request/fields.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
@@ -21,11 +22,15 @@ export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): P
   if (request instanceof HttpError) return refuse(ctx, request);
   const denial = denialToUse(edge, ctx, request);
   if (denial) return refuse(ctx, denial);
+  const suspension = await suspensionFor(edge, request, call);
+  if (suspension instanceof HttpError) return refuse(ctx, suspension);
+  if (suspension && !(await putQueues(edge, ctx, [suspension], call))) return;
   const result = await submit(edge, ctx, [{ head: request, messages: [] }], call);
   const head = result?.head;
   if (head) sayFormat(edge, ctx);
   if (head?.kind === 'refused') refuse(ctx, errorFor(head, name));
-  else if (head?.kind === 'group') sendJson(ctx, head.row.id === result?.at ? 201 : 200, settingsOf(head.row));
+  else if (head?.kind === 'group')
+    sendJson(ctx, suspension || head.row.id === result?.at ? 201 : 200, settingsOf(head.row));
 }
 
 export async function deleteGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {

@@ -103,7 +103,9 @@ const routesOf = (page: string): string[] =>
 
 Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);
-  const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts'].map(textOf).join('');
+  const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts', 'http/queues/routes.ts']
+    .map(textOf)
+    .join('');
   const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:(?:add\(|\[)'[A-Z]+', |Route = )'(\/[^']*)'/g)].map(
     ([, a, b]) => a ?? b ?? '',
   );

@@ -175,7 +175,11 @@ export const groupSchemas = {
       },
       ...tunable,
       ...limits,
-      queue: { ...ref('GroupQueue'), description: 'It is ignored, so that listed settings can be sent back.' },
+      queue: {
+        ...ref('GroupQueue'),
+        description:
+          'With `restoring`, a new group begins the restore of its queue, which `POST /v1/restore` ends. Otherwise it is ignored.',
+      },
     },
   ),
   GroupSettings: object('The settings of a consumer group.', settings, optionalSettings),
@@ -428,7 +432,13 @@ export const groupSchemas = {
         maxItems: positionsInWrite,
         description: 'At most one for each group and stream.',
       },
-      resume: { type: 'array', items: groupName, maxItems: groupLimits.groups, description: 'The groups to resume.' },
+      resume: {
+        type: 'array',
+        items: groupName,
+        maxItems: groupLimits.groups,
+        description:
+          'The groups to resume. Without `positions`, this also ends the restore of every queue that you may change.',
+      },
       queues: {
         type: 'array',
         items: ref('RestoredQueue'),

@@ -69,7 +69,9 @@ export const queueSchemas = {
     {},
     { keep_finished: ref('KeepFinished'), ...tunable, ...limits },
   ),
-  GroupQueue: object('The group belongs to the job queue of the same name.', queueFields),
+  GroupQueue: object('The group belongs to the job queue of the same name.', queueFields, {
+    restoring: { const: true, description: 'Only the listing for a backup has this.' },
+  }),
   Queue: object('A job queue. `GET /v1/groups/NAME` shows its other settings.', settings, {
     counts: object(
       'The number of jobs in each state. Only reads of a queue that is ready have it.',

@@ -3,8 +3,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { useFormat5 } from '../../formats/format5.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
-import { get, post } from '../jobCalls.ts';
-import { bodyOf, QueueCalls } from './queueCalls.ts';
+import { get, post, put } from '../jobCalls.ts';
+import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';
 
 const Queues = suite('queues over HTTP');
 const test = clusterTests(Queues, { nodes: 1 });
@@ -45,6 +45,23 @@ test('a queue is not ready during its restore, and then counts the restored jobs
   bodyOf(await post(node, 'restore', { queues: [{ queue: 'back', restoring: false }] }));
   assert.equal(await queue.counts(), { waiting: 3 });
   assert.equal((await queue.get('')).keep_finished, begin.keep_finished);
+});
+
+test("the settings in a backup suspend a new queue until the restore's resume, but never an existing one", async ([
+  node,
+]) => {
+  const queue = new QueueCalls(node, 'old');
+  const settings = await queue.put({ keep_finished: { count: 7 } });
+  const groups = (await get(node, 'streams?groups=true')).flatMap((line) => (line.groups ?? []) as Json[]);
+  const saved = { streams: 'jobs/old/*', queue: groups.find(({ group }) => group === 'old')?.queue };
+  bodyOf(await put(node, 'groups/old', saved));
+  assert.equal(await queue.put(), settings);
+  await callAt(node, '/v1/groups/old', { method: 'DELETE' });
+  assert.is((await put(node, 'groups/old', saved)).status, 201);
+  bodyOf(await post(node, 'restore'));
+  assert.equal(await queue.put(), { ...settings, ready: false });
+  bodyOf(await post(node, 'restore', { resume: [] }));
+  assert.equal([await queue.counts(), await queue.put()], [{}, settings]);
 });
 
 const roles = {

@@ -5,6 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import type { TestNode } from '../../../testing/cluster.ts';
+import { requestError } from '../../support/faultyFacade.ts';
 import { metricsAt } from '../../support/httpWorld.ts';
 import { callAt, clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
@@ -92,6 +93,24 @@ test(
     await waitingAt(node, 0);
   },
   { nodes: 1, http: { limits: { maxJobWaits: 20, maxLiveReaders: 1 } } },
+);
+
+test(
+  'a node that is behind does not take a job or a queue for missing',
+  async ([one]) => {
+    await new QueueCalls(one, 'known').add('a');
+    const { facade } = one.parts;
+    const { readPoint } = facade;
+    facade.readPoint = async (request) =>
+      request.linearizable ? requestError('NOT_LINEARIZABLE') : readPoint(request);
+    const ask = (name: string, id: string) =>
+      new QueueCalls(one, name).call('GET', `/job?id=${id}&consistency=session`);
+    assert.is((await ask('known', 'a')).status, 200);
+    const outcomes = await new QueueCalls(one, 'known').call('POST', '/outcomes?consistency=session', { ids: ['b'] });
+    for (const answer of [await ask('known', 'b'), await ask('new', 'a'), outcomes])
+      assert.is(errorOf(answer), '503 NOT_LINEARIZABLE');
+  },
+  { nodes: 1 },
 );
 
 /** Holds the node's reads of messages back, from the next one until `change` is done. */
