@@ -13,7 +13,7 @@ import { defaultTimeoutMs, integerOf, parametersOf, type Query, timeouts } from 
 import { maxBatchBodyBytes } from '../request/writes.ts';
 import { denialToFollow, queueToRead, readyQueue, sendRead, streamsFor } from './calls.ts';
 import { endingOf } from './jobJson.ts';
-import { type FinishedJob, JobWait } from './jobWaits.ts';
+import { type FinishedJob, JobWait } from './jobWait.ts';
 import { objectJson } from './objectJson.ts';
 import { readPiece } from './pieces.ts';
 import { readOutcome } from './snapshots.ts';
