@@ -14,7 +14,11 @@ const maxRemembered = 1_000;
 /** For each client and queue, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 
-export const declareQueue = (context: QueueContext, options: CallOptions, settings: object = {}): Promise<unknown> =>
+export const declareQueue = (
+  context: QueueContext,
+  options: CallOptions,
+  settings: object = {},
+): Promise<{ readonly ready: boolean }> =>
   askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
 
 /** Resolves with false, and creates nothing, if the queue has no streams. */

@@ -7,6 +7,7 @@ import type { Crew, GroupWork } from '../workers/plan.ts';
 import type { WorkerContext } from './context.ts';
 import { reportCrashes } from './crashes.ts';
 import { declareQueue } from './declaring.ts';
+import { askQueue } from './requests.ts';
 
 export class Handover {
   isDone = false;
@@ -35,7 +36,10 @@ export class Handover {
     const context = this.#context;
     const { signal, warn, fail } = crew;
     try {
-      await declareQueue(context, { signal, timeoutMs: Infinity }, { keep_finished: context.keepFinished });
+      const settings = { keep_finished: context.keepFinished };
+      const { ready } = await declareQueue(context, { signal, timeoutMs: Infinity }, settings);
+      // This read waits a moment for the nodes to classify the existing jobs. A try that begins before that stores no stack.
+      if (!ready) await askQueue(context, { route: '' }, { signal }).catch(() => {});
     } catch (error) {
       // This node may not have heard of the upgrade yet. The next claim brings another try.
       if (Object(error).code === 'FORMAT_TOO_OLD') this.#stopDeaths ??= crew.add(this.#deaths);

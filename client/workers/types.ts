@@ -147,7 +147,7 @@ export interface Group {
   pause(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Ends a pause. Resuming the group also ends its holds, but does not resume the streams that were paused one by one. */
   resume(options?: CallOptions & { readonly stream?: string }): Promise<void>;
-  /** Ends a stream's back-off now. Without a stream it ends all back-offs, which needs log format 8. */
+  /** Ends a stream's back-off now. Without a stream it ends all back-offs, which nodes up to 0.10.0 cannot do. */
   retry(options?: CallOptions & { readonly stream?: string }): Promise<void>;
   /** Iterates over the dead letters that have been neither replayed nor discarded, oldest first. */
   deadLetters<V = unknown>(options?: Omit<LetterChoice, 'letter'>): AsyncIterable<DeadLetter<V>>;

@@ -189,7 +189,8 @@ Releases('runs a queue at a node of release 0.10.0, which lacks the newer calls 
   withRunningCluster({ nodes: 1, release: '0.10.0' }, async (cluster) => {
     for (const options of [{}, { fetch }]) {
       const log = connect(urlOf(cluster.node(1)), options);
-      await assertTooOld(log).finally(() => log.close());
+      const retrying = assertTooOld(log).then(() => failureOf(log.group('q').retry()));
+      assert.is((await retrying.finally(() => log.close())).code, 'FORMAT_TOO_OLD');
     }
   }),
 );

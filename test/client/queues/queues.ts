@@ -71,7 +71,6 @@ export async function assertTooOld(log: Log<string>): Promise<void> {
     queue.resume(),
     queue.add(1, { unique: 'k' }),
     log.appendAll([queue.prepare(1, { unique: 'k', replace: true })]),
-    log.group('q').retry(),
   ];
   assert.equal(
     (await Promise.all(calls.map(failureOf))).map(({ code }) => code),

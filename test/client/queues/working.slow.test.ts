@@ -290,7 +290,7 @@ test('a sequence is cleaned up if its last job has attached a known one', async 
   await untilTrue('the cleanup', async () => (await namesIn(log, 'jobs/q/sequences/')).length === 0);
 });
 
-test('a large delayed job runs once, even if the message that wakes it dies', async (log) => {
+onFormat7('a large delayed job runs once, even if the message that wakes it dies', async (log) => {
   const queue = log.queue<string, number>('q');
   const job = await queue.add('x'.repeat(5_000), { afterMs: 1_000 });
   const broken = log.consume('q', { streams: 'jobs/q/*' }, () => Promise.reject(new PermanentFailure('a crash')));

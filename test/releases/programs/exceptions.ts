@@ -54,6 +54,14 @@ const correctedResults: readonly Exception[] = [
       "A stream's next message started while the handler that had timed out was still running, which broke their order. " +
       'That handler now keeps its place until it ends, or for one more `leaseMs`.',
   },
+  {
+    release: '0.10.0',
+    name: 'a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it',
+    failure: /the group "q.dead" does not exist/,
+    reason:
+      'It pauses the group `q.dead`, so that jobs still count as waiting after their last failure, and then cancels them. ' +
+      'A job is now dead with that failure, and no such group records it.',
+  },
 ];
 
 /** Expectations that were never promised: that a call is refused, how an error is worded, or which requests the library sends. */
@@ -99,6 +107,20 @@ const neverPromised: readonly Exception[] = [
     failure: /Expected value to match `\/in "(?:limit.rate|tenant_limit)"/,
     reason:
       "It expects the node's wording for an invalid limit. The library now refuses it first, and names the option as written.",
+  },
+  {
+    release: '0.10.0',
+    name: 'a worker without write=dead/q.dead stops with RIGHT_MISSING',
+    failure: 'hangs',
+    reason: 'It expects a worker to be refused for a right that it no longer needs, because the nodes record deaths.',
+  },
+  {
+    release: '0.10.0',
+    name: 'a large delayed job runs once, even if the message that wakes it dies',
+    failure: /has failed: a crash/,
+    reason:
+      "It lets a plain consumer of the queue's group fail the library's internal wake message. The nodes no longer deliver " +
+      'that message, so the consumer gets the job itself, and makes it dead.',
   },
 ];
 
