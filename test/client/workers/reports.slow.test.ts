@@ -89,10 +89,10 @@ test('a job that has died of crashing its workers is named, also to a worker tha
   const send = (method: string, path: string, body: string) =>
     fetch(`${url}/v1/groups/q${path}`, { method, body, headers: { 'Content-Type': 'application/json' } });
   const job = await queue.add(1, { id: 'poison' });
-  await send('PUT', '', '{"streams":"jobs/q/*","tries":1,"lease_ms":1000}');
-  // A lease that is not shared runs alone, so its end counts against the job.
-  await send('POST', '/claim', '{}');
-  await failureOf(job.result());
+  await send('PUT', '', '{"streams":"jobs/q/*","tries":1,"backoff_ms":0,"lease_ms":1000}');
+  // These leases run out, and the second counts against the job.
+  for (const _ of numbers(2)) await send('POST', '/claim', '{}');
+  assert.is((await failureOf(job.result({ timeoutMs: 30_000 }))).code, 'JOB_DEAD');
   queue.work(() => {});
   await prints(/queue q: the job in jobs\/q\/poison is dead because it has crashed its workers/);
   assert.is(printed.length, 1);
