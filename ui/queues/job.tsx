@@ -12,9 +12,9 @@ import { bytesIn, oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { usePolled } from '../usePolled.ts';
 import { cut, layoutOf } from './jobs.ts';
-import { type JobView, viewOf } from './jobView.ts';
+import { viewOf } from './jobView.ts';
 import { Block, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
-import { timeoutMs } from './reads.ts';
+import { type JobView, timeoutMs } from './reads.ts';
 
 const maxStreamBytes = 255;
 const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waiting: '', delayed: '', cancelled: '' };

@@ -1,19 +1,8 @@
 /** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
 import { listAt } from '../api.ts';
-import { layoutOf, type Reason, reasonOfJob, type ShownJob, type Standing } from './jobs.ts';
+import { layoutOf, reasonOfJob, type ShownJob } from './jobs.ts';
 import { joinedViewOf } from './joinedView.ts';
-import { type Letters, nextJobIn, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
-
-export interface JobView {
-  readonly job: ShownJob;
-  /** The stream from which the job is delivered. */
-  readonly stream?: string;
-  readonly group?: Standing | undefined;
-  /** Only an unfinished job that is due has one. */
-  readonly reason?: Reason;
-  /** What `joinedViewOf` keeps from one call to the next. */
-  readonly letters?: Letters | undefined;
-}
+import { type JobView, nextJobIn, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
 
 /** A token for one job alone may lack a right that the route needs, and can still read the job's record. */
 const codesWithoutState = ['FORMAT_TOO_OLD', 'NOT_FOUND', 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'RIGHT_MISSING'];

@@ -3,8 +3,7 @@ import { isJob } from '../../client/queues/layout.ts';
 import type { JobStatus } from '../../client/types.ts';
 import { log } from '../log.ts';
 import { idOf, layoutOf, reasonOf } from './jobs.ts';
-import type { JobView } from './jobView.ts';
-import { headOf, lettersIn, messagesOf, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
+import { headOf, type JobView, lettersIn, messagesOf, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
 
 export async function joinedViewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
   const layout = layoutOf(queue);

@@ -3,7 +3,7 @@ import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '..
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';
-import { idOf, layoutOf, listingsFor, queueIn, runsQueue, type Standing } from './jobs.ts';
+import { idOf, layoutOf, listingsFor, queueIn, type Reason, runsQueue, type ShownJob, type Standing } from './jobs.ts';
 
 export const timeoutMs = 5_000;
 /** A filter makes the node read all dead letters. */
@@ -104,4 +104,16 @@ export async function nextJobIn(queue: string, stream: string, signal: AbortSign
     group &&
     headOf(group, await lettersIn({ ...group, dead: group.replaying ? group.dead : 0 }, stream, signal), signal)
   );
+}
+
+/** What the page of a job shows. */
+export interface JobView {
+  readonly job: ShownJob;
+  /** The stream from which the job is delivered. */
+  readonly stream?: string;
+  readonly group?: Standing | undefined;
+  /** Only an unfinished job that is due has one. */
+  readonly reason?: Reason;
+  /** What `joinedViewOf` keeps from one call to the next. */
+  readonly letters?: Letters | undefined;
 }

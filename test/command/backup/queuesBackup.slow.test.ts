@@ -162,8 +162,6 @@ for (const format of [7, 8])
     for (const isReleased of [false, true])
       await asUser(async (other) => {
         await (isReleased ? runReleased(other, 'restore', file) : other.succeeds(['restore', file]));
-        // The released command does not declare a queue that has only one group. The first worker or producer does.
-        if (isReleased && format === 8) await other.node.call('PUT', '/v1/queues/q', {});
         await hasStates(other);
         await finishes(other, unfinished);
       })();
