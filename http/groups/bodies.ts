@@ -36,7 +36,7 @@ export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Http
     'tries',
     'limit',
     'tenant_limit',
-    // A queue's group is listed with this field, and programs send listed settings back. It is ignored.
+    // A queue's group is listed with this field, and programs send listed settings back. Only a restore uses it (queues/restoring.ts).
     'queue',
   ]);
   const streams = fields.text('streams') ?? '';

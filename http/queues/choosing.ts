@@ -5,7 +5,7 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import { isChosen } from '../../actors/protocol/jobs/actions.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
+import { recordOfLetter, withRoutingOf } from '../../actors/protocol/jobs/replay.ts';
 import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
@@ -107,7 +107,7 @@ async function chooseLetters(
     const dead = deadJobIn(filter.queue, value);
     const record = dead && recordOfLetter(view.table, dead, message);
     if (ids && !(dead && (ids.has(dead.id) || (record && ids.has(keyOf(record.name)))))) continue;
-    if (filter.tenant !== null && filter.tenant !== (dead?.routing.tenant ?? record?.settings.tenant)) continue;
+    if (filter.tenant !== null && filter.tenant !== (dead && withRoutingOf(dead, record).routing.tenant)) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
     else if (dead) letters.push(toReplay(message, dead, record));
   }

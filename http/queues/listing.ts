@@ -4,6 +4,7 @@
  * A dead job may have outlived its record, so dead jobs come from the open letters, after the records of all others. Each page examines a
  * bounded number of records or letters, however many the queue has.
  */
+import { recordOfLetter, withRoutingOf } from '../../actors/protocol/jobs/replay.ts';
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
@@ -119,7 +120,8 @@ async function letterPage(
     const letters = await reader.next();
     if (letters instanceof HttpError) return letters;
     for (const { offset, count, value } of letters) {
-      const job = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
+      const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
+      const job = stored && withRoutingOf(stored, recordOfLetter(view.table, stored, { offset, count }));
       if (job && (tenant === undefined || job.routing.tenant === tenant)) jobs.push(deadJobJson(job, offset));
       bytes += value.length;
       if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)

@@ -18,6 +18,7 @@ const protocolPages = [
   'docs/how-it-works.md',
   'docs/how-streams-work.md',
   'docs/how-groups-work.md',
+  'docs/how-queues-work.md',
   'docs/how-the-archive-works.md',
 ];
 const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides/${file}`);

@@ -21,6 +21,12 @@ export function recordOfLetter(table: Table, dead: DeadJob, { offset }: Point): 
   return undefined;
 }
 
+/** A letter from before log format 8 has no tenant or priority, but its job's record may still exist. */
+export function withRoutingOf(dead: DeadJob, record: JobRow | undefined): DeadJob {
+  const { tenant = record?.settings.tenant, priority = record?.settings.priority } = dead.routing;
+  return { ...dead, routing: { tenant, priority } };
+}
+
 export function recreateRecord(keeper: Keeper, dead: DeadJob): JobRow | undefined {
   const name = freeNameOf(keeper, [dead.record, dead.spareRecord]);
   const fields = { finish: noCleanup, ...routingOf(dead.routing) };
