@@ -1,5 +1,6 @@
 /** Parses the JSON bodies of calls to consumer groups. Pure. */
 
+import { elementsOf, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
 import { holdScopes, type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
 import type {
   ClaimRequest,
@@ -9,14 +10,13 @@ import type {
   ReceiptRequest,
 } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/protocol/groups/rows.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes, nameError, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
 import { appendsOf } from '../request/appends.ts';
 import { Fields } from '../request/fields.ts';
-import { elementsOf, membersOf, parsed } from '../request/json.ts';
-import { parseOffset } from '../request/offsets.ts';
 import { type Choice, lettersInWrite } from './letters.ts';
 import { parseReceipt } from './receipts.ts';
 import { thrownOf } from './thrown.ts';

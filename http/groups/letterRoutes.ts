@@ -1,10 +1,13 @@
 /** `GET /v1/groups/NAME/dead`, and `POST …/replay` and `…/discard`. */
 
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
+import { oneLine } from '../../actors/protocol/formats/json.ts';
+import type { Letter } from '../../actors/protocol/groups/deadLetters.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keepsJobs } from '../../actors/protocol/jobs/state.ts';
+import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
@@ -13,8 +16,6 @@ import { requireRights } from '../auth/routeRights.ts';
 import { activeQueue } from '../queues/access.ts';
 import { countIn, writeStep } from '../queues/actions.ts';
 import { toReplay } from '../queues/choosing.ts';
-import { oneLine } from '../request/json.ts';
-import { offsetText, parseOffset } from '../request/offsets.ts';
 import { booleanOf, defaultTimeoutMs, integerOf, parametersOf } from '../request/query.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -24,7 +25,7 @@ import { viewFor } from '../streams/views.ts';
 import { choiceIn } from './bodies.ts';
 import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
 import { waitForLetters } from './deaths.ts';
-import { type Letter, lettersInWrite, OpenLetters, orphansOf, requestsFor } from './letters.ts';
+import { lettersInWrite, OpenLetters, orphansOf, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
 const listParameters = ['stream', 'contains', 'replaying', 'orphaned', 'after', 'limit', 'consistency', 'timeout'];

@@ -82,5 +82,3 @@ export function requestsFor({ row }: Group, letters: readonly Letter[], replays:
       .map(({ message: { offset, count }, stream }) => ({ offset, count, origin: replays ? stream : null })),
   }));
 }
-
-export { type Letter, letterOf, originalOf };

@@ -3,15 +3,14 @@
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { covers, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
+import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { hasRouting } from '../../actors/protocol/streams/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { queueFieldsOf } from '../queues/settings.ts';
-import { offsetText } from '../request/offsets.ts';
 import { booleanOf, parametersOf } from '../request/query.ts';
-import { timeText } from '../request/times.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';

@@ -3,10 +3,9 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import { noStream } from '../../actors/protocol/groups/letters.ts';
 import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
+import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import { type QueueFields, queueFieldsOf } from '../queues/settings.ts';
-import { offsetText } from '../request/offsets.ts';
-import { timeText } from '../request/times.ts';
 import { isDying, settingsOf } from './listing.ts';
 
 /** The offsets in `dead/GROUP` of the letters that are no longer open. All letters up to `finished_to` are finished. */

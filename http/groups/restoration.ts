@@ -1,14 +1,15 @@
 /** Parses the body of `POST /v1/restore`. Pure. */
+
+import { parsed } from '../../actors/protocol/formats/json.ts';
 import type { PlaceRequest } from '../../actors/protocol/groups/requests.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import { keepFinishedIn, queueNameRule } from '../queues/settings.ts';
 import { Fields } from '../request/fields.ts';
-import { parsed } from '../request/json.ts';
-import { parseOffset } from '../request/offsets.ts';
 import { aTime, parseTime } from '../request/times.ts';
 
 export const positionsInWrite = 1_000;

@@ -1,13 +1,12 @@
 /** Parses the body of a call on many jobs. A mistake must never widen the filter, so `null` is an error here. Pure. */
 import { crc32 } from 'node:zlib';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { objectIn } from '../../actors/protocol/formats/json.ts';
+import { objectIn, parsed } from '../../actors/protocol/formats/json.ts';
 import { statesFor } from '../../actors/protocol/jobs/actions.ts';
 import type { JobState } from '../../actors/protocol/jobs/marks.ts';
 import { type ActionRequest, maxJobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import type { HttpError } from '../answer/errors.ts';
 import { Fields } from '../request/fields.ts';
-import { parsed } from '../request/json.ts';
 
 export interface Filter {
   readonly queue: string;

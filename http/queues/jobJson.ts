@@ -6,9 +6,7 @@ import type { DeadJob } from '../../actors/protocol/jobs/letters.ts';
 import { type Outcome, originOf } from '../../actors/protocol/jobs/messages.ts';
 import { folderOf, keyOf } from '../../actors/protocol/jobs/names.ts';
 import type { JobStatus } from '../../actors/protocol/jobs/state.ts';
-import { offsetText } from '../request/offsets.ts';
-import { timeText } from '../request/times.ts';
-import { isJson } from '../streams/values.ts';
+import { isJson, offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { objectJson, type Texts } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 

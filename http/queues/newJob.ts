@@ -1,13 +1,15 @@
 /** Turns the body of `POST /v1/queues/NAME/jobs` into the appends that the library would send for that job. Pure. */
+
+import { membersOf, oneLine, parsed } from '../../actors/protocol/formats/json.ts';
 import { lastPartOf, ownTimer, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import type { Routing } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { type Appends, appendsOf } from '../request/appends.ts';
 import { Fields } from '../request/fields.ts';
-import { membersOf, oneLine, parsed } from '../request/json.ts';
 import { routingOf } from '../request/routing.ts';
-import { aTime, parseTime, timeText } from '../request/times.ts';
+import { aTime, parseTime } from '../request/times.ts';
 import { maxBatchBodyBytes } from '../request/writes.ts';
 import { objectJson } from './objectJson.ts';
 

@@ -1,5 +1,6 @@
 /** `POST /v1/queues/NAME/outcomes`: a read that waits until some of many jobs have finished. */
 import type { StreamsFacade } from '../../actors/facade.ts';
+import { parsed } from '../../actors/protocol/formats/json.ts';
 import { isOpen } from '../../actors/protocol/jobs/marks.ts';
 import { outcomeIn } from '../../actors/protocol/jobs/messages.ts';
 import { abandon, refuse } from '../answer/answer.ts';
@@ -8,7 +9,6 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { readBody } from '../request/body.ts';
 import { Fields } from '../request/fields.ts';
-import { parsed } from '../request/json.ts';
 import { defaultTimeoutMs, integerOf, parametersOf, type Query, timeouts } from '../request/query.ts';
 import { maxBatchBodyBytes } from '../request/writes.ts';
 import { denialToFollow, queueToRead, readyQueue, sendRead, streamsFor } from './calls.ts';

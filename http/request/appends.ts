@@ -1,8 +1,9 @@
 /** Parses a list of appends to several streams, which a transaction or an acknowledgement of a group carries. Pure. */
 
-import { objectIn } from '../../actors/protocol/formats/json.ts';
+import { elementsOf, membersOf, objectIn, parsed } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { folderOf, queueNameOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { maxStreamsInWrite, maxTextBytes, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
@@ -10,8 +11,7 @@ import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { noTimers } from '../../actors/protocol/streams/timers.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import { finishLimitsOf } from './finish.ts';
-import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
-import { parseOffset } from './offsets.ts';
+import { checkedJson } from './json.ts';
 import { routingOf } from './routing.ts';
 import { type CronBudget, timerNamesIn, timersIn } from './timers.ts';
 

@@ -1,7 +1,9 @@
 /** Reads and checks the fields of a JSON body. Pure. */
+
+import { elementsOf, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
-import { checkedJson, elementsOf, membersOf, parsed } from './json.ts';
+import { checkedJson } from './json.ts';
 import { nameIn } from './query.ts';
 
 /** Reads the fields of a body, and remembers the first error. An empty body has no fields, and `null` counts as absent. */

@@ -20,5 +20,3 @@ export function checkedJson(body: Buffer): string | HttpError {
     return new HttpError('MALFORMED_JSON', `the JSON is invalid at character ${jsonFaultAt(text) + 1}`);
   }
 }
-
-export { elementsOf, membersOf, oneLine, parsed } from '../../actors/protocol/formats/json.ts';

@@ -1,12 +1,10 @@
 /** Parses the offsets in requests. */
 
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 
 /**
  * Parses the position after which a read or a fork continues. Some clients, such as the protocol's Yjs server, add 1 to the second
  * half of an offset to say "after this". No message lies between the two, so both mean the same position.
  */
 export const parsePosition = (text: string): Lamport | undefined => parseOffset(text.replace(/1$/, '0'));
-
-export { offsetText, parseOffset };

@@ -26,5 +26,3 @@ export function parseTime(text: unknown): number | undefined {
 
 /** In a query, the unescaped plus of a time's zone arrives as a space. */
 export const restoreZonePlus = (text: string | undefined): string | undefined => text?.replace(/ (?=\d\d:?\d\d$)/, '+');
-
-export { timeText } from '../../actors/protocol/streams/envelopes.ts';

@@ -1,12 +1,12 @@
 /** The responses of stream calls. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { GroupRefusalReason } from '../../actors/protocol/groups/operations.ts';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { Refusal, RefusalReason } from '../../actors/protocol/streams/operations.ts';
 import type { Producer, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import type { Exchange, LiveExchange } from '../answer/exchange.ts';
-import { offsetText } from '../request/offsets.ts';
 
 export type HeaderValues = Readonly<Record<string, string | number | false | null | undefined>>;
 

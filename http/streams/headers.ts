@@ -1,5 +1,6 @@
 /** Parses the name and the headers of a stream call into requests for the leader. Pure. */
 import type { IncomingHttpHeaders } from 'node:http';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
 import {
   type AppendRequest,
@@ -9,7 +10,7 @@ import {
 } from '../../actors/protocol/streams/requests.ts';
 import type { Producer } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
-import { parseOffset, parsePosition } from '../request/offsets.ts';
+import { parsePosition } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
 import { normalizeTime } from '../request/times.ts';
 

@@ -2,6 +2,8 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
+import { parsed } from '../../actors/protocol/formats/json.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
 import { formatOfTimers, maxTextBytes, nameError, streamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -12,8 +14,7 @@ import { HttpError, invalid } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { isTtl, ttlRule } from '../request/appends.ts';
-import { checkedJson, parsed } from '../request/json.ts';
-import { parseOffset } from '../request/offsets.ts';
+import { checkedJson } from '../request/json.ts';
 import { routingOf } from '../request/routing.ts';
 import { type Call, callOf } from '../request/writes.ts';
 import { answer, type FailureReason, failureOf } from './answers.ts';

@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
+import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
@@ -14,9 +15,7 @@ import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { groupsLineOf, type ListedPosition, positionsIn } from '../groups/progress.ts';
 import { finishJsonOf } from '../request/finish.ts';
-import { offsetText } from '../request/offsets.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
-import { timeText } from '../request/times.ts';
 import { type Folder, matchesOf, pageOf } from './listingPage.ts';
 import { timerLineOf } from './timers.ts';
 import { viewFor } from './views.ts';

@@ -1,6 +1,7 @@
 /** Live reads of a stream: long-polling and server-sent events. Both follow this node's commit, and end after a while. */
 
 import { isError } from '../../actors/facade.ts';
+import { isJson, offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
@@ -9,14 +10,13 @@ import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { offsetText } from '../request/offsets.ts';
 import { defaultTimeoutMs, parseInteger } from '../request/query.ts';
 import { answer, beginAnswer, etagOf, isUnchanged, pieceHeaders, streamHeaders } from './answers.ts';
 import { EventText, maxCarriedBytes, mayContinue } from './eventText.ts';
 import type { Reader } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
 import { messagesBefore } from './scrollback.ts';
-import { bodyOf, type Form, isJson } from './values.ts';
+import { bodyOf, type Form } from './values.ts';
 
 export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'liveCalls' | 'touches' | 'liveReaders'>;
 

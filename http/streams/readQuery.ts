@@ -1,7 +1,8 @@
 /** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
-import { parseOffset, parsePosition } from '../request/offsets.ts';
+import { parsePosition } from '../request/offsets.ts';
 import { booleanOf, integerOf, type Query } from '../request/query.ts';
 import { aTime, parseTime, restoreZonePlus } from '../request/times.ts';
 

@@ -2,6 +2,7 @@
 import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import {
   hasGapBefore,
   messagesIn,
@@ -15,7 +16,6 @@ import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { beginsInArchive } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
-import { offsetText } from '../request/offsets.ts';
 import { failureOf } from './answers.ts';
 
 /** The size of a live answer, and of each piece of a long one. */

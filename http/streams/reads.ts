@@ -2,6 +2,7 @@
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
@@ -9,7 +10,6 @@ import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
-import { offsetText } from '../request/offsets.ts';
 import { parseQuery, timeoutOf } from '../request/query.ts';
 import {
   answer,

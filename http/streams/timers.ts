@@ -1,4 +1,6 @@
 /** `GET /v1/timers/NAME`: the pending timers of a stream, by name, a page at a time. */
+
+import { timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { nextAfter } from '../../actors/protocol/streams/streamMap.ts';
 import { type Repetition, type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { refuse, send } from '../answer/answer.ts';
@@ -6,7 +8,6 @@ import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { integerOf, parametersOf } from '../request/query.ts';
-import { timeText } from '../request/times.ts';
 import { rowIn, viewFor } from './views.ts';
 
 export const maxListedTimers = 1_000;

@@ -1,12 +1,12 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
 
 import type { StreamsView } from '../../actors/facade.ts';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { type Appends, appendsIn } from '../request/appends.ts';
-import { offsetText } from '../request/offsets.ts';
 import { callOf } from '../request/writes.ts';
 import { type FailureReason, failureOf } from './answers.ts';
 import type { Result, WriteNeeds } from './calls.ts';

@@ -1,10 +1,11 @@
 /** Turns a request body into a stream's messages, and messages back into a response body. */
 
+import { elementsOf } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { envelopeFieldsOf, isJson } from '../../actors/protocol/streams/envelopes.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { HttpError } from '../answer/errors.ts';
-import { checkedJson, elementsOf } from '../request/json.ts';
+import { checkedJson } from '../request/json.ts';
 
 const jsonType = 'application/json';
 /** One place in a write is taken by its operation. */
@@ -40,5 +41,3 @@ export function bodyOf(form: Form, messages: readonly StreamMessage[], { isFirst
 }
 
 const envelopeOf = (message: StreamMessage): Buffer => Buffer.from(`{${envelopeFieldsOf(message)}}`);
-
-export { envelopeFieldsOf, isJson };

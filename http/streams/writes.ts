@@ -2,6 +2,7 @@
 import type { Context } from 'koa';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { isJson } from '../../actors/protocol/streams/envelopes.ts';
 import {
   type AppendRequest,
   type CreateRequest,
@@ -20,7 +21,7 @@ import { hasSettings, isForgotten, settingsConflict, tableAfter } from './condit
 import { appendRequestOf, createRequestOf } from './headers.ts';
 import { carryOut } from './lifetime.ts';
 import { StreamReader } from './reader.ts';
-import { isJson, messagesOf } from './values.ts';
+import { messagesOf } from './values.ts';
 import { viewAt } from './views.ts';
 
 /** The request fails either way, so the choice between two errors is not worth a long wait. */

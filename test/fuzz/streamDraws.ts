@@ -9,13 +9,13 @@ import { controlActions } from '../../actors/protocol/groups/requests.ts';
 import { crashError, groupLimits, sharings } from '../../actors/protocol/groups/rows.ts';
 import { jobStates, storedStates } from '../../actors/protocol/jobs/marks.ts';
 import { jobActions } from '../../actors/protocol/jobs/requests.ts';
+import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { atTailOf, streamPacking } from '../../actors/protocol/streams/packing.ts';
 import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { uncut, writeList, writeProducerRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { offsetText, parseOffset } from '../../http/request/offsets.ts';
 import { anyBytes, record, wholeText } from './property.ts';
 
 const largest = Number.MAX_SAFE_INTEGER;

@@ -3,10 +3,10 @@ import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { receiptCallIn } from '../../http/groups/bodies.ts';
 import { parseReceipt, receiptText } from '../../http/groups/receipts.ts';
-import { offsetText, parseOffset } from '../../http/request/offsets.ts';
 import { anyBytes, anyText, damaged, holds, part, someDamages } from './property.ts';
 import { number, receipt } from './streamDraws.ts';
 

@@ -1,9 +1,9 @@
 /** The operations on consumer groups. Their examples read the two accounts that the examples in streams.ts have written. */
 
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
-import { offsetText } from '../../request/offsets.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { groupName } from './groupSchemas.ts';
 import { inPath, keyParameters, lamportTime, query, timeout } from './parameters.ts';

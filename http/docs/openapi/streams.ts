@@ -1,7 +1,7 @@
 /** The operations on named streams: those of the Durable Streams protocol, and our additions. */
 
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
-import { offsetText } from '../../request/offsets.ts';
 import { maxTimeoutMs } from '../../request/query.ts';
 import { maxListedStreams } from '../../streams/listing.ts';
 import { maxListedTimers } from '../../streams/timers.ts';

@@ -5,11 +5,11 @@
  * letters are matched with its record by their contents, so they all get the same field.
  */
 import { createHash } from 'node:crypto';
+import { membersOf } from '../../../actors/protocol/formats/json.ts';
 import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { placeOf } from '../../../actors/protocol/jobs/names.ts';
 import { timerLimits } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
-import { membersOf } from '../../../http/request/json.ts';
 import { pieceBytes, type StreamPiece } from './streamsFile.ts';
 
 /** A copy in a sequence contains its job's id, so the sequence's name is not needed to tell it from others. */

@@ -1,7 +1,8 @@
 /** Finished streams in `FILE.streams` (R86). The line of a stream has `finished_to` and `finish`, as a node lists them. */
+
+import { parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ListedStream } from '../../../client/node.ts';
 import { finishLimitsOf } from '../../../http/request/finish.ts';
-import { parseOffset } from '../../../http/request/offsets.ts';
 
 export type KeepLimits = NonNullable<ListedStream['finish']>;
 export interface ListedFinish {

@@ -2,8 +2,9 @@
  * Consumer groups in `FILE.streams`. The header has the groups, and the line of each stream has their positions in it. Both are saved
  * as a node lists them, so a new setting of groups needs no change here: a node that does not know it refuses it.
  */
+
+import { parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.ts';
-import { parseOffset } from '../../../http/request/offsets.ts';
 
 /** A position, counted from the first message that the backup has of its stream. */
 export interface SavedPosition extends Omit<ListedPosition, 'unacknowledged'> {

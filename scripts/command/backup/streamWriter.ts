@@ -5,12 +5,12 @@
  * are set right after its messages, because they keep it from expiring.
  */
 import { randomUUID } from 'node:crypto';
+import { isJson } from '../../../actors/protocol/streams/envelopes.ts';
 import { scheduleLimits } from '../../../actors/protocol/streams/schedules.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { Call } from '../../../client/connection/nodes.ts';
 import type { ListedStream } from '../../../client/node.ts';
 import { pathOf } from '../../../client/streams/calls.ts';
-import { isJson } from '../../../http/streams/values.ts';
 import {
   isMissing,
   isSchedule,

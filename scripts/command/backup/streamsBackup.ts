@@ -13,9 +13,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import { formatOfStreams } from '../../../actors/protocol/streams/limits.ts';
 import type { ListedStream } from '../../../client/node.ts';
-import { offsetText } from '../../../http/request/offsets.ts';
 import { syncNames } from '../../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
 import { counted } from '../shared/counted.ts';

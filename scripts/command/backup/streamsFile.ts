@@ -14,6 +14,7 @@
  * A schedule's line does not say `timer`, so that an older release refuses it instead of restoring a timer that fires once.
  */
 import { placeOf } from '../../../actors/protocol/jobs/names.ts';
+import { isJson } from '../../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import type { ListedStream } from '../../../client/node.ts';
@@ -21,7 +22,6 @@ import type { ListedGroup, ListedPosition } from '../../../http/groups/progress.
 import { routingOf } from '../../../http/request/routing.ts';
 import { timersIn } from '../../../http/request/timers.ts';
 import { normalizeTime } from '../../../http/request/times.ts';
-import { isJson } from '../../../http/streams/values.ts';
 import { counted } from '../shared/counted.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault, type Line } from '../shared/lines.ts';

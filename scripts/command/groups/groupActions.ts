@@ -1,9 +1,10 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
+
+import { parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import { tooOld } from '../../../client/streams/calls.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
-import { parseOffset } from '../../../http/request/offsets.ts';
 import type { Arguments } from '../../arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

@@ -1,6 +1,7 @@
 /** The part of `distributed-log jobs` that counts and lists jobs. */
+
+import { membersOf } from '../../../actors/protocol/formats/json.ts';
 import { jobStates } from '../../../actors/protocol/jobs/marks.ts';
-import { membersOf } from '../../../http/request/json.ts';
 import type { Arguments } from '../../arguments.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, type ListedQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';

@@ -1,9 +1,9 @@
 /** The routes below `/v1/queues`, with the fields that a node sends. Before log format 8, all of them reject with FORMAT_TOO_OLD. */
 import { randomUUID } from 'node:crypto';
+import { elementsOf, membersOf, oneLine } from '../../../actors/protocol/formats/json.ts';
 import type { JobState } from '../../../actors/protocol/jobs/marks.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import { askLines } from '../../../client/streams/lines.ts';
-import { elementsOf, membersOf, oneLine } from '../../../http/request/json.ts';
 import type { StreamCalls } from './streamCalls.ts';
 
 export interface ListedQueue {

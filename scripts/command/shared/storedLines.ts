@@ -1,6 +1,7 @@
 /** The messages of named streams as they were stored. Their JSON is not parsed, so large numbers stay exact. */
+
+import { elementsOf, membersOf, oneLine } from '../../../actors/protocol/formats/json.ts';
 import type { Envelope } from '../../../client/node.ts';
-import { elementsOf, membersOf, oneLine } from '../../../http/request/json.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { visible } from './visible.ts';
 

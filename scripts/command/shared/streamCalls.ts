@@ -4,6 +4,7 @@
  * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
  */
 import { randomUUID } from 'node:crypto';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { Routing } from '../../../actors/protocol/streams/rows.ts';
 import { Attempts } from '../../../client/connection/attempts.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
@@ -24,7 +25,6 @@ import { askLines } from '../../../client/streams/lines.ts';
 import { listings } from '../../../client/streams/listings.ts';
 import { readPages } from '../../../client/streams/reader.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
-import { offsetText } from '../../../http/request/offsets.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';

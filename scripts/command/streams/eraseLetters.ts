@@ -6,9 +6,9 @@
  * last letter with erased data. A truncation removes all older letters too, so it must stop before one that the group still needs.
  */
 import { covers, deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { offsetText, parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import { readStream } from '../../../client/streams/reader.ts';
-import { offsetText, parseOffset } from '../../../http/request/offsets.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

@@ -1,7 +1,8 @@
 /** The part of `distributed-log streams` that changes, truncates and deletes. */
+
+import { parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { hasRouting } from '../../../actors/protocol/streams/rows.ts';
-import { parseOffset } from '../../../http/request/offsets.ts';
 import type { Arguments } from '../../arguments.ts';
 import { quoted } from '../../cluster/shell.ts';
 import { called } from '../shared/called.ts';

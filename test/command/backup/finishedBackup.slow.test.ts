@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import { connect, type ListedStream, PermanentFailure } from '../../../client/node.ts';
-import { offsetText } from '../../../http/request/offsets.ts';
 import { useFormat5 } from '../../formats/format5.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';

@@ -2,8 +2,8 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import { pathOf } from '../../../client/streams/calls.ts';
-import { offsetText } from '../../../http/request/offsets.ts';
 import { largeSegments } from '../localNode.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

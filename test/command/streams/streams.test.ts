@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../http/request/offsets.ts';
+import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import { redirecting, withServer } from '../../support/loopbackServer.ts';
 import { Call, run } from '../running.ts';
 import { json, runWith, userSuite } from '../user.ts';
