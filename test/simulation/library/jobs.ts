@@ -165,7 +165,8 @@ export class Jobs {
     const job = this.all[value.id] as Job;
     // The promises of the step in which a process was killed still run.
     if (!process.isAlive) return new Promise(() => {});
-    const lease = leaseOf(process, group, replayed ? [job.stream, `dead/${group}`] : [job.stream]);
+    const streams = replayed ? [job.stream, `dead/${group}`] : [job.stream];
+    const lease = leaseOf(process, (each) => each.group === group && streams.includes(each.stream));
     const run: Run = { job, process, lease, delivery: { offset, failures, replayed }, beganAt: journal.now };
     job.runs.push(run);
     this.runs.push(run);

@@ -1,6 +1,20 @@
 /** Checks each lease that runs out, in every group: it needs a cause (L9, L30), and must not cost a try too early (L31). */
-import { crashesBeforeAlone, type EndedLease, ranAlone, triesUsedBy } from './leases.ts';
-import type { Journal } from './promises.ts';
+import { crashesBeforeAlone, type EndedLease, type Lease, ranAlone, triesUsedBy } from './leases.ts';
+import { deadConnectionMs, type Journal } from './promises.ts';
+
+/**
+ * Whether a lease has only the promises of 0.10.0 (R70), because of its worker's library or the log format. A worker learns of an
+ * upgrade from the answer to a claim, which may be waiting on a dead connection.
+ */
+export function hasOldTerms(journal: Journal, { worker, grantedAt, position }: Lease): boolean {
+  return (
+    journal.lifeOf(worker).isOld || (!position.lease?.isSupervised && grantedAt < journal.upgradedAt + deadConnectionMs)
+  );
+}
+
+/** After how many crashes the job of this lease may have to run alone. */
+export const crashesBeforeAloneIn = (journal: Journal, lease: Lease): number =>
+  hasOldTerms(journal, lease) ? 1 : crashesBeforeAlone;
 
 /** Whether a fault of the nodes, the link or the process can have kept the worker from renewing or settling its lease in time. */
 export function isLostToFault(journal: Journal, { worker, renewedAt, end }: EndedLease, leaseMs: number): boolean {
@@ -16,10 +30,12 @@ export function checkLostLease(journal: Journal, lease: EndedLease, leaseMs: num
   journal.counts.leasesRunOut++;
   journal.tell(`the lease of ${worker} on ${stream} runs out`);
   if (killedAt === undefined && !isLostToFault(journal, lease, leaseMs)) {
-    if (abortsAt !== undefined) journal.report('L30', `the stop of ${worker} counts as a crash of ${stream}`);
-    else journal.report('L9', `${worker} has lost its lease on ${stream} after ${Math.round(end.at - grantedAt)} ms`);
+    if (abortsAt === undefined)
+      journal.report('L9', `${worker} has lost its lease on ${stream} after ${Math.round(end.at - grantedAt)} ms`);
+    else if (!hasOldTerms(journal, lease))
+      journal.report('L30', `the stop of ${worker} counts as a crash of ${stream}`);
   }
-  if (triesUsedBy(lease) > 0 && !(ranAlone(lease) && crashes >= crashesBeforeAlone))
+  if (triesUsedBy(lease) > 0 && !(ranAlone(lease) && crashes >= crashesBeforeAloneIn(journal, lease)))
     journal.report('L31', `crash ${crashes + 1} of ${stream} has used a try, before the job had to run alone`);
 }
 

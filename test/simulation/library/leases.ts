@@ -1,4 +1,5 @@
 /** Follows the leases of all groups through the committed log. */
+import type { WriteTag } from '../../../actors/protocol/formats/write.ts';
 import type { PositionOperation } from '../../../actors/protocol/groups/operations.ts';
 import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
@@ -29,6 +30,9 @@ export interface LeaseEnd {
   readonly position?: Position;
 }
 export type EndedLease = Lease & { readonly end: LeaseEnd };
+
+/** Whether the leader has made a write because its time had come. Its writes that follow from a request have another number. */
+export const isByDeadline = ({ origin, n }: WriteTag): boolean => origin === 0 && n === 0;
 
 export const ranAlone = ({ position }: Lease): boolean => position.lease?.sharing === 'alone';
 export const isRevoked = ({ position }: Lease): boolean => position.lease?.isRevoked === true;
@@ -75,11 +79,11 @@ export class Leases {
   }
 
   /** Call it for each committed write. */
-  wrote(steps: readonly Step<Operation>[], isByLeader: boolean): void {
+  wrote(steps: readonly Step<Operation>[], isDeadline: boolean): void {
     for (const { head } of steps) {
       if (head.kind === 'append') this.#streams.set(head.id, head.name);
       else if (head.kind === 'group') this.#groups.set(head.row.id, head.row.name);
-      else if (head.kind === 'position') this.#placed(head, isByLeader);
+      else if (head.kind === 'position') this.#placed(head, isDeadline);
     }
     for (const { head } of steps)
       if (head.kind === 'delete' || (head.kind === 'append' && head.finish)) this.#withdraw(head.id);
@@ -90,7 +94,7 @@ export class Leases {
     this.#tracks.delete(stream);
   }
 
-  #placed({ position, finished }: PositionOperation, isByLeader: boolean): void {
+  #placed({ position, finished }: PositionOperation, isDeadline: boolean): void {
     const track = this.#trackOf(position);
     const { lease } = track;
     if (finished || position.count !== track.count) track.crashes = 0;
@@ -99,7 +103,7 @@ export class Leases {
       lease.position = position;
       lease.renewedAt = this.#now();
     } else if (lease) {
-      const how = !isByLeader ? 'settled' : isRevoked(lease) ? 'revoked' : 'ranOut';
+      const how = !isDeadline ? 'settled' : isRevoked(lease) ? 'revoked' : 'ranOut';
       if (how === 'ranOut') track.crashes++;
       this.#end(track, { how, position });
     } else if (position.lease && !position.lease.isRevoked) this.#grant(track, position, position.lease.worker);

@@ -11,6 +11,7 @@ import type { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { type End, Link, type LinkShape } from './link.ts';
 import type { Nodes } from './nodes.ts';
+import type { Library } from './oldLibrary.ts';
 import type { Journal } from './promises.ts';
 import { Host } from './scheduler.ts';
 
@@ -49,10 +50,10 @@ export class Machine {
     nodes.links.add(this.link);
   }
 
-  /** Starts a process, which then runs `main`. */
-  start(main: (process: AppProcess) => unknown): AppProcess {
+  /** Starts a process, which then runs `main`. It has today's library unless it is given an old one. */
+  start(main: (process: AppProcess) => unknown, oldLibrary?: Library): AppProcess {
     const name = `${this.name}.${++this.#starts}`;
-    const process = new AppProcess(name, this, this.#random.fork(name));
+    const process = new AppProcess(name, this, this.#random.fork(name), oldLibrary);
     process.host.soon(() => main(process));
     return process;
   }
@@ -64,19 +65,22 @@ export class AppProcess {
   readonly host: Host;
   readonly log: Log<string>;
   readonly random: SeededRandom;
+  /** Whether it has the library of 0.10.0. */
+  readonly isOld: boolean;
   isClosing = false;
   readonly #journal: Journal;
   readonly #ends = new Set<End>();
   /** The total length of its pauses. */
   #pausedMs = 0;
 
-  constructor(name: string, machine: Machine, random: SeededRandom) {
+  constructor(name: string, machine: Machine, random: SeededRandom, oldLibrary?: Library) {
     const { nodes, journal } = machine.world;
     this.name = name;
     this.machine = machine;
     this.random = random;
+    this.isOld = oldLibrary !== undefined;
     this.#journal = journal;
-    journal.lives.set(name, { machine: machine.name, startedAt: journal.now });
+    journal.lives.set(name, { machine: machine.name, startedAt: journal.now, isOld: this.isOld });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
     const dice = random.fork('library');
     const runtime: Runtime = {
@@ -89,7 +93,8 @@ export class AppProcess {
       openSocket: socketOpener({ createConnection: this.#connect as never }),
     };
     const notice = (text: string): void => journal.tell(`${name} notices: ${text}`);
-    this.log = connectIn(runtime, () => name)(random.shuffle(nodes.urls), { notice });
+    const connect = (oldLibrary?.connectIn ?? connectIn)(runtime, () => name);
+    this.log = connect(random.shuffle(nodes.urls), { notice });
   }
 
   get isAlive(): boolean {

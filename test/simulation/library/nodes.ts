@@ -2,19 +2,20 @@
 
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
-import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
-import { Leases, type LeaseWatch } from './leases.ts';
+import { isByDeadline, Leases, type LeaseWatch } from './leases.ts';
 import type { Link, Server } from './link.ts';
 import { Host } from './scheduler.ts';
 
 export interface NodesWatch extends LeaseWatch {
   logged?(head: Operation): void;
-  wrote?(steps: readonly Step<Operation>[]): void;
+  wrote?(write: LoggedWrite): void;
+  /** Called after the last write of each batch. Readers see a batch as a whole. */
+  committed?(): void;
   ended(id: NodeId, how: Ending): void;
 }
 
@@ -29,6 +30,9 @@ export class Nodes {
   readonly #watch: NodesWatch;
   readonly #running = new Map<NodeId, { readonly host: Host; http?: HttpServer; isLeaving?: true }>();
   #commit = 0;
+  #elected: (leader: NodeId) => void = () => {};
+  /** The node that `startInFormat` keeps down. */
+  #absent: NodeId | undefined;
 
   constructor(options: ClusterOptions, watch: NodesWatch) {
     this.#watch = watch;
@@ -38,6 +42,7 @@ export class Nodes {
       watch: {
         began: (id) => this.#began(id),
         ended: (id, how) => this.#ended(id, how),
+        line: ({ event, node, fields }) => event === 'leader_elected' && fields.leader === node && this.#elected(node),
         event: (_, target, event) => {
           if (target === 'ingress' && event.type === 'commit.advanced')
             for (const batch of (event as unknown as CommitAdvanced).batches) this.#committed(batch);
@@ -45,6 +50,42 @@ export class Nodes {
       },
     });
     this.urls = this.cluster.nodes.map((id) => `http://127.0.0.1:${firstPort + id}`);
+  }
+
+  /** An empty cluster takes the newest format once all its founders are connected. So one of them is down until it has a message. */
+  async startInFormat(format: number, host: Host): Promise<void> {
+    const { cluster } = this;
+    const leader = await new Promise<NodeId>((resolve) => {
+      this.#elected = resolve;
+      cluster.start();
+    });
+    const absent = cluster.nodes.find((id) => id !== leader) as NodeId;
+    this.#absent = absent;
+    await host.sleep(0);
+    cluster.kill(absent);
+    await this.upgrade(format, host);
+    await new Promise((resolve) => cluster.append(leader, 'the first message', resolve));
+    await host.sleep(0);
+    const { agreed } = cluster.node(leader).facade.cluster().format;
+    if (agreed !== format) throw new Error(`the cluster has started in format ${agreed}`);
+    this.#absent = undefined;
+    cluster.start(absent);
+  }
+
+  /** Asks for this log format until a leader has agreed. */
+  async upgrade(format: number, host: Host): Promise<void> {
+    const order = { revision: null, change: { format } };
+    let isDone = false;
+    const settle = ({ kind }: { readonly kind: string }): void => {
+      isDone ||= kind === 'done';
+    };
+    while (!isDone) {
+      host.soon(() => {
+        const { leader } = this.cluster;
+        if (leader !== null) this.cluster.ask(leader, 'council', { type: 'order.given', order, settle });
+      });
+      await host.sleep(200);
+    }
   }
 
   serverAt(port: number): Server | undefined {
@@ -84,16 +125,18 @@ export class Nodes {
     for (const { connections } of this.links)
       for (const connection of connections)
         if (connection.server === host && how !== 'power') connection.resetBy('server');
-    this.#watch.ended(id, how);
+    if (id !== this.#absent) this.#watch.ended(id, how);
   }
 
   #committed(batch: Batch): void {
     if (batch.endIndex <= this.#commit) return;
     this.#commit = batch.endIndex;
-    for (const { tag, steps } of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
-      this.#watch.wrote?.(steps);
+    for (const write of batch.type === 'streams' ? streamWritesOf(batch.copy()) : []) {
+      const { tag, steps } = write;
+      this.#watch.wrote?.(write);
       for (const { head } of steps) this.#watch.logged?.(head);
-      this.leases.wrote(steps, tag.origin === 0);
+      this.leases.wrote(steps, isByDeadline(tag));
     }
+    this.#watch.committed?.();
   }
 }

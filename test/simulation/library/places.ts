@@ -2,6 +2,7 @@
  * A running handler takes up a *place*: in the order of its stream, and under the limits on concurrency. Nothing can stop a handler
  * that ignores its signal, so it keeps its place for one more lease time after its worker has given up on it, and no longer.
  */
+import { hasOldTerms } from './leaseChecks.ts';
 import type { Lease } from './leases.ts';
 import type { AppProcess } from './machine.ts';
 import type { Journal } from './promises.ts';
@@ -23,27 +24,27 @@ export function keepsPlace(
   const { abortsAt = Infinity } = journal.lifeOf(process.name);
   // A worker that is paused or cut off goes on without its lease. leaseChecks.ts makes sure that there was such a fault.
   if (end?.how === 'ranOut') return false;
+  if (hasOldTerms(journal, lease)) return !end;
   const withdrawnAt = end?.how === 'withdrawn' ? end.at : Infinity;
   return journal.now < Math.min(grantedAt + handlerMs, abortsAt, withdrawnAt) + leaseMs;
 }
 
 /**
- * The lease under which a handler begins now, in one of these streams. A worker that has been held up may begin a lease that has
+ * The lease under which a handler begins now, among those that `isOwn` accepts. A worker that has been held up may begin a lease that has
  * run out, even if it has got the next one too. We cannot tell the two apart then, and take the older one.
  */
-export function leaseOf(process: AppProcess, group: string, streams: readonly string[]): Lease {
+export function leaseOf(process: AppProcess, isOwn: (lease: Lease) => boolean): Lease {
   const { journal, nodes } = process.machine.world;
   const leases = nodes.leases.of(process.name);
-  const isOwn = (lease: Lease): boolean => lease.group === group && streams.includes(lease.stream);
   const heldUpSince = Math.min(
     ...journal.disturbances(process.machine.name, journal.now - 1000).map(({ from }) => from),
   );
   const isLate = (lease: Lease): boolean => lease.end?.how === 'ranOut' && lease.end.at >= heldUpSince;
   const lease =
     (heldUpSince < Infinity ? leases.findLast((each) => isOwn(each) && isLate(each)) : undefined) ??
-    leases.findLast((each) => isOwn(each) && !each.end && each.stream === streams[0]) ??
+    leases.findLast((each) => isOwn(each) && !each.end && !each.stream.startsWith('dead/')) ??
     leases.findLast((each) => isOwn(each) && !each.end) ??
     leases.findLast(isOwn);
-  if (!lease) throw new Error(`${process.name} has begun a job of ${streams[0]} without a lease`);
+  if (!lease) throw new Error(`${process.name} has begun a job without its lease`);
   return lease;
 }

@@ -1,7 +1,7 @@
 /** What a seed decides before its run begins. Each run has only some kinds of faults, so that one kind does not hide the others. */
 import type { WorkerOptions } from '../../../client/types.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
-import type { QueuePlan } from './queues/model.ts';
+import type { QueuePlan } from './queues/drafts.ts';
 
 /** These strike again and again. */
 export const strikeNames = [
@@ -54,6 +54,12 @@ export interface Plan {
   readonly hasQueue: boolean;
   /** Overrides parts of what the seed chooses for that queue. */
   readonly queue?: Partial<QueuePlan>;
+  /** The log format of a run with a queue. With `upgrade`, it goes from 7 to 8 while the faults strike. */
+  readonly format: 7 | 8 | 'upgrade';
+  /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0. */
+  readonly hasOldLibrary: boolean;
+  /** Whether the nodes take only a few of its jobs in one step of a sweep, or of a call on many jobs. */
+  readonly hasSmallSteps: boolean;
   /** The latency between the nodes. */
   readonly peerLatencyMs: number;
 }
@@ -82,7 +88,10 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasJointWrites: random.chance(0.4),
     hasGeneratedWorkflows: random.chance(0.3),
     hasLimits: random.chance(0.3),
-    hasQueue: random.chance(0.3),
+    hasQueue: random.chance(0.4),
+    format: random.pick([7, 'upgrade', 'upgrade', 8, 8, 8, 8, 8] as const),
+    hasOldLibrary: random.chance(0.35),
+    hasSmallSteps: random.chance(0.6),
   };
   if (wanted || !plan.hasQueue) return plan;
   // Most of a queue's promises are about workers that end, so it meets those more often.
@@ -90,6 +99,14 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
   return { ...plan, faults: [...new Set([...drawn, ...endings])] };
 }
 
-/** A queue's streams are below `jobs/` too, so the plain group must look elsewhere. */
-export const withRoomForQueue = (plan: Plan): Plan =>
-  plan.hasQueue ? { ...plan, arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } } : plan;
+const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
+
+/**
+ * A queue's streams are below `jobs/` too, so the plain group must look elsewhere. Only the queue's checks know what an old library or
+ * format promises, so with those, the workers have no other work.
+ */
+export function withRoomForQueue(plan: Plan): Plan {
+  if (!plan.hasQueue) return { ...plan, format: 8, hasOldLibrary: false, hasSmallSteps: false };
+  const isMixed = plan.format !== 8 || plan.hasOldLibrary;
+  return { ...plan, ...(isMixed && onlyQueue), arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
+}

@@ -24,18 +24,24 @@ export const promises = {
   L18: "a tenant's backlog delays another tenant by one lease at most, and a better priority not at all",
   L19: 'a schedule fires at most once for each planned time, does not drift, and never stops by itself',
   L20: "a queue's job has exactly one outcome, also if a cancellation races with it; only the replay of a dead job gives it another",
-  L21: "every result(), cancel() and status() agrees with the job's outcome",
+  L21: "every result() and cancel() agrees with the job's outcome",
   L22: "a handler's attachments are written once if its job is done, and otherwise not at all",
   L23: 'a job is added once, as its answer says, unless its id is known; a prepared job exists only if its write does',
   L24: 'the jobs of a sequence run in order, and one at a time',
   L25: 'no delayed job starts early',
-  L26: 'no unfinished job is deleted, and finished jobs, sequences and progress are cleaned up',
+  L26: 'no unfinished job is deleted, and finished jobs, sequences, attempts and progress are cleaned up',
   L27: "the runs of a queue's schedule neither overlap, nor repeat, nor stop",
   L28: 'no slot of a worker stays empty for long while a job may run',
   L29: 'a job that keeps asking for a hold does not starve the others',
   L30: 'an orderly stop costs no try and counts as no crash, and a job that heeds its signal is ready again at once',
   L31: 'a job that always crashes its worker is dead after its tries or five runs, and costs no other job a try',
   L32: 'onDone and onFailed are called once for a try, after its commit, and isLast says whether the job is dead',
+  L33: "a job's status was true at some commit during its call, with its reason, worker, failures and attempts",
+  L34: 'counts were true at some commit during their call, and a listing neither skips, repeats nor invents a job',
+  L35: 'a handler gets the job of its lease, with all that the job was added with, also in a replay',
+  L36: 'a call on many jobs changes those that match, leaves all others alone, and says how many it has changed',
+  L37: 'one job at a time holds a unique key, until its first lease or its cancellation',
+  L38: 'a death waits for no claim, and a cancelled job gets no lease and leaves no timer',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -76,6 +82,19 @@ export const noCounts = {
   queueStops: 0,
   /** The answers of `result()`, `status()` and `cancel()` that were compared with the log. */
   queueAnswers: 0,
+  /** The answers of `counts()` and the listed jobs that were compared with the model. */
+  queueCounts: 0,
+  queueListed: 0,
+  /** The jobs that calls on many jobs have changed. */
+  queueBulkRetries: 0,
+  queueBulkCancels: 0,
+  /** The jobs that were not added, because their unique key was taken. */
+  queueDuplicates: 0,
+  /** The runs of jobs that were replayed after their cleanup, and those of them whose id a newer job had taken. */
+  queueLateReplays: 0,
+  queueRenamedReplays: 0,
+  /** The runs in workers with the library of 0.10.0. */
+  queueOldRuns: 0,
   queueCancels: 0,
   /** The cancellations that were committed between a job's lease and its start, those during its run, and those that lost. */
   queueStartsAfterCancel: 0,
@@ -122,6 +141,8 @@ const recoveryMs = {
 export interface Life {
   readonly machine: string;
   readonly startedAt: number;
+  /** Whether it has the library of 0.10.0. */
+  readonly isOld: boolean;
   /** When its `close()` stops waiting for handlers. It is set when that call begins. */
   abortsAt?: number;
   closedAt?: number;
@@ -138,6 +159,8 @@ export class Journal {
   hash = 0;
   /** By the name of the process. */
   readonly lives = new Map<string, Life>();
+  /** When the operator learned that the cluster is in log format 8. */
+  upgradedAt = -Infinity;
   readonly #clock: VirtualClock;
   readonly #disturbances: Disturbance[] = [];
 

@@ -25,6 +25,7 @@ import type { EndedLease } from './leases.ts';
 import { Limits, limitedGroup } from './limits.ts';
 import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
+import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { Operator } from './operator.ts';
 import { drawPlan, type LibraryFaultName, type Plan, strikeNames, withRoomForQueue } from './plan.ts';
 import { type Counts, deadConnectionMs, Journal } from './promises.ts';
@@ -95,6 +96,7 @@ class Run implements Application, Target {
   /** Starts nodes and injects faults. */
   readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
+  #oldLibrary: Library | undefined;
   #isOver = false;
 
   constructor(options: LibraryOptions) {
@@ -107,7 +109,7 @@ class Run implements Application, Target {
     this.nodes = new Nodes(
       {
         ...sizes,
-        ...(this.plan.hasLimits && { streamSizes: smallStreamSizes }),
+        streamSizes: { ...(this.plan.hasLimits && smallStreamSizes), ...(this.plan.hasSmallSteps && { sweepRows: 3 }) },
         seed: this.#root.seed,
         latencyMs: this.plan.peerLatencyMs,
       },
@@ -117,7 +119,8 @@ class Run implements Application, Target {
           this.queues.granted(lease);
         },
         logged: (head) => this.limits.logged(head),
-        wrote: (steps) => this.plan.hasQueue && this.queues.wrote(steps),
+        wrote: (write) => this.plan.hasQueue && this.queues.wrote(write),
+        committed: () => this.plan.hasQueue && this.queues.committed(),
         leaseEnded: (lease) => this.#leaseEnded(lease),
         ended: (id, how) => {
           const { cluster } = this.nodes;
@@ -130,6 +133,7 @@ class Run implements Application, Target {
       },
     );
     this.journal = new Journal(this.nodes.cluster.clock, options.story ?? 0);
+    if (this.plan.format !== 8) this.journal.upgradedAt = Infinity;
     this.#supervisor = new Host(new SimulatedProcess(this.nodes.cluster.clock));
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
@@ -146,6 +150,10 @@ class Run implements Application, Target {
     this.version = newestVersion;
   }
 
+  drawLibrary(): Library | undefined {
+    return this.#oldLibrary && this.random.chance(0.5) ? this.#oldLibrary : undefined;
+  }
+
   async run(): Promise<LibraryResult> {
     const { journal } = this;
     const { cluster } = this.nodes;
@@ -155,7 +163,10 @@ class Run implements Application, Target {
       this.#isOver = true;
     };
     journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
-    this.#supervisor.soon(() => cluster.start());
+    if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary();
+    this.#supervisor.soon(() =>
+      this.plan.format === 8 ? cluster.start() : this.nodes.startInFormat(7, this.#supervisor),
+    );
     this.#machine('observer').start((observer) => this.#play(observer).catch(failed));
     const isOver = (): boolean => this.#isOver || journal.broken.some(stopsAt) || cluster.invariants.broken.length > 0;
     await runSteps(cluster.clock, isOver, failed);
@@ -225,7 +236,8 @@ class Run implements Application, Target {
     if (plan.hasQueue) void this.queues.watch(observer);
     if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
     const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
-    const clerk = plan.hasQueue ? this.#startClerk(goesOn) : undefined;
+    const clerks = plan.hasQueue ? this.#startClerks(goesOn) : [];
+    const upgrading = plan.format === 'upgrade' && this.#upgrade();
     await this.#strike(observer);
 
     this.isBusy = false;
@@ -235,6 +247,7 @@ class Run implements Application, Target {
     await operating;
     await pausing;
     await restoring;
+    await upgrading;
     while (
       isProducing ||
       this.queues.isOperating ||
@@ -244,18 +257,27 @@ class Run implements Application, Target {
     for (const worker of this.workers) if (worker.version < this.version) worker.replace(maxFaultMs);
     if (await this.#finishes(observer)) await this.#check(observer, operator);
 
-    const processes = [producer, ...(clerk ? [clerk] : []), ...this.workers.map(({ process }) => process)];
+    const processes = [producer, ...clerks, ...this.workers.map(({ process }) => process)];
     for (const process of processes) process.host.soon(() => void process.close(5000));
     while (processes.some(({ isAlive }) => isAlive)) await observer.host.sleep(200);
     await observer.close(5000);
     this.#isOver = true;
   }
 
-  /** The clerk cancels the queue's jobs, and asks about them. Faults hit its link. */
-  #startClerk(goesOn: () => boolean): AppProcess {
+  /** A clerk cancels the queue's jobs, and asks about them. One with the old library adds jobs too. Faults hit their link. */
+  #startClerks(goesOn: () => boolean): AppProcess[] {
     const machine = this.#machine('clerk');
     this.machines.push(machine);
-    return machine.start((process) => this.queues.operate(process, goesOn));
+    const libraries = this.#oldLibrary ? [undefined, this.#oldLibrary] : [undefined];
+    return libraries.map((library) => machine.start((process) => this.queues.operate(process, goesOn), library));
+  }
+
+  async #upgrade(): Promise<void> {
+    await this.#supervisor.sleep(this.random.between(0, this.plan.faultyMs));
+    this.journal.tell('the operator upgrades the cluster');
+    await this.nodes.upgrade(8, this.#supervisor);
+    this.journal.tell('the cluster is in format 8');
+    this.journal.upgradedAt = this.journal.now;
   }
 
   async #strike({ host }: AppProcess): Promise<void> {

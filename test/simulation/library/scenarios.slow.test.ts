@@ -41,6 +41,29 @@ Scenarios('a seed replays exactly', async () => {
   assert.is.not(other.hash, first.hash);
 });
 
+Scenarios(
+  'a queue agrees with its model beside the library of 0.10.0 and across an upgrade, and that run replays',
+  async () => {
+    const queue = { hasWideSkew: false, isSlow: false, longJobs: 0, holdingJobs: 0, keepFinished: {} };
+    const mixed = {
+      hasQueue: true,
+      hasOldLibrary: true,
+      format: 'upgrade',
+      workers: 3,
+      faultyMs: 2500,
+      faultEveryMs: 500,
+    } as const;
+    const run = () =>
+      runLibrary({ seed: 1, faults: [], adjust: (plan) => ({ ...plan, ...mixed, hasJointWrites: false, queue }) });
+    const first = await run();
+    const { queueRuns, queueOldRuns, queueListed } = first.counts;
+    assert.equal(first.broken, []);
+    assert.ok(queueOldRuns > 0 && queueOldRuns < queueRuns, 'only one of the libraries has run jobs');
+    assert.ok(queueListed > 0, 'no job was listed');
+    assert.equal(await run(), first);
+  },
+);
+
 Scenarios('a small append and a large claim both succeed on a slow link', () =>
   play(async ({ own, start, until, journal }) => {
     await own.log.stream('large').append(['x'.repeat(1_000_000)]);

@@ -136,6 +136,19 @@ function replaceTimers(): () => void {
   };
 }
 
+const stackLength = 600;
+
+/**
+ * Workers send the stacks of errors to the nodes, and each byte takes time on a link. So all stacks get the same length, which depends
+ * neither on the checkout's path nor on the version of Node.
+ */
+function stackOfFixedLength(error: Error, sites: NodeJS.CallSite[]): string {
+  const frames = sites.map(
+    (site) => `${site.getFunctionName()} ${site.getScriptNameOrSourceURL()?.split('/').at(-1)}:${site.getLineNumber()}`,
+  );
+  return `${error}\n    at ${frames.join(', ').slice(0, stackLength).padEnd(stackLength)}`;
+}
+
 /** Takes steps until `isOver`. What a step or one of its promises throws goes to `failed`. */
 export async function runSteps(
   clock: VirtualClock,
@@ -148,6 +161,8 @@ export async function runSteps(
     if (!isOver() && !clock.runNext()) failed(new Error('nothing is left to happen'));
   };
   const putTimersBack = replaceTimers();
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = stackOfFixedLength;
   const others = process.listeners('unhandledRejection');
   process.removeAllListeners('unhandledRejection').on('unhandledRejection', failed);
   process.setUncaughtExceptionCaptureCallback(failed);
@@ -165,6 +180,7 @@ export async function runSteps(
     process.setUncaughtExceptionCaptureCallback(null);
     process.off('unhandledRejection', failed);
     for (const listener of others) process.on('unhandledRejection', listener);
+    Error.prepareStackTrace = prepareStackTrace;
     putTimersBack();
   }
 }

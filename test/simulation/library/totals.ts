@@ -42,6 +42,9 @@ export class LibraryTotals {
       `workers      ${n('queueHolds')} holds and ${n('queuePauses')} pauses of queues, ${n('queueStops')} handlers that stopped for close(), ${n('queueCallbacks')} callbacks`,
       `cancels      ${n('queueCancels')} won (${n('queueStartsAfterCancel')} just before the start, ${n('queueCancelsWhileRunning')} during the run), ` +
         `${n('queueCancelsTooLate')} lost; ${n('queueAnswers')} answers about jobs compared with the log`,
+      `model        ${n('queueCounts')} counts and ${n('queueListed')} listed jobs compared, ${n('queueBulkRetries')} jobs retried and ` +
+        `${n('queueBulkCancels')} cancelled in bulk, ${n('queueDuplicates')} unique keys taken`,
+      `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];
   }

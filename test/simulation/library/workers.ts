@@ -6,6 +6,7 @@ import type { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { group, type Jobs, type JobValue } from './jobs.ts';
 import type { Limits } from './limits.ts';
 import { type AppProcess, ampleMs, type Machine } from './machine.ts';
+import type { Library } from './oldLibrary.ts';
 import type { Plan } from './plan.ts';
 import type { Queues } from './queues/queues.ts';
 import type { Replicas } from './replicas.ts';
@@ -23,6 +24,8 @@ export interface Application {
   readonly version: number;
   /** Whether the application still makes new work. */
   readonly isBusy: boolean;
+  /** Returns the library of 0.10.0 if the next worker is to have that. */
+  drawLibrary(): Library | undefined;
 }
 
 /** A stream of 600 short messages. A page of them is larger than some gateways allow. */
@@ -41,7 +44,7 @@ export class WorkerMachine {
     this.machine = machine;
     this.#application = application;
     this.version = application.version;
-    this.process = machine.start((process) => this.#main(process));
+    this.process = this.#start();
   }
 
   kill(process = this.process): void {
@@ -59,11 +62,15 @@ export class WorkerMachine {
     this.#startLater();
   }
 
+  #start(): AppProcess {
+    return this.machine.start((process) => this.#main(process), this.#application.drawLibrary());
+  }
+
   #startLater(): void {
     this.machine.world.nodes.cluster.clock.setTimeout(
       () => {
         this.version = this.#application.version;
-        this.process = this.machine.start((process) => this.#main(process));
+        this.process = this.#start();
       },
       this.process.random.between(50, 1000),
     );
@@ -75,7 +82,7 @@ export class WorkerMachine {
     const goesOn = (): boolean => this.#application.isBusy && !process.isClosing;
     const watch = ({ done }: Consumer): unknown =>
       done.catch((error) => process.isClosing || journal.report('L14', `${process.name} has ended: ${error.stack}`));
-    journal.tell(`${process.name} starts with version ${this.version}`);
+    journal.tell(`${process.name} starts with version ${this.version}${process.isOld ? ' and the old library' : ''}`);
     // The second version also handles more streams at once.
     const settings = { ...plan.settings, concurrency: plan.settings.concurrency * this.version };
     watch(process.log.consume<JobValue>(group, settings, (job) => jobs.handle(process, job, () => this.kill(process))));

@@ -5,9 +5,10 @@
 import type { PositionOperation } from '../../../../actors/protocol/groups/operations.ts';
 import type { AppendOperation, Operation } from '../../../../actors/protocol/streams/operations.ts';
 import type { Step } from '../../../../actors/protocol/streams/steps.ts';
+import { hasOldTerms } from '../leaseChecks.ts';
 import type { EndedLease, Lease } from '../leases.ts';
 import type { Journal } from '../promises.ts';
-import { prefix, queueName, type WorkSettings } from './model.ts';
+import { prefix, queueName, type WorkSettings } from './drafts.ts';
 
 export interface Row {
   readonly id: number;
@@ -26,6 +27,9 @@ export interface Hold {
   readonly row: Row;
   readonly scope: 'group' | 'tenant';
 }
+
+/** A follower's estimate of the stream clock can be this far behind. */
+const clockSlackMs = 500;
 
 export class Board {
   groupId = 0;
@@ -75,6 +79,26 @@ export class Board {
     );
   }
 
+  /** Whether a limit or a hold may have kept this tenant's jobs waiting at some time since then. */
+  mayHaveLimited(tenant: string | undefined, since: number): boolean {
+    const { limit, tenantLimit } = this.#settings;
+    if (limit.rate || limit.concurrency || (tenant && tenantLimit.concurrency)) return true;
+    // The stream clock stands still while there is no leader, so a fault makes a hold longer.
+    const heldUntil = Math.max(this.#holds.get(null) ?? -Infinity, this.#holds.get(tenant) ?? -Infinity);
+    return (
+      heldUntil + clockSlackMs >= since ||
+      (heldUntil > 0 && this.#journal.aftermaths('no machine', heldUntil - clockSlackMs).length > 0)
+    );
+  }
+
+  /** Whether the same running jobs have used up a limit on concurrency ever since then. */
+  hasBeenFull(tenant: string | undefined, since: number): boolean {
+    const { limit, tenantLimit } = this.#settings;
+    const leases = [...this.#placed].filter(({ grantedAt, end }) => grantedAt < since && !end);
+    const ofTenant = leases.filter((lease) => tenant !== undefined && this.rowOf(lease)?.tenant === tenant);
+    return leases.length >= (limit.concurrency ?? Infinity) || ofTenant.length >= (tenantLimit.concurrency ?? Infinity);
+  }
+
   granted(lease: Lease): void {
     const row = this.rowOf(lease);
     if (row) row.lease = lease;
@@ -89,7 +113,7 @@ export class Board {
     const isLimited = limit.concurrency ?? (row?.tenant && tenantLimit.concurrency);
     // No worker gets the lease of a job that has used all its tries (R56).
     const keepsPlace = lease.end.how === 'withdrawn' && row && isLimited && !isDead && failures < tries;
-    if (!keepsPlace) this.#placed.delete(lease);
+    if (!keepsPlace || hasOldTerms(this.#journal, lease)) this.#placed.delete(lease);
   }
 
   /** Call it for each committed write. */
@@ -101,7 +125,8 @@ export class Board {
       else if (head.kind === 'group' && head.row.name === queueName) {
         this.groupId = head.row.id;
         this.pausedAt = head.row.isPaused ? (this.pausedAt ?? this.#journal.now) : undefined;
-        if (head.endsHolds) this.#holds.clear();
+        if (head.endsHolds)
+          for (const [key, until] of this.#holds) this.#holds.set(key, Math.min(until, this.#journal.now));
       }
     }
   }

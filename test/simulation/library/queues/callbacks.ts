@@ -1,7 +1,7 @@
 /** The worker's `onDone` and `onFailed`. Compares their calls with what the log says about each run (L32). */
 import type { QueueWorkerOptions } from '../../../../client/types.ts';
 import { type EndedLease, triesUsedBy } from '../leases.ts';
-import type { RunId, Value } from './model.ts';
+import type { RunId, Value } from './drafts.ts';
 import type { Run } from './runs.ts';
 import type { QueueWorld } from './world.ts';
 
@@ -48,7 +48,7 @@ export class Callbacks {
     for (const run of runs.all) {
       const due = this.#dueFor(run);
       const call = this.#calls.get(run);
-      if (due && call !== due && !this.#mayNotKnow(run))
+      if (due && !run.process.isOld && call !== due && !this.#mayNotKnow(run))
         journal.report('L32', `${run.id} has called ${call ?? 'nothing'} in ${run.worker}, instead of ${due}`);
     }
   }

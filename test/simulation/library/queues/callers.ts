@@ -1,12 +1,15 @@
-/** Cancels jobs and asks about them. Each answer must have been true of the log at some time during its call (L21). */
+/** Cancels jobs and asks about them. Each answer must have been true in the model at some time during its call (L21, L33). */
 import { isDeepStrictEqual } from 'node:util';
 import { LogError } from '../../../../client/errors.ts';
-import type { JobStatus } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
-import type { Standing } from './ledger.ts';
+import type { PromiseId } from '../promises.ts';
+import type { View } from './model/job.ts';
+import { describeStatus, describeViews, isExact, isJoinedFrom } from './statusChecks.ts';
 import type { QueueWorld } from './world.ts';
 
 export class Callers {
+  /** The ids for which `cancel()` has been called. A call that has timed out can take effect much later. */
+  readonly cancelledIds = new Set<string>();
   readonly #world: QueueWorld;
   readonly #pending = new Set<Promise<void>>();
 
@@ -28,16 +31,16 @@ export class Callers {
     const { journal } = this.#world;
     const at = journal.now;
     const job = this.#world.queueOf(process).job(id);
+    this.cancelledIds.add(id);
     const answer = await process.call('cancel()', process.random.pick([500, ampleMs]), (options) =>
       job.cancel(options),
     );
     if (answer === false) journal.counts.queueCancelsTooLate++;
-    if (answer instanceof LogError) return this.#compareError('cancel()', id, at, answer);
-    this.#compare(
-      `cancel() says ${answer}`,
-      id,
-      at,
-      ({ outcome }) => !!outcome && (outcome.state === 'cancelled') === answer,
+    if (answer instanceof LogError) return this.#compareError(process, 'cancel()', id, at, answer);
+    this.#compare(`cancel() says ${answer}`, id, at, (view) =>
+      answer
+        ? view?.status.state === 'cancelled'
+        : view?.status.state === 'done' || this.#errorOfDead(process, at, view) !== undefined,
     );
   }
 
@@ -47,15 +50,10 @@ export class Callers {
     try {
       const result = await this.#world.queueOf(process).job(id).result();
       const words = `result() says ${JSON.stringify(result)}`;
-      this.#compare(
-        words,
-        id,
-        at,
-        ({ outcome }) => outcome?.state === 'done' && isDeepStrictEqual(outcome.result, result),
-      );
+      this.#compare(words, id, at, (view) => isDeepStrictEqual(view?.status, { state: 'done', result }));
     } catch (error) {
       if (!/^JOB_/.test(Object(error).code)) throw error;
-      this.#compareError('result()', id, at, error as LogError);
+      this.#compareError(process, 'result()', id, at, error as LogError);
     }
   }
 
@@ -65,32 +63,43 @@ export class Callers {
     const status = await process.call('status()', process.random.pick([500, ampleMs]), (options) =>
       job.status(options),
     );
-    if (status instanceof LogError) return this.#compareError('status()', id, at, status);
-    this.#compare(`status() says ${JSON.stringify(status)}`, id, at, (standing) => fits(status, standing));
+    if (status instanceof LogError) return this.#compareError(process, 'status()', id, at, status);
+    const fits = this.#joins(process, at) ? isJoinedFrom : isExact;
+    const isRight = (view: View | undefined): boolean => fits(this.#world, status, view, at);
+    this.#compare(`status() of ${process.name} says ${describeStatus(status)}`, id, at, isRight, 'L33');
   }
 
-  #compareError(call: string, id: string, at: number, { code, message }: LogError): void {
-    const words = `${call} fails with ${code}`;
-    if (code === 'JOB_NOT_FOUND') this.#compare(words, id, at, ({ entry }) => !entry);
-    else if (code === 'JOB_CANCELLED') this.#compare(words, id, at, ({ outcome }) => outcome?.state === 'cancelled');
+  /** Whether a call that began then may have joined its answer from several reads, instead of asking the nodes for it. */
+  #joins({ isOld }: AppProcess, at: number): boolean {
+    return isOld || at <= this.#world.model.ownedAt;
+  }
+
+  /** The error with which a call may say that the job is dead. */
+  #errorOfDead(process: AppProcess, at: number, view: View | undefined): string | undefined {
+    if (this.#joins(process, at) && view?.outcome) return view.outcome.error;
+    return view?.status.state === 'dead' ? view.status.error : undefined;
+  }
+
+  #compareError(process: AppProcess, call: string, id: string, at: number, { code, message }: LogError): void {
+    const words = `${call} of ${process.name} fails with ${code}`;
+    if (code === 'JOB_NOT_FOUND') this.#compare(words, id, at, (view) => !view);
+    else if (code === 'JOB_CANCELLED') this.#compare(words, id, at, (view) => view?.status.state === 'cancelled');
     else if (code === 'JOB_DEAD')
-      this.#compare(words, id, at, ({ outcome }) => outcome?.state === 'dead' && message.endsWith(`${outcome.error}`));
-    else if (/^(STREAM|OFFSET|GROUP)_/.test(code)) this.#world.journal.report('L21', `${words} for ${id}: ${message}`);
+      this.#compare(words, id, at, (view) => message.endsWith(`${this.#errorOfDead(process, at, view)}`));
+    else if (/^(STREAM_|OFFSET_|GROUP_|QUEUE_NOT_FOUND|FORMAT_)/.test(code))
+      this.#world.journal.report('L21', `${words} for ${id}: ${message}`);
   }
 
-  #compare(words: string, id: string, since: number, holds: (standing: Standing) => boolean): void {
-    const { ledger, journal } = this.#world;
-    const standings = ledger.standingsOf(id, since);
+  #compare(
+    words: string,
+    id: string,
+    since: number,
+    holds: (view: View | undefined) => boolean,
+    promise: PromiseId = 'L21',
+  ): void {
+    const { model, journal } = this.#world;
+    const views = model.viewsOf(id, since);
     journal.counts.queueAnswers++;
-    if (standings.some(holds)) return;
-    const states = standings.map(({ entry, outcome }) => outcome?.state ?? (entry ? 'unfinished' : 'unknown'));
-    journal.report('L21', `${words} of ${id}, which was ${states.join(', then ')}`);
+    if (!views.some(holds)) journal.report(promise, `${words} for ${id}, which was ${describeViews(views)}`);
   }
-}
-
-function fits(status: JobStatus, { entry, outcome }: Standing): boolean {
-  if (status.state === 'unknown') return !entry;
-  if (status.state === 'done') return isDeepStrictEqual(outcome?.result, status.result);
-  if (status.state === 'dead' || status.state === 'cancelled') return outcome?.state === status.state;
-  return !!entry && (!outcome || (outcome.state === 'dead' && !!entry.isReplayed));
 }

@@ -3,10 +3,10 @@ import { PermanentFailure, RetryLater } from '../../../../client/errors.ts';
 import type { RunningJob } from '../../../../client/types.ts';
 import type { AppProcess } from '../machine.ts';
 import { leaseOf } from '../places.ts';
+import { type Draft, effectsStream, prefix, type RunId, type Value } from './drafts.ts';
 import type { Entry } from './ledger.ts';
-import { type Draft, deadStream, effectsStream, prefix, queueName, type RunId, type Value } from './model.ts';
 import type { Run } from './runs.ts';
-import { checkStart } from './startChecks.ts';
+import { checkDelivery, checkStart } from './startChecks.ts';
 import type { QueueWorld } from './world.ts';
 
 export class Handler {
@@ -31,6 +31,7 @@ export class Handler {
     journal.counts.queueRuns++;
     journal.tell(`${process.name} starts job ${n} (${job.id}) as run ${id.run}`);
     checkStart(this.#world, run, n);
+    checkDelivery(this.#world, run, job);
     this.began(run);
     if (n === undefined && !job.due) journal.report('L27', `the run ${job.id} has no due time`);
     job.attach({ stream: effectsStream, values: [id] });
@@ -47,28 +48,27 @@ export class Handler {
   }
 
   #runOf(process: AppProcess, { id, value: { n }, tenant }: RunningJob<Value>): Run {
-    const { ledger, journal } = this.#world;
+    const { ledger, journal, model } = this.#world;
     const entry = ledger.entries.get(n ?? -1);
     const sequence = entry?.draft.options.sequence;
     const name = n === undefined ? `schedules/${id.split('@')[0]}` : sequence ? `sequences/${sequence}` : id;
     const stream = `${prefix}${name}`;
     const letters = entry?.letters ?? 0;
-    // A replay whose stream is gone runs under a lease on the dead letters.
-    const lease = leaseOf(process, queueName, letters > 0 ? [stream, deadStream] : [stream]);
+    const lease = leaseOf(process, ({ position }) => model.grants.get(position.lease?.number ?? 0)?.key === (n ?? id));
     return { stream, tenant, worker: process.name, at: journal.now, process, lease, entry, letters, id };
   }
 
   async #perform(run: Run, entry: Entry, job: RunningJob<Value>, crash: () => void): Promise<void> {
     const { drafts, journal, runs } = this.#world;
     const { process } = run;
-    const { host, random } = process;
+    const { random } = process;
     const { n, kind, deaths, options, hold } = entry.draft;
     const earlierRuns = runs.of(entry).length - 1;
     const isFirst = earlierRuns === 0;
     const isFixed = entry.letters >= deaths;
     if (n % 5 === 0) void job.progress({ n });
     if (kind === 'parent') {
-      const draft = drafts.draw(random, host.now(), random.chance(0.5) ? { sequence: options.sequence } : {});
+      const draft = drafts.draw(process, random.chance(0.5) ? { sequence: options.sequence } : {});
       const prepared = this.#world.queueOf(process).prepare(draft.value, draft.options);
       run.child = { draft, id: prepared.id };
       job.attach(prepared);

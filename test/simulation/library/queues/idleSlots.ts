@@ -1,8 +1,9 @@
 /** Checks that no slot of a worker stays empty for long while a job may run (L28). */
-import { crashesBeforeAlone, crashesOfSuspect, type Lease, type Leases } from '../leases.ts';
+import { crashesBeforeAloneIn } from '../leaseChecks.ts';
+import { crashesOfSuspect, type Lease, type Leases } from '../leases.ts';
 import type { AppProcess } from '../machine.ts';
 import type { Row } from './board.ts';
-import { prefix } from './model.ts';
+import { prefix } from './drafts.ts';
 import type { QueueWorld } from './world.ts';
 
 const maxIdleMs = 2_500;
@@ -86,7 +87,8 @@ export class IdleSlots {
   #isExcused({ name, machine, isAlive, isClosing }: AppProcess, from: number): boolean {
     const { journal } = this.#world;
     if (!isAlive || isClosing || journal.lifeOf(name).startedAt > from - pickUpMs) return true;
-    const needsProcess = ({ crashes, end }: Lease): boolean => crashes >= crashesBeforeAlone && (!end || end.at > from);
+    const needsProcess = (lease: Lease): boolean =>
+      lease.crashes >= crashesBeforeAloneIn(journal, lease) && (lease.end?.at ?? Infinity) > from;
     return journal.aftermaths(machine.name, from).length > 0 || this.#leases.of(name).some(needsProcess);
   }
 }

@@ -2,22 +2,12 @@
  * Follows the queue's jobs through the committed log. It knows the names of the queue's streams and the shapes of their messages, but
  * shares no code with client/queues/. It reports what a single write can break (L20, L22 to L26).
  */
+import type { FinishLimits } from '../../../../actors/protocol/streams/finish.ts';
 import type { AppendOperation, Operation } from '../../../../actors/protocol/streams/operations.ts';
 import type { Step } from '../../../../actors/protocol/streams/steps.ts';
 import type { Journal } from '../promises.ts';
-import { type Draft, type Drafts, effectsStream, ordersStream, prefix, queueName, type RunId } from './model.ts';
-
-export interface Outcome {
-  readonly state: 'done' | 'dead' | 'cancelled' | 'skipped';
-  readonly result?: RunId;
-  readonly error?: string;
-}
-/** What an id stands for from the time `at` on. Without an entry, the id is unknown. */
-export interface Standing {
-  readonly at: number;
-  readonly entry?: Entry;
-  readonly outcome?: Outcome;
-}
+import { type Draft, type Drafts, effectsStream, ordersStream, prefix, queueName, type RunId } from './drafts.ts';
+import type { Content, Outcome } from './model/streams.ts';
 
 /** A job that has been added. */
 export interface Entry {
@@ -25,8 +15,8 @@ export interface Entry {
   readonly id: string;
   /** The leader's wall time before which it must not reach a worker. */
   readonly dueAt: number;
-  /** The leader's wall time at which the timer of a large job fired. */
-  wokenAt?: number;
+  /** Whether the timer of a large job has fired, and the job has not been copied since. */
+  isWoken?: boolean;
   /** The jobs that were before it in its sequence. It is set once a worker can get the job. */
   before?: readonly Entry[];
   readonly outcomes: Outcome[];
@@ -40,10 +30,8 @@ export interface Entry {
   cancelledAt?: number;
 }
 
-interface Message extends Partial<Outcome> {
-  readonly value?: { readonly n?: number };
-  readonly wake?: true;
-}
+const isDefault = ({ keepSeconds, keepStreams }: FinishLimits): boolean =>
+  keepSeconds === 86_400 && keepStreams === 100_000;
 
 export const isOver = ({ outcomes, letters }: Entry): boolean => outcomes.length > 0 || letters > 0;
 
@@ -52,8 +40,13 @@ export class Ledger {
   readonly entries = new Map<number, Entry>();
   /** The names of the queue's streams that exist, without their prefix. */
   readonly streams = new Map<number, string>();
-  /** The records of cancelled jobs that stay for 30 days, because their `cancel()` could not rule out a dead letter. */
+  /**
+   * The records to which the workers' `keepFinished` does not apply. Either they ended before a worker had stored that in the queue, or
+   * the `cancel()` of 0.10.0 could not rule out a dead letter, and keeps them for 30 days.
+   */
   readonly lingering = new Set<string>();
+  /** Whether the queue is declared, and has the default limits for its cleanup. */
+  hasDefaultKeep = false;
   /** The jobs that each sequence has got. */
   readonly sequences = new Map<string, Entry[]>();
   /** The numbers in the orders' stream. */
@@ -62,32 +55,31 @@ export class Ledger {
   readonly effects = new Set<number>();
   /** Called when a job becomes a dead letter of this stream. */
   died: (entry: Entry, stream: string) => void = () => {};
-  readonly #histories = new Map<string, Standing[]>();
+  /** Whether an operator may have ended this job's delay. */
+  mayHurry: (n: number) => boolean = () => false;
+  /** The replays that are under way. */
+  replays = 0;
+  /** By the name of their record. */
+  readonly #byName = new Map<string, Entry>();
   readonly #drafts: Drafts;
   readonly #journal: Journal;
-  /** The replays that are under way. */
-  #replays = 0;
 
   constructor(drafts: Drafts, journal: Journal) {
     this.#drafts = drafts;
     this.#journal = journal;
   }
 
-  /** What the id has stood for, at any time since `from`. */
-  standingsOf(id: string, from: number): Standing[] {
-    const history = [{ at: -1 }, ...(this.#histories.get(id) ?? [])];
-    return history.slice(history.findLastIndex(({ at }) => at < from));
-  }
   entryOf(id: string): Entry | undefined {
-    return this.#histories.get(id)?.at(-1)?.entry;
+    return this.#byName.get(id);
   }
 
   /** `replay` must not settle before its outcome is known. */
-  async during(replay: () => Promise<unknown>): Promise<void> {
+  async during<T>(replay: () => Promise<T>): Promise<T> {
     for (const entry of this.entries.values()) entry.isReplayed ||= entry.letters > 0;
-    this.#replays++;
-    await replay();
-    this.#replays--;
+    this.replays++;
+    const answer = await replay();
+    this.replays--;
+    return answer;
   }
 
   /** Call it for each committed write. */
@@ -104,9 +96,13 @@ export class Ledger {
       else if (head.name === `dead/${queueName}`) for (const letter of values()) this.#died(letter);
       else if (head.name.startsWith(prefix)) results.push(...this.#appended(head, values()));
     }
-    for (const { head } of steps) if (head.kind === 'delete') this.#deleted(head.id);
-    for (const { run } of results)
-      if (!effects.some((effect) => effect.run === run))
+    for (const { head } of steps) {
+      if (head.kind === 'delete') this.#deleted(head.id);
+      if (head.kind === 'group' && head.row.queue) this.hasDefaultKeep = isDefault(head.row.queue.keep);
+    }
+    // The leader repeats the result of a schedule's run, so that both its record and the schedule's stream have it.
+    for (const { n, run } of results)
+      if (!(n === undefined && this.effects.has(run)) && !effects.some((effect) => effect.run === run))
         this.#journal.report('L22', `the result of run ${run} was written without its attachments`);
     for (const effect of effects)
       this.#tookEffect(
@@ -116,25 +112,28 @@ export class Ledger {
   }
 
   /** Returns the results among the messages. */
-  #appended(head: AppendOperation, messages: readonly Message[]): RunId[] {
+  #appended(head: AppendOperation, messages: readonly Content[]): RunId[] {
     const name = head.name.slice(prefix.length);
     const [folder, key] = name.split('/');
     this.streams.set(head.id, name);
-    if (folder === 'progress') return [];
+    if (folder === 'progress' || folder === 'attempts') return [];
     if (head.finish?.keepSeconds === 30 * 86_400 && messages[0]?.state === 'cancelled') this.lingering.add(name);
+    else if (head.finish && this.hasDefaultKeep && isDefault(head.finish)) this.lingering.add(name);
     else if (head.finish) this.lingering.delete(name);
     if (head.settings && !head.settings.keep) this.#journal.report('L26', `retention may remove ${head.name}`);
-    if (folder === 'sequences') for (const { value } of messages) this.#released(value?.n, head.time, key);
-    else if (key === undefined) for (const message of messages) this.#recorded(name, message, head);
+    if (folder === 'sequences')
+      for (const { value } of messages.filter(({ state }) => !state)) this.#released(value?.n, head.time, key);
+    else if (key === undefined && !name.includes('@'))
+      for (const message of messages) this.#recorded(name, message, head);
     return messages.flatMap(({ result }) => result ?? []);
   }
 
-  #recorded(id: string, message: Message, { time, finish }: AppendOperation): void {
+  #recorded(id: string, message: Content, { time, finish }: AppendOperation): void {
     const journal = this.#journal;
     const known = this.entryOf(id);
     const draft = this.#drafts.all[message.value?.n ?? -1];
     if (message.state) this.#ended(id, message as Outcome);
-    if (message.wake && known) known.wokenAt = time;
+    if (message.wake && known) this.#woken(known, time);
     if (!draft) return;
     if (known) {
       if (known.draft === draft) this.#released(draft.n, time);
@@ -155,9 +154,20 @@ export class Ledger {
     };
     entry.isGone = false;
     this.entries.set(draft.n, entry);
-    this.#note(id, { entry });
+    this.#byName.set(id, entry);
     journal.tell(`job ${draft.n} is added: ${id}, ${draft.kind}, ${JSON.stringify(draft.options)}`);
-    if (!finish) this.#released(draft.n, time);
+    if (!finish && !earlier) this.#released(draft.n, time);
+  }
+
+  /** Without a sequence, the nodes deliver a large job in place of its wake. Before log format 8, a worker copies it. */
+  #woken(entry: Entry, time: number): void {
+    if (!entry.isWoken) this.#checkDue(entry, time);
+    entry.isWoken = true;
+    if (!entry.draft.options.sequence) entry.before = [];
+  }
+
+  #checkDue({ dueAt, draft: { n } }: Entry, time: number): void {
+    if (time < dueAt && !this.mayHurry(n)) this.#journal.report('L25', `job ${n} was released before its time`);
   }
 
   /** A message that a worker will get has been written, at the leader's wall time `time`. */
@@ -165,10 +175,11 @@ export class Ledger {
     const journal = this.#journal;
     const entry = this.entries.get(n ?? -1);
     if (!entry) return journal.report('L23', `job ${n} is in the sequence ${sequence}, but was never added`);
-    if (entry.before) return journal.report('L23', `job ${n} was given to the workers twice`);
+    if (entry.before && !entry.isWoken) return journal.report('L23', `job ${n} was given to the workers twice`);
     if (sequence !== entry.draft.options.sequence) journal.report('L24', `job ${n} is in the sequence ${sequence}`);
-    // A worker copies a large job after its timer has fired, maybe through a leader whose clock is behind.
-    if ((entry.wokenAt ?? time) < entry.dueAt) journal.report('L25', `job ${n} was released before its time`);
+    // A large job is copied after its timer has fired, maybe through a leader whose clock is behind.
+    if (!entry.isWoken) this.#checkDue(entry, time);
+    entry.isWoken = false;
     entry.before = this.sequences.get(sequence ?? '') ?? [];
     if (sequence) this.sequences.set(sequence, [...entry.before, entry]);
   }
@@ -180,7 +191,6 @@ export class Ledger {
     const { draft, outcomes, letters } = entry;
     const last = outcomes.at(-1)?.state ?? 'dead';
     const deaths = outcomes.filter(({ state }) => state === 'dead').length;
-    journal.tell(`job ${draft.n} (${id}) is ${outcome.state}`);
     if (last !== 'dead' || (outcomes.length > 0 && !entry.isReplayed))
       journal.report('L20', `job ${draft.n} is ${outcome.state} after it was ${last}`);
     if (outcome.state === 'dead' && deaths >= letters) journal.report('L20', `job ${draft.n} is dead without a letter`);
@@ -188,16 +198,15 @@ export class Ledger {
       journal.report('L20', `job ${draft.n} has the result of job ${outcome.result?.n}`);
     if (outcome.state === 'cancelled') entry.cancelledAt = journal.now;
     outcomes.push(outcome);
-    this.#note(id, { entry, outcome });
   }
 
-  #died({ stream, value, error }: { stream: string; value?: Message; error: string }): void {
+  #died({ stream, value, error }: { stream: string; value?: Content; error: string }): void {
     const entry = this.entries.get(value?.value?.n ?? -1);
     this.#journal.tell(`job ${entry?.draft.n} in ${stream} becomes a dead letter: ${error}`);
     if (!entry) return;
     entry.letters++;
     this.died(entry, stream);
-    entry.isReplayed ||= this.#replays > 0;
+    entry.isReplayed ||= this.replays > 0;
   }
 
   #tookEffect(effect: RunId, hasResult: boolean): void {
@@ -221,12 +230,9 @@ export class Ledger {
     const entry = this.entryOf(name);
     if (!entry) return;
     if (entry.outcomes.length === 0) this.#journal.report('L26', `job ${entry.draft.n} was deleted unfinished`);
+    if (entry.outcomes.at(-1)?.state === 'dead' && entry.draft.n % 3 > 0) this.#drafts.freedIds.push(entry.id);
     entry.isGone = true;
     this.#journal.counts.queueCleanups++;
-    this.#note(name, {});
-  }
-
-  #note(id: string, standing: Omit<Standing, 'at'>): void {
-    this.#histories.set(id, [...(this.#histories.get(id) ?? []), { ...standing, at: this.#journal.now }]);
+    this.#byName.delete(name);
   }
 }

@@ -2,7 +2,8 @@
 import { LogError } from '../../../../client/errors.ts';
 import type { AddedJob } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
-import { type Draft, ordersStream, type RunId } from './model.ts';
+import { type Draft, ordersStream, type RunId } from './drafts.ts';
+import { holdersOf, wasTaken } from './lifeChecks.ts';
 import type { QueueWorld } from './world.ts';
 
 export class Producer {
@@ -25,7 +26,7 @@ export class Producer {
       const timeoutMs = random.pick([500, ampleMs, ampleMs]);
       const given = way === 'inSequence' ? { sequence: `busy-${random.pick([0, 1])}` } : {};
       const count = way === 'add' ? 1 : random.pick([1, 2, 3, way === 'addAll' ? 12 : 3]);
-      const drafts = Array.from({ length: count }, () => this.#world.drafts.draw(random, host.now(), given));
+      const drafts = Array.from({ length: count }, () => this.#world.drafts.draw(process, given));
       if (way === 'prepare') await this.#prepare(process, drafts, timeoutMs);
       else if (way === 'addAll') await this.#addAll(process, drafts, timeoutMs);
       else {
@@ -67,15 +68,17 @@ export class Producer {
 
   #compare(draft: Draft, { id, isNew }: AddedJob<RunId>, at: number): boolean {
     const { ledger, journal } = this.#world;
-    if (isNew ? ledger.entries.get(draft.n)?.id !== id : !this.#wasTaken(id, at))
-      journal.report('L23', `job ${draft.n} was answered with isNew: ${isNew}, but the log disagrees`);
+    const { unique } = draft.options;
+    const isHolder = unique === undefined || holdersOf(this.#world, unique, at).some((job) => job.id === id);
+    if (isNew ? ledger.entries.get(draft.n)?.id !== id : !(isHolder && wasTaken(this.#world, draft, id, at)))
+      journal.report(
+        unique ? 'L37' : 'L23',
+        `job ${draft.n} was answered with ${id} and isNew: ${isNew}, but the log disagrees`,
+      );
     if (isNew) return true;
-    journal.counts.queueCollisions++;
+    journal.counts[unique ? 'queueDuplicates' : 'queueCollisions']++;
     this.#refused.add(draft);
     return false;
-  }
-  #wasTaken(id: string, since: number): boolean {
-    return this.#world.ledger.standingsOf(id, since).some(({ entry }) => entry);
   }
 
   /** Some writes have a condition that fails, and some with a key are repeated. */
@@ -95,13 +98,8 @@ export class Producer {
     const answer = key.key ? await send() : first;
     const isWritten = ledger.orders.includes(n);
     // A repeat is refused if it cannot find out which jobs were left out, because they have been cleaned up.
-    const isForgotten = jobs.some(
-      ({ id }) =>
-        this.#wasTaken(id, at) &&
-        ledger
-          .standingsOf(id, at)
-          .slice(1)
-          .some(({ entry }) => !entry),
+    const isForgotten = jobs.some(({ id }) =>
+      this.#world.model.viewsOf(id, at).some((view) => view && !view.job.record),
     );
     if (answer instanceof LogError && answer.code === 'KEY_REUSED' && !isForgotten)
       journal.report('L23', `the repeat of the write of job ${n} was refused with KEY_REUSED`);
@@ -117,9 +115,10 @@ export class Producer {
     for (const { drafts, ids, at } of this.#writes) {
       const count = ledger.orders.filter((n) => n === drafts[0]?.n).length;
       journal.counts.queuePrepared += count * drafts.length;
-      for (const [i, { n }] of drafts.entries()) {
+      for (const [i, draft] of drafts.entries()) {
+        const { n } = draft;
         const exists = ledger.entries.has(n);
-        if (count > 1 || (count === 0 ? exists : !exists && !this.#wasTaken(ids[i] as string, at)))
+        if (count > 1 || (count === 0 ? exists : !exists && !wasTaken(this.#world, draft, ids[i] as string, at)))
           journal.report(
             'L23',
             `the write of job ${n} is in the log ${count} times, and the job ${Number(exists)} times`,

@@ -1,47 +1,51 @@
-/** An application with a job queue (L20 to L32): starts its parts, aims the cancellations, and makes the final checks. */
-import type { Operation } from '../../../../actors/protocol/streams/operations.ts';
-import type { Step } from '../../../../actors/protocol/streams/steps.ts';
+/** An application with a job queue (L20 to L38): starts its parts, aims the cancellations, and makes the final checks. */
+import type { LoggedWrite } from '../../../../actors/protocol/streams/logged.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
-import type { EndedLease, Lease, Leases } from '../leases.ts';
+import { type EndedLease, type Lease, type Leases, triesUsedBy } from '../leases.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
 import type { Plan } from '../plan.ts';
 import { deadConnectionMs, type Journal, type PromiseId } from '../promises.ts';
+import { Actions } from './actions.ts';
 import { Board } from './board.ts';
 import { Callbacks } from './callbacks.ts';
 import { Callers } from './callers.ts';
-import { Handler } from './handler.ts';
-import { IdleSlots } from './idleSlots.ts';
-import { isOver, Ledger } from './ledger.ts';
+import { checkCleanup, leftOver } from './cleanupChecks.ts';
 import {
   Drafts,
   drawQueuePlan,
   type QueuePlan,
   queueName,
   type RunId,
+  schedule,
   type Value,
   type WorkSettings,
-} from './model.ts';
+} from './drafts.ts';
+import { Handler } from './handler.ts';
+import { IdleSlots } from './idleSlots.ts';
+import { isOver, Ledger } from './ledger.ts';
+import { checkCancelled, checkDeaths, checkGrant, checkUnique } from './lifeChecks.ts';
+import { states } from './model/job.ts';
+import { Model } from './model/model.ts';
 import { Producer } from './producer.ts';
 import { checkRuns } from './runChecks.ts';
 import { Runs } from './runs.ts';
 import { Starvation } from './starvation.ts';
+import { checkCounts, checkListing, drawFilter } from './surveys.ts';
 import { Tries } from './tries.ts';
-import type { QueueWorld } from './world.ts';
+import { operatorTimeoutMs, type QueueWorld } from './world.ts';
 
-const schedule = 'tick';
 const maxSkewMs = 100_000;
 /** A timer waits for the new leader's wall clock, a call for a dead connection, and a lease after that. */
 const patienceMs = maxSkewMs + 3 * deadConnectionMs;
-/** The operator's calls outlast every fault, so that their outcome is always known. */
-const operatorTimeoutMs = 600_000;
 
 export class Queues implements QueueWorld {
   readonly plan: QueuePlan;
   readonly journal: Journal;
   readonly drafts: Drafts;
   readonly ledger: Ledger;
+  readonly model: Model;
   readonly settings: WorkSettings;
   readonly board: Board;
   readonly runs = new Runs();
@@ -53,10 +57,11 @@ export class Queues implements QueueWorld {
   readonly #producer = new Producer(this);
   readonly #handler = new Handler(this);
   readonly #callers = new Callers(this);
+  readonly #actions = new Actions(this, this.#callers);
   readonly #queues = new Map<AppProcess, Queue<Value, RunId>>();
   readonly #lost: EndedLease[] = [];
-  /** The process that cancels, for as long as it does. */
-  #canceller: AppProcess | undefined;
+  /** The processes that cancel, for as long as they do. */
+  readonly #clerks = new Set<AppProcess>();
 
   constructor({ faults, settings, queue }: Plan, journal: Journal, leases: Leases, random: SeededRandom) {
     this.plan = { ...drawQueuePlan(random), ...queue };
@@ -67,10 +72,13 @@ export class Queues implements QueueWorld {
     this.journal = journal;
     this.drafts = new Drafts(this.plan, faults.includes('crashingJobs'));
     this.ledger = new Ledger(this.drafts, journal);
+    this.model = new Model(this.drafts, journal);
     this.board = new Board(journal, this.settings);
     this.#idleSlots = new IdleSlots(this, leases);
     this.#starvation = new Starvation(this, leases);
     this.ledger.died = (entry, stream) => this.#tries.died(entry, stream);
+    this.ledger.mayHurry = (n) => this.#actions.mayHurry(this.model.jobs.get(n));
+    this.model.granted = (grant, position) => checkGrant(this, grant, position);
     this.board.held = (hold) => this.#starvation.held(hold);
     this.board.released = (lease) => this.#idleSlots.released(lease);
     this.#handler.began = ({ lease }) => this.#idleSlots.began(lease);
@@ -84,15 +92,16 @@ export class Queues implements QueueWorld {
 
   work(process: AppProcess, crash: () => void): Consumer {
     this.#workers.push(process);
-    const options = { ...this.settings, ...(this.plan.hasCallbacks && this.#callbacks.options) };
+    const options = { ...this.settings, ...(this.plan.hasCallbacks && !process.isOld && this.#callbacks.options) };
     return this.queueOf(process).work((job) => this.#handler.handle(process, job, crash), options);
   }
 
-  /** Looks for empty slots, for as long as the process lives. */
+  /** Looks for empty slots and late deaths, for as long as the process lives. */
   async watch({ host }: AppProcess): Promise<void> {
     for (;;) {
       await host.sleep(100);
       this.#idleSlots.check(this.#workers);
+      checkDeaths(this);
     }
   }
 
@@ -102,10 +111,11 @@ export class Queues implements QueueWorld {
       await host.sleep(random.between(2000, 6000));
       this.journal.counts.queuePauses++;
       this.journal.tell('the operator pauses the queue');
-      await process.call('pause()', operatorTimeoutMs, (options) => log.group(queueName).pause(options));
+      const target = this.model.isOwned && random.chance(0.7) ? this.queueOf(process) : log.group(queueName);
+      await process.call('pause()', operatorTimeoutMs, (options) => target.pause(options));
       await host.sleep(random.between(200, 3000));
       this.journal.tell('the operator resumes the queue');
-      await process.call('resume()', operatorTimeoutMs, (options) => log.group(queueName).resume(options));
+      await process.call('resume()', operatorTimeoutMs, (options) => target.resume(options));
     }
   }
 
@@ -117,23 +127,39 @@ export class Queues implements QueueWorld {
   async operate(process: AppProcess, goesOn: () => boolean): Promise<void> {
     const { host, random } = process;
     const queue = this.queueOf(process);
-    this.#canceller = process;
+    this.#clerks.add(process);
+    const otherWork = process.isOld ? this.#producer.produce(process, goesOn) : this.#survey(process, goesOn);
     this.journal.tell(`the queue's plan is ${JSON.stringify(this.plan)}`);
     await process.call('schedule()', operatorTimeoutMs, (options) =>
-      queue.schedule(schedule, {}, { everyMs: 700, ...options }),
+      queue.schedule(schedule.name, {}, { everyMs: 700, tenant: schedule.tenant, ...options }),
     );
     while (goesOn()) {
       await host.sleep(random.between(0, 200));
-      const ids = [...this.ledger.entries.values()].slice(-random.pick([2, 10, 100])).map(({ id }) => id);
+      const ids = this.#idsFor(process).slice(-random.pick([2, 10, 100]));
       const call = random.pick(['result', 'result', 'status', 'status', 'cancel'] as const);
       if (ids.length > 0) this.#callers.later(process, 0, call, random.pick(ids));
-      if (random.chance(0.05)) await this.#replay(process);
+      if (random.chance(this.plan.replaysLate ? 0.005 : 0.05)) await this.#replay(process);
+      if (this.plan.hasActions && !process.isOld && random.chance(0.1)) await this.#actions.act(process);
     }
-    this.#canceller = undefined;
+    await otherWork;
+    this.#clerks.delete(process);
+  }
+
+  /** The library of 0.10.0 has no handles for the runs of a schedule. */
+  #idsFor({ isOld }: AppProcess): string[] {
+    return [...this.model.jobs.values()].filter(({ draft }) => draft || !isOld).map(({ name }) => name);
+  }
+
+  async #survey(process: AppProcess, goesOn: () => boolean): Promise<void> {
+    const { host, random } = process;
+    while (goesOn()) {
+      await host.sleep(random.between(0, 500));
+      await (random.chance(0.5) ? checkCounts(this, process) : checkListing(this, process, drawFilter(process)));
+    }
   }
 
   get isOperating(): boolean {
-    return this.#canceller !== undefined;
+    return this.#clerks.size > 0;
   }
 
   #replay(process: AppProcess): Promise<void> {
@@ -146,20 +172,40 @@ export class Queues implements QueueWorld {
     });
   }
 
-  /** Call it for each committed write. A job that becomes ready, or gets a lease, is about to start. */
-  wrote(steps: readonly Step<Operation>[]): void {
+  /** Call it for each committed write. */
+  wrote(write: LoggedWrite): void {
+    const { steps } = write;
     this.ledger.wrote(steps);
     this.board.wrote(steps);
-    const process = this.#canceller;
-    for (const { head } of process ? steps : []) {
+    this.model.wrote(write);
+    for (const { head, messages } of steps) if (head.kind === 'reply') this.#actions.replied(messages[0]);
+    for (const process of this.#clerks) this.#aim(process, write);
+  }
+
+  /** A job that becomes ready, or gets a lease, is about to start. */
+  #aim(process: AppProcess, { steps }: LoggedWrite): void {
+    for (const { head } of steps) {
       const isLease = head.kind === 'position' && head.position.lease;
       const name = this.ledger.streams.get(isLease ? head.position.stream : head.kind === 'append' ? head.id : 0) ?? '';
       const sequence = this.ledger.sequences.get(name.replace('sequences/', ''));
       const entry = this.ledger.entryOf(name) ?? sequence?.find((each) => !isOver(each));
       // A job that keeps holding gets many leases, and must not be cancelled long before it could starve others.
-      if (!process || !entry || isOver(entry) || !process.random.chance(entry.draft.kind === 'holding' ? 0.005 : 0.08))
-        continue;
+      if (!entry || isOver(entry) || !process.random.chance(entry.draft.kind === 'holding' ? 0.005 : 0.08)) continue;
       this.#callers.later(process, process.random.pick([0, 0, entry.draft.ms]), 'cancel', entry.id);
+    }
+  }
+
+  /** Call it after each committed batch. */
+  committed(): void {
+    for (const view of this.model.committed()) {
+      const before = view.job.history.at(-2);
+      if (before) this.#actions.changed(before, view);
+      else checkUnique(this, view.job);
+      checkCancelled(this, view);
+      checkCleanup(this, view);
+      // Most states are brief, so a call at a random time would rarely meet them.
+      for (const process of view.job.draft ? this.#clerks : [])
+        if (process.random.chance(0.05)) this.#callers.later(process, 0, 'status', view.name);
     }
   }
 
@@ -171,6 +217,7 @@ export class Queues implements QueueWorld {
     if (lease.group !== queueName) return;
     const { how, position } = lease.end;
     const row = this.board.rowOf(lease);
+    if (triesUsedBy(lease) > 0) this.runs.reassignTo(lease);
     const run = this.runs.under(lease);
     this.board.leaseEnded(lease);
     if (how !== 'settled') this.#lost.push(lease);
@@ -186,22 +233,26 @@ export class Queues implements QueueWorld {
     const healedAt = journal.now;
     const hasRun = () => runs.some(({ entry, at }, number) => !entry && at > healedAt && ledger.effects.has(number));
     if (!(await this.#until(process, 'L27', () => !hasRun() && 'the schedule has stopped'))) return;
-    await process.call('unschedule()', ampleMs, (options) => this.queueOf(process).unschedule(schedule, options));
+    await process.call('unschedule()', ampleMs, (options) => this.queueOf(process).unschedule(schedule.name, options));
     if (!(await this.#finishes(process))) return;
     await this.#replay(process);
     if (!(await this.#finishes(process))) return;
     if (!(await this.#until(process, 'L21', () => !this.#callers.isIdle && 'a result() has not ended'))) return;
-    for (const id of new Set([...ledger.entries.values()].map(({ id }) => id))) {
+    for (const id of new Set(this.#idsFor(process))) {
       this.#callers.later(process, 0, 'status', id);
       if (process.random.chance(0.2)) this.#callers.later(process, 0, 'result', id);
     }
     if (!(await this.#until(process, 'L21', () => !this.#callers.isIdle && 'a result() has not ended'))) return;
     await this.#checkLetters(process);
+    if (journal.upgradedAt < Infinity)
+      await this.#until(process, 'L38', () => !this.model.isOwned && 'the nodes have not taken charge of the queue');
+    await checkCounts(this, process);
+    for (const filter of [{}, { state: process.random.pick(states) }]) await checkListing(this, process, filter);
     this.#producer.check();
     checkRuns(this, this.#lost);
     if (this.plan.hasCallbacks) this.#callbacks.check();
     this.#count();
-    await this.#until(process, 'L26', () => this.#leftOver());
+    await this.#until(process, 'L26', () => leftOver(this));
   }
 
   /** Waits until no job lacks an outcome, and neither of the queue's groups has work. */
@@ -221,24 +272,10 @@ export class Queues implements QueueWorld {
     for (const { draft, outcomes, effect } of this.ledger.entries.values()) {
       const state = effect ? 'done' : outcomes.at(-1)?.state;
       const count = letters.filter(({ value }) => value?.value?.n === draft.n).length;
-      if (count !== Number(state === 'dead'))
+      const isDiscarded = this.model.jobs.get(draft.n)?.letter?.fate === 'discarded';
+      if (count !== Number(state === 'dead' && !isDiscarded))
         this.journal.report('L20', `job ${draft.n} is ${state}, and has ${count} dead letters`);
     }
-  }
-
-  /** Says which streams should have been cleaned up. A schedule's stream stays for a day. */
-  #leftOver(): string | false {
-    const { seconds, count = Infinity } = this.plan.keepFinished;
-    const kept = seconds === undefined ? count : 0;
-    const names = [...this.ledger.streams.values()];
-    const sequences = names.filter((name) => name.startsWith('sequences/'));
-    const records = names.filter((name) => !name.includes('/'));
-    const progress = names.filter((name) => name.startsWith('progress/'));
-    if (records.length < Math.min(kept, new Set([...this.ledger.entries.values()].map(({ id }) => id)).size))
-      return `only ${records.length} finished jobs were kept`;
-    const usual = records.filter((name) => !this.ledger.lingering.has(name));
-    const left = [...sequences, ...usual.slice(kept), ...progress.slice(kept)];
-    return left.length > 0 && `${left.join(', ')} should have been cleaned up`;
   }
 
   #count(): void {

@@ -1,6 +1,7 @@
 /** The checks of the handler's runs that need the whole history (L17, L22, L27). */
 import type { EndedLease } from '../leases.ts';
 import { passedLimit } from '../limits.ts';
+import { wasTaken } from './lifeChecks.ts';
 import type { Run } from './runs.ts';
 import type { QueueWorld } from './world.ts';
 
@@ -13,12 +14,12 @@ export function checkRuns(world: QueueWorld, lost: readonly EndedLease[]): void 
   checkSchedule(world, runs.all);
 }
 
-function checkChildren({ ledger, journal }: QueueWorld, runs: readonly Run[]): void {
+function checkChildren(world: QueueWorld, runs: readonly Run[]): void {
+  const { ledger, journal } = world;
   for (const [number, { child, at }] of runs.entries()) {
     if (!child) continue;
     const exists = ledger.entries.has(child.draft.n);
-    const wasTaken = ledger.standingsOf(child.id, at).some(({ entry }) => entry);
-    if (ledger.effects.has(number) ? !exists && !wasTaken : exists)
+    if (ledger.effects.has(number) ? !exists && !wasTaken(world, child.draft, child.id, at) : exists)
       journal.report(
         'L22',
         `run ${number} has attached job ${child.draft.n}, which ${exists ? 'exists' : 'is missing'}`,

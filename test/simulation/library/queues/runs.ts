@@ -2,12 +2,12 @@
 import type { Lease } from '../leases.ts';
 import type { Start } from '../limits.ts';
 import type { AppProcess } from '../machine.ts';
+import type { Draft } from './drafts.ts';
 import type { Entry } from './ledger.ts';
-import type { Draft } from './model.ts';
 
 export interface Run extends Start {
   readonly process: AppProcess;
-  readonly lease: Lease;
+  lease: Lease;
   /** The runs of a schedule have none. */
   readonly entry: Entry | undefined;
   readonly id: string;
@@ -34,6 +34,13 @@ export class Runs {
   /** A lease of a queue has one job. */
   under(lease: Lease): Run | undefined {
     return this.#byLease.get(lease);
+  }
+  /** Call it for a lease that has used a try. `leaseOf` may have put its run under an earlier lease, which had run out. */
+  reassignTo(lease: Lease): void {
+    const run = this.all.findLast((each) => each.worker === lease.worker && each.lease.stream === lease.stream);
+    if (!run || run.at < lease.grantedAt || run.lease.end?.how !== 'ranOut') return;
+    run.lease = lease;
+    this.#byLease.set(lease, run);
   }
   given(job: object): Run | undefined {
     return this.#byJob.get(job);

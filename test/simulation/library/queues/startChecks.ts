@@ -1,7 +1,11 @@
-/** What must hold when the queue's handler begins a job (L4, L17, L24, L25, L27). */
+/** What must hold when the queue's handler begins a job (L4, L17, L24, L25, L27, L35). */
+import { isDeepStrictEqual } from 'node:util';
+import type { RunningJob } from '../../../../client/types.ts';
 import { keepsPlace } from '../places.ts';
+import type { Value } from './drafts.ts';
 import { isOver } from './ledger.ts';
 import type { Run } from './runs.ts';
+import { mayLackTenant } from './surveys.ts';
 import type { QueueWorld } from './world.ts';
 
 /** A worker may begin a job for a second after it has received its lease, and that takes a moment too. */
@@ -23,6 +27,34 @@ export function checkStart(world: QueueWorld, run: Run, n: number | undefined): 
   const earlier = entry.before.find((other) => !isOver(other));
   if (earlier) journal.report('L24', `job ${n} has started before job ${earlier.draft.n} was over`);
   if (entry.cancelledAt !== undefined) journal.counts.queueStartsAfterCancel++;
+}
+
+/** Compares what the handler has got with the model. Until the nodes are in charge, that has no record of a schedule's run. */
+export function checkDelivery({ model, journal }: QueueWorld, { process }: Run, given: RunningJob<Value>): void {
+  const job = model.jobs.get(given.value.n ?? given.id);
+  if (!job) return;
+  const check = (field: string, isRight: boolean): void => {
+    if (!isRight)
+      journal.report(
+        'L35',
+        `${process.name} has got job ${job.key} with the ${field} ${JSON.stringify(Reflect.get(given, field))}`,
+      );
+  };
+  // A worker that has been held up may begin an earlier lease than its newest.
+  const grants = [...model.grants.values()].filter(({ key, worker }) => key === job.key && worker === process.name);
+  check(
+    'failures',
+    grants.some(({ failures }) => failures === given.failures),
+  );
+  check('value', isDeepStrictEqual(given.value, job.draft?.value ?? {}));
+  check('headers', isDeepStrictEqual({ ...given.headers }, { ...job.draft?.options.headers }));
+  // The library of 0.10.0 takes the id from the name of the record, and has no `addedAt`.
+  check('id', given.id === job.id || (process.isOld && given.id === job.name));
+  check('tenant', given.tenant === job.tenant || mayLackTenant(job));
+  check('addedAt', process.isOld || +given.addedAt === job.addedAt || mayLackTenant(job));
+  journal.counts.queueOldRuns += Number(process.isOld);
+  journal.counts.queueLateReplays += Number(job.history.some(({ hasRecord }) => !hasRecord));
+  journal.counts.queueRenamedReplays += Number(job.name !== job.id);
 }
 
 function checkPlace({ journal, runs, settings }: QueueWorld, run: Run): void {

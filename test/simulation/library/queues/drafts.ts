@@ -1,6 +1,7 @@
 /** The jobs that the application makes for its queue, and what it knows about each. */
 import type { JobOptions, Limit, QueueOptions, QueueWorkerOptions } from '../../../../client/types.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
+import type { AppProcess } from '../machine.ts';
 
 export const queueName = 'q';
 export const prefix = `jobs/${queueName}/`;
@@ -9,6 +10,8 @@ export const deadStream = `dead/${queueName}`;
 export const effectsStream = 'effects';
 /** A write with prepared jobs also appends their numbers to this stream. */
 export const ordersStream = 'queued';
+export const schedule = { name: 'tick', tenant: 'cron' };
+export const tenantNames = ['acme', 'bolt', schedule.tenant];
 
 /** `n` tells jobs apart, also those with the same id. The runs of a schedule have none. */
 export interface Value {
@@ -67,6 +70,10 @@ export interface QueuePlan {
   readonly holdingJobs: number;
   /** Whether workers have `onDone` and `onFailed`. */
   readonly hasCallbacks: boolean;
+  /** Whether the operator retries and cancels many jobs at once. */
+  readonly hasActions: boolean;
+  /** Whether the operator replays so rarely that dead jobs are often cleaned up first. */
+  readonly replaysLate: boolean;
 }
 
 export function drawQueuePlan(random: SeededRandom): QueuePlan {
@@ -88,6 +95,8 @@ export function drawQueuePlan(random: SeededRandom): QueuePlan {
     longJobs: random.pick([0, 2, 4]),
     holdingJobs: random.pick([0, 0, 0, 1, 1, 2]),
     hasCallbacks: random.chance(0.7),
+    hasActions: random.chance(0.6),
+    replaysLate: random.chance(0.4),
   };
 }
 
@@ -108,6 +117,8 @@ const largeBytes = 5_000;
 
 export class Drafts {
   readonly all: Draft[] = [];
+  /** The ids of dead jobs that have been cleaned up. The next jobs take them, so that a replay finds its id in use. */
+  readonly freedIds: string[] = [];
   readonly #plan: QueuePlan;
   /** How many more jobs of the rare kinds there may be. Each of them takes seconds of the run. */
   readonly #left: Record<'crashing' | 'long' | 'holding', number>;
@@ -117,15 +128,20 @@ export class Drafts {
     this.#left = { crashing: mayCrash ? 2 : 0, long: plan.longJobs, holding: plan.holdingJobs };
   }
 
-  /** `now` is the caller's wall time. */
-  draw(random: SeededRandom, now: number, given: Pick<JobOptions, 'sequence'> = {}): Draft {
+  draw({ random, host, isOld, machine }: AppProcess, given: Pick<JobOptions, 'sequence'> = {}): Draft {
+    const { journal } = machine.world;
+    const now = host.now();
     const n = this.all.length;
     const upTo = (max: number): number => Math.floor(random.between(0, max));
     const delay = random.chance(0.5) ? { afterMs: upTo(3000) } : { at: new Date(now + upTo(3000)) };
     const isDelayed = random.chance(0.3);
     const kind = this.#drawKind(random);
+    const isUnique = !isOld && journal.now > journal.upgradedAt && random.chance(0.2);
     const options = {
-      id: random.pick([undefined, `own-${n}`, `shared-${upTo(8)}`]),
+      ...(isUnique
+        ? { unique: `key-${upTo(3)}`, replace: random.chance(0.4) }
+        : { id: this.freedIds.pop() ?? random.pick([undefined, `own-${n}`, `shared-${upTo(8)}`]) }),
+      ...(random.chance(0.2) && { headers: { trace: `${n}` } }),
       sequence: random.pick([undefined, undefined, undefined, `busy-${upTo(2)}`, `rare-${upTo(20)}`]),
       ...(isDelayed ? delay : {}),
       ...given,

@@ -1,0 +1,7 @@
+/** A job that is replayed after its cleanup has no tenant. */
+import * as real from '../../../../actors/protocol/jobs/replay.ts';
+
+export * from '../../../../actors/protocol/jobs/replay.ts';
+
+export const recreateRecord: typeof real.recreateRecord = (keeper, dead) =>
+  real.recreateRecord(keeper, { ...dead, routing: {} });

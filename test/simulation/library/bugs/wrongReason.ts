@@ -1,0 +1,9 @@
+/** A job that waits for its sequence is said to wait for a worker. */
+import * as real from '../../../../actors/protocol/jobs/state.ts';
+
+export * from '../../../../actors/protocol/jobs/state.ts';
+
+export const statusOf: typeof real.statusOf = (...args) => {
+  const status = real.statusOf(...args);
+  return status.waitsFor === 'sequence' ? { ...status, waitsFor: 'worker' } : status;
+};
