@@ -72,7 +72,7 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
     const view = await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 });
     const queue = view instanceof HttpError ? view : await activeQueue(edge, name, view, timeoutMs);
     if (queue instanceof HttpError) return refuse(ctx, queue, true);
-    cursor ??= { upTo: queue.view.commit, after: '' };
+    cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const chosen = await choose(streams, queue.view, queue.group, filter, cursor);
     if (chosen instanceof HttpError) return refuse(ctx, chosen, true);
     const { jobs, letters, next } = chosen;

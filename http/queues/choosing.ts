@@ -1,16 +1,19 @@
 /** Chooses the jobs for one step of a call on many jobs, from this node's table (R92). The leader checks each of them again. */
+
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { isChosen } from '../../actors/protocol/jobs/actions.ts';
+import { areTied, jobDelayedBy } from '../../actors/protocol/jobs/dueOrder.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { recordOfLetter, withRoutingOf } from '../../actors/protocol/jobs/replay.ts';
+import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import type { Timer } from '../../actors/protocol/streams/timers.ts';
 import { HttpError } from '../answer/errors.ts';
 import { deadRowOf } from '../groups/letters.ts';
 import { StreamReader } from '../streams/reader.ts';
@@ -18,7 +21,7 @@ import type { Cursor, Filter } from './filter.ts';
 
 /** A step looks at this many rows for each job that it has room for, so that it does not hold up the node (R76). */
 const rowsPerJob = 5;
-const letterBytesInStep = 512 * 1024;
+const bytesInStep = 512 * 1024;
 const noContents = Buffer.alloc(0);
 
 export interface Chosen {
@@ -37,50 +40,83 @@ export async function choose(
   filter: Filter,
   cursor: Cursor,
 ): Promise<Chosen | HttpError> {
-  const { jobs, next } =
-    typeof cursor.after === 'string'
-      ? chooseRecords(view.table, group, filter, cursor.upTo, cursor.after)
-      : { jobs: [], next: cursor };
-  if (typeof next?.after !== 'number' || !includesDead(filter))
-    return { jobs, letters: [], next: next === cursor ? null : next };
+  const { jobs, next } = chooseOpenJobs(view.table, group, filter, cursor);
+  if (typeof next?.after !== 'number') return { jobs, letters: [], next };
+  if (!includesDead(filter)) return { jobs, letters: [], next: null };
   const letters = await chooseLetters(streams, view, group, filter, next.upTo, next.after);
   return letters instanceof HttpError ? letters : { ...letters, jobs };
 }
 
-function chooseRecords(
+type OpenJobs = Omit<Chosen, 'letters'>;
+type Matches = (record: JobRow | undefined) => record is JobRow;
+
+function chooseOpenJobs(table: Table, group: Group, filter: Filter, { upTo, after }: Cursor): OpenJobs {
+  if (typeof after === 'number') return { jobs: [], next: { upTo, after } };
+  const { queue, action, state, tenant, ids } = filter;
+  const wanted = { action, state, upTo };
+  const matches: Matches = (record): record is JobRow =>
+    !!record && isChosen(wanted, record) && (tenant === null || tenantOf(table, record) === tenant);
+  if (ids) return chooseByIds(table, group, ids, matches, upTo);
+  if (typeof after === 'string') return chooseByName(table, filter, matches, upTo, after);
+  const firesTimers =
+    action === 'retry' && (state ?? 'delayed') === 'delayed' && table.jobs.countOf(queue, 'delayed') > 0;
+  return firesTimers
+    ? chooseByDueTime(table, filter, matches, upTo, after)
+    : chooseByName(table, filter, matches, upTo, '');
+}
+
+function chooseByIds(table: Table, group: Group, ids: readonly string[], matches: Matches, upTo: Lamport): OpenJobs {
+  const records = ids.map((id) => asJob(table.named(streamOf(group.row.name, id))));
+  const jobs = records.filter(matches).map(({ id }) => id);
+  // The letter of a job whose record is gone can be anywhere.
+  if (records.includes(undefined)) return { jobs, next: { upTo, after: 0 } };
+  const offsets = records.flatMap((record) => (record && openLetterOf(table, group, record)?.offset) ?? []);
+  if (offsets.length === 0) return { jobs, next: null };
+  return { jobs, next: { upTo: Math.min(upTo, Math.max(...offsets)), after: Math.min(...offsets) - 1 } };
+}
+
+/** Delayed jobs join their sequences in the order in which they would have become due. */
+function chooseByDueTime(
   table: Table,
-  group: Group,
-  filter: Filter,
+  { queue, state }: Filter,
+  matches: Matches,
   upTo: Lamport,
-  after: string,
-): Omit<Chosen, 'letters'> {
-  const wanted = { ...filter, upTo };
-  const matches = (record: JobRow | undefined): record is JobRow =>
-    !!record && isChosen(wanted, record) && (filter.tenant === null || tenantOf(table, record) === filter.tenant);
-  const allLetters = includesDead(filter) ? { upTo, after: 0 } : null;
-  if (filter.ids) {
-    const records = filter.ids.map((id) => asJob(table.named(streamOf(filter.queue, id))));
-    const others = records.filter((record) => !matches(record));
-    const offsets = others.flatMap((record) => (record && openLetterOf(table, group, record)?.offset) ?? []);
-    // The letter of a job whose record is gone can be anywhere.
-    const ownLetters = { upTo: Math.min(upTo, Math.max(...offsets)), after: Math.min(...offsets) - 1 };
-    const next = !allLetters || others.length === 0 ? null : offsets.length < others.length ? allLetters : ownLetters;
-    return { jobs: records.filter(matches).map(({ id }) => id), next };
-  }
+  [dueAt, setAt]: readonly [number, Lamport],
+): OpenJobs {
   const jobs: StreamId[] = [];
-  const maxJobs = jobsInStep(table.sizes);
+  let rows = 0;
+  let bytes = 0;
+  let last: Timer | undefined;
+  for (const timer of table.timers.inTurn({ dueAt, setAt: setAt + 1 })) {
+    if (last && !areTied(timer, last) && (bytes >= bytesInStep || isFull(table, jobs, rows)))
+      return { jobs, next: { upTo, after: [last.dueAt, last.setAt] } };
+    rows++;
+    last = timer;
+    const record = jobDelayedBy(table, timer);
+    if (!matches(record) || !record.name.startsWith(prefixOf(queue))) continue;
+    jobs.push(record.id);
+    bytes += timer.value.length;
+  }
+  return { jobs, next: state ? null : { upTo, after: '' } };
+}
+
+function chooseByName(table: Table, filter: Filter, matches: Matches, upTo: Lamport, after: string): OpenJobs {
+  const jobs: StreamId[] = [];
   let rows = 0;
   for (const row of candidatesOf(table, filter, after)) {
     if (matches(asJob(row))) jobs.push(row.id);
-    if (jobs.length === maxJobs || ++rows === rowsPerJob * maxJobs) return { jobs, next: { upTo, after: row.name } };
+    if (isFull(table, jobs, ++rows)) return { jobs, next: { upTo, after: row.name } };
   }
-  return { jobs, next: allLetters };
+  return { jobs, next: { upTo, after: 0 } };
 }
 
-/** Without a state, all rows are candidates. Going through one state after another would miss a job that changes meanwhile. */
-function* candidatesOf(table: Table, { queue, state }: Filter, after: string): Iterable<StreamRow> {
+const isFull = ({ sizes }: Table, jobs: readonly StreamId[], rows: number): boolean =>
+  jobs.length >= jobsInStep(sizes) || rows >= rowsPerJob * jobsInStep(sizes);
+
+/** To cancel in any state, all rows are candidates. Going through one state after another would miss a job that changes meanwhile. */
+function* candidatesOf(table: Table, { queue, action, state }: Filter, after: string): Iterable<StreamRow> {
   if (state === 'dead') return;
-  if (state) return yield* recordsIn(table, queue, state, after);
+  if (state || action === 'retry') return yield* recordsIn(table, queue, state ?? 'retrying', after);
   const { low, high } = rangeBelow(prefixOf(queue));
   for (const { row } of table.streams.within({ low: after < low ? low : nextAfter(after), high })) yield row;
 }
@@ -96,7 +132,7 @@ async function chooseLetters(
   const row = deadRowOf(view, group);
   if (!row) return { letters: [], next: null };
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
-  const read = await new StreamReader(streams, view, row, from, letterBytesInStep).next();
+  const read = await new StreamReader(streams, view, row, from, bytesInStep).next();
   if (read instanceof HttpError) return read;
   const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
@@ -106,8 +142,10 @@ async function chooseLetters(
     if (offset > upTo || !group.letters.isOpen(count)) continue;
     const dead = deadJobIn(filter.queue, value);
     const record = dead && recordOfLetter(view.table, dead, message);
-    if (ids && !(dead && (ids.has(dead.id) || (record && ids.has(keyOf(record.name)))))) continue;
-    if (filter.tenant !== null && filter.tenant !== (dead && withRoutingOf(dead, record).routing.tenant)) continue;
+    const listed = dead && (ids || filter.tenant !== null) ? asListed(view.table, dead, record) : undefined;
+    // The newer job may have been cleaned up since this one was listed under its spare id.
+    if (ids && !(listed && (ids.has(listed.id) || ids.has(keyOf(listed.spareRecord))))) continue;
+    if (filter.tenant !== null && filter.tenant !== listed?.routing.tenant) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
     else if (dead) letters.push(toReplay(message, dead, record));
   }

@@ -16,11 +16,11 @@ export interface Filter {
   readonly ids: readonly string[] | null;
 }
 
-/** How far a call has come. It goes through the records by name, and then through the dead letters by offset. */
+/** How far a call has come. It goes through the timers by due time, the records by name, and the dead letters by offset. */
 export interface Cursor {
   /** When the call began, or the last letter that it can mean. */
   readonly upTo: Lamport;
-  readonly after: string | Lamport;
+  readonly after: readonly [dueAt: number, setAt: Lamport] | string | Lamport;
 }
 
 /** A cursor is valid only with the filter that it was made for. */
@@ -34,9 +34,10 @@ const isTime = (value: unknown): value is Lamport => Number.isSafeInteger(value)
 
 function parseCursor(filter: Filter, text: string): Cursor | undefined {
   const { check, upTo, after } = objectIn(Buffer.from(text, 'base64url'));
-  return check === checkOf(filter) && isTime(upTo) && (typeof after === 'string' || isTime(after))
-    ? { upTo, after }
-    : undefined;
+  if (check !== checkOf(filter) || !isTime(upTo)) return undefined;
+  if (Array.isArray(after))
+    return isTime(after[0]) && isTime(after[1]) ? { upTo, after: [after[0], after[1]] } : undefined;
+  return typeof after === 'string' || isTime(after) ? { upTo, after } : undefined;
 }
 
 const filters = ['state', 'tenant', 'ids'];

@@ -4,11 +4,12 @@
  * A dead job may have outlived its record, so dead jobs come from the open letters, after the records of all others. Each page examines a
  * bounded number of records or letters, however many the queue has.
  */
-import { recordOfLetter, withRoutingOf } from '../../actors/protocol/jobs/replay.ts';
+
 import type { StreamsFacade } from '../../actors/facade.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
+import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { asJob, type JobRow, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
@@ -121,7 +122,7 @@ async function letterPage(
     if (letters instanceof HttpError) return letters;
     for (const { offset, count, value } of letters) {
       const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
-      const job = stored && withRoutingOf(stored, recordOfLetter(view.table, stored, { offset, count }));
+      const job = stored && asListed(view.table, stored, recordOfLetter(view.table, stored, { offset, count }));
       if (job && (tenant === undefined || job.routing.tenant === tenant)) jobs.push(deadJobJson(job, offset));
       bytes += value.length;
       if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)

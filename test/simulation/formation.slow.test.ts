@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
@@ -295,6 +296,17 @@ Formation('keeps the data of a single-node cluster through restarts and power cu
     assert.ok(scenario.done().length > 50);
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
+});
+
+Formation('agrees on the newest format even if messages are waiting for the first leader (R40)', () => {
+  // The leader's own disk is done with the barrier long before a follower has it.
+  const scenario = started({ latencyMs: 20 });
+  while (scenario.done().length === 0 && scenario.now < 20_000) {
+    for (const id of scenario.cluster.voters) scenario.write(id);
+    scenario.run(10);
+  }
+  const view = scenario.cluster.node(3).facade.streams.view();
+  assert.is(view.kind === 'view' && view.format, newestFormat);
 });
 
 Formation.run();

@@ -1,4 +1,5 @@
 /** Decides one step of a call that retries or cancels many jobs (R92). */
+
 import { decideForGroup } from '../groups/decide.ts';
 import { withoutBackoff } from '../groups/failures.ts';
 import type { Group } from '../groups/group.ts';
@@ -9,8 +10,8 @@ import { firingOf } from '../streams/decide.ts';
 import type { StreamLimits } from '../streams/limits.ts';
 import type { RefusalReason } from '../streams/operations.ts';
 import type { StreamTable } from '../streams/table.ts';
-import type { Timer } from '../streams/timers.ts';
 import { type Consequence, logWithConsequences } from './consequences.ts';
+import { inDueOrder } from './dueOrder.ts';
 import { Keeper } from './keeper.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import type { JobState } from './marks.ts';
@@ -59,23 +60,27 @@ export function planAction(
   });
   const carryOut: Consequence = (journal) => {
     const keeper = new Keeper(journal, group);
-    for (const id of ids)
-      if (request.action === 'cancel') keeper.cancel(table.get(id) as JobRow);
-      else runNow(keeper, table.get(id) as JobRow);
+    if (request.action === 'retry')
+      runNow(
+        keeper,
+        ids.map((id) => table.get(id) as JobRow),
+      );
+    else for (const id of ids) keeper.cancel(table.get(id) as JobRow);
     letters.carryOut(journal);
   };
   return { count: ids.length + letters.count, carryOut };
 }
 
-function runNow({ journal, table, group }: Keeper, record: JobRow): void {
-  if (record.job.state === 'retrying') {
+function runNow({ journal, table, group }: Keeper, records: readonly JobRow[]): void {
+  for (const record of records.filter(({ job }) => job.state === 'retrying')) {
     const position = withoutBackoff(positionOf(group, record), journal.moment.now);
-    return logWithConsequences(journal, [{ head: { kind: 'position', position }, messages: [] }]);
+    logWithConsequences(journal, [{ head: { kind: 'position', position }, messages: [] }]);
   }
-  const timer = timerOf(table, record) as Timer;
-  logWithConsequences(journal, [
-    { head: firingOf(table, timer, journal.moment), messages: [Buffer.from(timer.value)] },
-  ]);
+  const timers = records.flatMap((record) => (record.job.state === 'delayed' && timerOf(table, record)) || []);
+  for (const timer of inDueOrder(table, timers))
+    logWithConsequences(journal, [
+      { head: firingOf(table, timer, journal.moment), messages: [Buffer.from(timer.value)] },
+    ]);
 }
 
 interface Replay {

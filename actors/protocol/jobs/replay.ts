@@ -6,7 +6,7 @@ import { type Keeper, noCleanup } from './keeper.ts';
 import { type DeadJob, recreatedMessageOf } from './letters.ts';
 import { freeNameOf, routingOf } from './lines.ts';
 import { plainMark } from './marks.ts';
-import { folderOf } from './names.ts';
+import { folderOf, keyOf } from './names.ts';
 import { asJob, type JobRow, type Table } from './state.ts';
 
 /** Once a schedule has ended, its line expires after this long. */
@@ -21,10 +21,14 @@ export function recordOfLetter(table: Table, dead: DeadJob, { offset }: Point): 
   return undefined;
 }
 
-/** A letter from before log format 8 has no tenant or priority, but its job's record may still exist. */
-export function withRoutingOf(dead: DeadJob, record: JobRow | undefined): DeadJob {
+/**
+ * A dead job as clients see it. If a newer job has taken its id, it has that of its spare record. A letter from before log format 8 has no
+ * tenant or priority, but its job's record may still exist.
+ */
+export function asListed(table: Table, dead: DeadJob, record: JobRow | undefined): DeadJob {
   const { tenant = record?.settings.tenant, priority = record?.settings.priority } = dead.routing;
-  return { ...dead, routing: { tenant, priority } };
+  const name = record?.name ?? (table.named(dead.record) ? dead.spareRecord : dead.record);
+  return { ...dead, id: keyOf(name), routing: { tenant, priority } };
 }
 
 export function recreateRecord(keeper: Keeper, dead: DeadJob): JobRow | undefined {

@@ -148,9 +148,10 @@ export class TimerTable {
     if (this.size > 0) for (const _ of timersOf(this.all, stream)) return true;
     return false;
   }
-  /** The timers in the order in which they fire. */
-  *inTurn(): Iterable<Timer> {
-    for (const { key, timerAt } of this.#queue.from('')) yield this.all.get(key.slice(timerAt)) as Timer;
+  /** The timers in the order in which they fire. With `first`, those that come before such a timer are left out. */
+  *inTurn(first?: Pick<Timer, 'dueAt' | 'setAt'>): Iterable<Timer> {
+    for (const { key, timerAt } of this.#queue.from(first ? sortable(first.dueAt) + sortable(first.setAt) : ''))
+      yield this.all.get(key.slice(timerAt)) as Timer;
   }
 
   set(timer: Timer): void {

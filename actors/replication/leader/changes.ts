@@ -93,8 +93,11 @@ export class Changes {
 
   /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
   get isBeginning(): boolean {
-    const { log } = this.#core;
-    return this.#isEmpty && log.configurations.newestIndex > log.commit;
+    if (!this.#isEmpty) return false;
+    const { log, configuration, foundersFormat } = this.#core;
+    if (log.configurations.newestIndex > log.commit) return true;
+    // The agreement can only begin once the barrier is committed, and a message must not get in before it.
+    return judgeInitialFormat(configuration, this.#leadership.connected(), foundersFormat).kind === 'append';
   }
   get #isEmpty(): boolean {
     return this.#core.log.nextId === 1 && this.#core.configuration.tableFrom === 0;

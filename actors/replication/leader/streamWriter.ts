@@ -19,6 +19,7 @@ import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { GroupId, Position } from '../../protocol/groups/rows.ts';
 import { type Consequence, consequencesOf } from '../../protocol/jobs/consequences.ts';
 import { decideWithJobs } from '../../protocol/jobs/decide.ts';
+import { areTied, inDueOrder, jobDelayedBy } from '../../protocol/jobs/dueOrder.ts';
 import { markAppends } from '../../protocol/jobs/marking.ts';
 import { needsSweep } from '../../protocol/jobs/sweep.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
@@ -37,6 +38,7 @@ import type { StreamRequest } from '../../protocol/streams/requests.ts';
 import type { StreamId, StreamRow } from '../../protocol/streams/rows.ts';
 import type { Step } from '../../protocol/streams/steps.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
+import type { Timer } from '../../protocol/streams/timers.ts';
 import type { Core } from '../core.ts';
 import { Chores } from './chores.ts';
 import { Expirer } from './expirer.ts';
@@ -257,21 +259,26 @@ export class StreamWriter {
   }
 
   #firings(): OwnWrite[] {
-    const own: OwnWrite[] = [];
+    const due: Timer[] = [];
     const { log, wallClock } = this.#core;
     this.#bursts = this.#bursts.filter((index) => index > log.commit);
-    if (this.#bursts.length >= maxBurstsInFlight) return own;
+    if (this.#bursts.length >= maxBurstsInFlight) return [];
     const wallNow = wallClock.now();
     let bytes = 0;
     let cost = 0;
     for (const timer of this.table.timers.size > 0 ? this.table.timers.inTurn() : []) {
-      if (timer.dueAt > wallNow || cost >= maxFirings || bytes >= this.#core.streamSizes.partBytes) break;
-      own.push({ head: (moment) => firingOf(this.table, timer, moment), messages: [Buffer.from(timer.value)] });
+      const isFull = cost >= maxFirings || bytes >= this.#core.streamSizes.partBytes;
+      // Jobs that are tied must be sorted together.
+      if (timer.dueAt > wallNow || (isFull && !(areTied(timer, due.at(-1)) && jobDelayedBy(this.table, timer)))) break;
+      due.push(timer);
       bytes += Buffer.byteLength(timer.value);
       cost += timer.repeats && 'cron' in timer.repeats.schedule ? firingsPerCron : 1;
     }
     if (cost >= maxFirings) this.#bursts.push(log.last.index + 1);
-    return own;
+    return inDueOrder(this.table, due).map((timer) => ({
+      head: (moment) => firingOf(this.table, timer, moment),
+      messages: [Buffer.from(timer.value)],
+    }));
   }
 
   #applyWrite(steps: readonly Step<Operation>[], at: Lamport, request?: StreamRequest): void {

@@ -128,4 +128,25 @@ test('a bad filter is refused, and changes nothing', async ([node]) => {
   assert.equal(await queue.counts(), { delayed: 2 });
 });
 
+test(
+  'a dead job whose id has been used again is listed under an id that means only itself',
+  async ([node], cluster) => {
+    const queue = new QueueCalls(node, 'reused');
+    await queue.put({ keep_finished: { seconds: 0 } });
+    await queue.add('a', { value: 'old' });
+    await queue.kill();
+    await cluster.advance(6_000);
+    await queue.add('a', { value: 'new' });
+    await queue.kill();
+    const [old, recent] = await queue.ids('state=dead');
+    assert.equal([/^a~\d+$/.test(`${old}`), recent], [true, 'a']);
+    assert.is(await queue.act('/cancel', { state: 'dead', ids: [old] }), 1);
+    assert.equal(
+      (await queue.pages('state=dead')).flat().map(({ value }) => value),
+      ['new'],
+    );
+  },
+  { nodes: 1 },
+);
+
 Many.run();
