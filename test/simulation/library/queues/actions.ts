@@ -94,6 +94,9 @@ export class Actions {
     const action = actionBetween(before, after);
     if (!action) return;
     const call = this.#call;
+    // One batch can retry a job, and then cancel it.
+    if (call?.action === 'retry' && action === 'cancel' && call.repliedAt === journal.now && isChosen(before, call))
+      call.maybeChanged.push(job);
     const isCertain = !this.#hasOtherCause(action, before, after);
     if (call?.action === action && call.repliedAt === journal.now) {
       if (isCertain) call.firstStepAt = Math.min(call.firstStepAt, journal.now);
@@ -114,7 +117,16 @@ export class Actions {
     // A delay or a back-off also ends by itself.
     if (action === 'retry') return status.state !== 'dead' || this.#world.ledger.replays > 1;
     if (status.state === 'dead' && after.status.state === 'dead') return false;
-    return this.#callers.cancelledIds.has(name) || this.#isReplaced(job);
+    return this.#callers.cancelledIds.has(name) || this.#isReplaced(job) || (!job.draft && this.#skipsRuns());
+  }
+
+  /** Whether a run of the schedule has ended in this batch in the way of 0.10.0. That skips the run that waits behind a replay. */
+  #skipsRuns(): boolean {
+    const { runs, model, journal } = this.#world;
+    return runs.all.some(
+      ({ entry, process, lease }) =>
+        !entry && lease.end?.at === journal.now && (process.isOld || lease.grantedAt <= model.ownedAt),
+    );
   }
 
   /** Whether this batch has added a job that replaces this one. */

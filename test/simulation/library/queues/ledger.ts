@@ -84,6 +84,8 @@ export class Ledger {
 
   /** Call it for each committed write. */
   wrote(steps: readonly Step<Operation>[]): void {
+    for (const { head } of steps)
+      if (head.kind === 'group' && head.row.queue) this.hasDefaultKeep = isDefault(head.row.queue.keep);
     const results: RunId[] = [];
     const effects: RunId[] = [];
     const appends = steps.flatMap(({ head, messages }) => (head.kind === 'append' ? [{ head, messages }] : []));
@@ -96,10 +98,7 @@ export class Ledger {
       else if (head.name === `dead/${queueName}`) for (const letter of values()) this.#died(letter);
       else if (head.name.startsWith(prefix)) results.push(...this.#appended(head, values()));
     }
-    for (const { head } of steps) {
-      if (head.kind === 'delete') this.#deleted(head.id);
-      if (head.kind === 'group' && head.row.queue) this.hasDefaultKeep = isDefault(head.row.queue.keep);
-    }
+    for (const { head } of steps) if (head.kind === 'delete') this.#deleted(head.id);
     // The leader repeats the result of a schedule's run, so that both its record and the schedule's stream have it.
     for (const { n, run } of results)
       if (!(n === undefined && this.effects.has(run)) && !effects.some((effect) => effect.run === run))
