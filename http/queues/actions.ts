@@ -1,4 +1,5 @@
 /** `POST /v1/queues/NAME/retry`, `…/cancel` and `…/job/cancel` (R92). */
+
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
@@ -21,6 +22,7 @@ import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
 import { choose } from './choosing.ts';
 import { cursorText, filterIn } from './filter.ts';
+import { beginStep } from './pacing.ts';
 
 type Step = Pick<ActionRequest, 'action'> & Partial<ActionRequest>;
 
@@ -73,6 +75,7 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
     const queue = view instanceof HttpError ? view : await activeQueue(edge, name, view, timeoutMs);
     if (queue instanceof HttpError) return refuse(ctx, queue, true);
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
+    const rest = beginStep(queue.view.table, queue.group);
     const chosen = await choose(streams, queue.view, queue.group, filter, cursor);
     if (chosen instanceof HttpError) return refuse(ctx, chosen, true);
     const { jobs, letters, next } = chosen;
@@ -86,6 +89,7 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
     };
     const reply = await writeStep(edge, ctx, queue.group, step, call);
     if (reply instanceof HttpError) return refuse(ctx, reply, call.key !== undefined || reply.outcome === 'not_done');
+    if (next) await rest();
     if (reply !== null) return send(ctx, 200, jsonType, `${reply}\n`);
   }
 }

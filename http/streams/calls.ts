@@ -3,13 +3,14 @@ import {
   type Appended,
   isError,
   type NodeFacade,
+  type Part,
   type RequestError,
   type StreamWriteOptions,
 } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
-import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { formatFor, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse } from '../answer/answer.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
@@ -31,11 +32,19 @@ export interface Result {
   readonly token: Lamport;
 }
 
-/** Returns undefined at once if the cluster is known to have streams. Otherwise it finds out, and resolves to an error if not. */
-export function formatError(node: NodeFacade, { timeoutMs }: WriteOptions): Promise<HttpError | undefined> | undefined {
+/**
+ * Returns undefined at once if the cluster is known to have the log format for these parts. Otherwise this node may have missed an
+ * upgrade, so it first catches up with the leader. It resolves to an error if that fails, or if the cluster has no streams.
+ */
+export function formatError(
+  node: NodeFacade,
+  parts: readonly Part[],
+  { timeoutMs }: WriteOptions,
+): Promise<HttpError | undefined> | undefined {
   const now = node.streams.view();
-  if (now.kind === 'view' && now.format >= formatOfStreams) return undefined;
-  return viewAt(node, { timeoutMs }).then((view) => (view instanceof HttpError ? view : undefined));
+  const format = now.kind === 'view' ? now.format : 0;
+  if (format === newestFormat || parts.every(({ steps }) => formatFor(steps) <= format)) return undefined;
+  return viewAt(node, { timeoutMs, linearizable: true }).then((view) => (view instanceof HttpError ? view : undefined));
 }
 
 export function resultOf(outcome: Appended | RequestError, { lamportTime }: WriteOptions): Result | HttpError {
@@ -52,7 +61,7 @@ export async function write(
   steps: readonly Step<StreamRequest>[],
   options: WriteOptions & Pick<StreamWriteOptions, 'until'>,
 ): Promise<Result | HttpError> {
-  const checking = formatError(node, options);
+  const checking = formatError(node, [{ steps }], options);
   const error = checking && (await checking);
   if (error) return error;
   const outcome = await node.streams.write(steps, options);

@@ -45,7 +45,7 @@ export async function writeParts(
   const { node, turns } = edge;
   const valid = parts.filter((part): part is Part => !(part instanceof HttpError));
   if (valid.length === 0) return parts as HttpError[];
-  const checking = formatError(node, options);
+  const checking = formatError(node, valid, options);
   const error = checking && (await checking);
   if (error) return mapParts(parts, () => error);
   const outcomes = await node.streams.writeJointly(valid, options);

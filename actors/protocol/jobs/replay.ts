@@ -47,7 +47,16 @@ export function recreateRecord(keeper: Keeper, dead: DeadJob): JobRow | undefine
 export function reopen(keeper: Keeper, record: JobRow, lineName: string | null, { offset, count }: Point): TakenLetter {
   const line = lineName === null ? undefined : lineFor(keeper, lineName, record);
   const since = keeper.journal.moment.at;
-  keeper.mark(record, { ...record.job, state: 'waiting', since, line, copy: undefined, letter: { offset, count } });
+  const { oldAttempts, hasProgress, hasAttempts } = record.job;
+  keeper.mark(record, {
+    state: 'waiting',
+    since,
+    line,
+    letter: { offset, count },
+    oldAttempts,
+    hasProgress,
+    hasAttempts,
+  });
   return { waitsIn: line ?? record.id, offset, count };
 }
 

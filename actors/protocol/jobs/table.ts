@@ -11,7 +11,7 @@ import { invariant } from '../logicalLog.ts';
 import { Overlay } from '../overlay.ts';
 import { PackedMap, type Packing, type PageImage, type Snapshot, type SortedMap } from '../packedMap.ts';
 import { compareTextAt, textAt } from '../streams/packing.ts';
-import type { StreamId, StreamRow } from '../streams/rows.ts';
+import { type StreamId, type StreamRow, withMark } from '../streams/rows.ts';
 import { isOpen, type StoredState, storedStates, withState } from './marks.ts';
 import { queueNameOf } from './names.ts';
 import type { QueueStats } from './stats.ts';
@@ -28,7 +28,7 @@ export function rowAt(row: StreamRow, position: Position, at: Lamport): StreamRo
   const { job } = row;
   if (!job || !isOpen(job) || job.line !== undefined || job.state === 'delayed') return row;
   const state = stateAt(position);
-  return state === job.state ? row : { ...row, job: withState(job, state, at) };
+  return state === job.state ? row : withMark(row, withState(job, state, at));
 }
 
 interface IndexEntry {

@@ -95,6 +95,26 @@ export interface StreamRow {
   readonly job: JobMark | null;
 }
 
+/** Every lease of a job passes here. Every field is named, because spreading the row takes several times as long. */
+export const withMark = (row: StreamRow, job: JobMark): StreamRow => ({
+  id: row.id,
+  name: row.name,
+  time: row.time,
+  first: row.first,
+  tail: row.tail,
+  count: row.count,
+  bytes: row.bytes,
+  settings: row.settings,
+  usedAt: row.usedAt,
+  copy: row.copy,
+  cut: row.cut,
+  seq: row.seq,
+  finish: row.finish,
+  job,
+  isClosed: row.isClosed,
+  isDeleted: row.isDeleted,
+});
+
 export const uncut: StreamRow['cut'] = { offset: 0, count: 0 };
 
 /** An idempotent producer's position in one stream. */

@@ -17,6 +17,7 @@ import type { Lamport } from '../epoch.ts';
 import type { GroupImage } from '../groups/group.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { GroupTable } from '../groups/table.ts';
+import type { JobMark } from '../jobs/marks.ts';
 import { type JobsImage, JobTable, rowAt } from '../jobs/table.ts';
 import { invariant } from '../logicalLog.ts';
 import type { PackedMap, PageImage, Snapshot, SortedMap } from '../packedMap.ts';
@@ -39,6 +40,7 @@ import {
   type StreamId,
   type StreamRow,
   uncut,
+  withMark,
   withRouting,
 } from './rows.ts';
 import { bytesOf, type Step } from './steps.ts';
@@ -207,7 +209,7 @@ export class StreamTable {
       case 'position':
         return this.#place(head, at);
       case 'mark':
-        return this.#update(head.id, () => ({ job: head.job }));
+        return this.#mark(head.id, head.job);
       case 'letters':
         if (head.taken.length > 0) this.#erased(at, head.time);
         return this.groups.get(head.group)?.take(head);
@@ -313,6 +315,11 @@ export class StreamTable {
     if (!group || !before) return;
     const row = group.row.queue ? rowAt(before.row, position, at) : before.row;
     this.#replace(before, { row, positions: this.groups.positionsIn(before, position) });
+  }
+
+  #mark(id: StreamId, job: JobMark): void {
+    const before = this.streams.get(id);
+    if (before) this.#replace(before, { row: withMark(before.row, job), positions: before.positions });
   }
 
   #used(id: StreamId, usedAt: number, fieldsOf: (row: StreamRow) => Partial<StreamRow>): void {

@@ -1,0 +1,19 @@
+/** A step of a call on many jobs keeps every node busy. If other groups are at work, the call rests after each, so that they keep half their rate. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Group } from '../../actors/protocol/groups/group.ts';
+import type { Table } from '../../actors/protocol/jobs/state.ts';
+
+/** Followers are still applying a step when it is answered, so the rest is longer than the step. */
+const restPerStep = 1.5;
+/** A longer step has been waiting for the network, which holds up nobody else. */
+const maxRestMs = 150;
+
+/** Call this before a step. Call the result after it, and wait for that before the next. */
+export function beginStep({ groups }: Table, own: Group): () => Promise<void> | undefined {
+  const beganAt = performance.now();
+  const others = groups.all.filter((group) => group !== own).map((group) => ({ group, handled: group.handled }));
+  return () => {
+    const areAtWork = others.some(({ group, handled }) => group.leased > 0 || group.handled !== handled);
+    return areAtWork ? sleep(Math.min(maxRestMs, restPerStep * (performance.now() - beganAt))) : undefined;
+  };
+}
