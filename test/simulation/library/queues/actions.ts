@@ -19,6 +19,7 @@ interface Call {
   readonly action: Action;
   readonly selection: JobSelection;
   readonly words: string;
+  readonly since: number;
   /** The jobs that only this call can have changed, and those that something else may have changed instead. */
   readonly changed: Job[];
   readonly maybeChanged: Job[];
@@ -48,8 +49,15 @@ export class Actions {
     const action = process.random.pick(['retry', 'retry', 'cancel'] as const);
     const selection = this.#drawSelection(process, statesOf[action]);
     const words = `${action}(${JSON.stringify(selection)})`;
-    const call: Call = { action, selection, words, changed: [], maybeChanged: [], firstStepAt: Infinity };
-    const since = journal.now;
+    const call: Call = {
+      action,
+      selection,
+      words,
+      since: journal.now,
+      changed: [],
+      maybeChanged: [],
+      firstStepAt: Infinity,
+    };
     journal.tell(`the operator calls ${words}`);
     this.#call = call;
     const send = () =>
@@ -58,7 +66,7 @@ export class Actions {
       );
     const count = await (action === 'retry' ? ledger.during(send) : send());
     this.#call = undefined;
-    if (count !== undefined) this.#checkAnswer(call, count, since);
+    if (count !== undefined) this.#checkAnswer(call, count);
   }
 
   #drawSelection({ random }: AppProcess, states: readonly State[]): JobSelection {
@@ -139,9 +147,9 @@ export class Actions {
     );
   }
 
-  #checkAnswer(call: Call, count: number, since: number): void {
+  #checkAnswer(call: Call, count: number): void {
     const { journal, model } = this.#world;
-    const { words, changed, maybeChanged, selection } = call;
+    const { words, changed, maybeChanged, selection, since } = call;
     journal.counts[call.action === 'retry' ? 'queueBulkRetries' : 'queueBulkCancels'] += count;
     if (count < changed.length || count > changed.length + maybeChanged.length)
       journal.report(
@@ -150,6 +158,7 @@ export class Actions {
       );
     for (const job of model.jobs.values()) {
       const views = viewsSince(job, since);
+      if (selection.ids && views.some(({ isDisplaced }) => isDisplaced)) continue;
       const isUnchanged = views.every(
         (view) =>
           isChosen(view, call) && view.status.state === views[0]?.status.state && view.attempts === views[0].attempts,
@@ -161,9 +170,11 @@ export class Actions {
 }
 
 /** Only an explicit state lets `cancel` discard a dead job. */
-function isChosen(view: View, { action, selection }: Call): boolean {
+function isChosen(view: View, { action, selection, since }: Call): boolean {
   const { state } = view.status;
   if (!matches(view, selection) || !(selection.ids?.includes(view.name) ?? true)) return false;
+  // An id means the newer job, unless that has come during the call.
+  if (selection.ids && view.isDisplaced && view.from < since) return false;
   if (action === 'cancel') return isUnfinished(view.status) || selection.state === 'dead';
   return statesOf.retry.some((each) => each === state);
 }

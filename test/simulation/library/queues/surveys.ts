@@ -49,7 +49,7 @@ export async function checkListing(world: QueueWorld, process: AppProcess, filte
     const job = listedJobs[i];
     const views = job ? viewsSince(job, since) : [];
     const isRight = (view: View): boolean =>
-      matches(view, filter) && view.name === listed.id && isExact(world, listed.status, view, since);
+      matches(view, filter) && isListedAs(view, listed.id) && isExact(world, listed.status, view, since);
     if (!job || !views.some(isRight))
       journal.report(
         'L34',
@@ -75,6 +75,9 @@ export function matchesThroughout(job: Job, filter: JobFilter, since: number): b
   if (filter.tenant && mayLackTenant(job)) return false;
   return views.some(({ from }) => from < since) && views.every((view) => matches(view, filter));
 }
+
+const isListedAs = ({ name, isDisplaced }: View, id: string): boolean =>
+  isDisplaced ? id.startsWith(`${name}~`) : id === name;
 
 function hasOptionsOf(listed: ListedJob<Value, RunId>, job: Job): boolean {
   const { value = {}, options } = job.draft ?? {};

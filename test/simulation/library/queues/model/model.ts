@@ -134,7 +134,19 @@ export class Model {
     const hasRecord = job.record !== undefined;
     const hasLetter = status.state === 'dead' && typeof letter?.fate === 'string';
     const isCounted = hasLetter ? letter.fate === 'open' : hasRecord;
-    const view = { job, from: this.#journal.now, to: Infinity, name, hasRecord, isCounted, status, attempts, outcome };
+    const isDisplaced = isCounted && !hasRecord && this.streams.byName.has(name);
+    const view = {
+      job,
+      from: this.#journal.now,
+      to: Infinity,
+      name,
+      hasRecord,
+      isDisplaced,
+      isCounted,
+      status,
+      attempts,
+      outcome,
+    };
     const last = history.at(-1);
     if (last && isDeepStrictEqual({ ...last, from: view.from }, view)) return undefined;
     if (last) last.to = view.from;
