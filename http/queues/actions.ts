@@ -69,14 +69,14 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
   const { filter } = wanted;
   const { timeoutMs } = call;
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
-  for (let { cursor } = wanted; ; ) {
+  for (let { cursor } = wanted, isFirstTry = true; ; isFirstTry = false) {
     // A later step needs only the jobs that were there when the call began.
     const view = await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 });
     const queue = view instanceof HttpError ? view : await activeQueue(edge, name, view, timeoutMs);
     if (queue instanceof HttpError) return refuse(ctx, queue, true);
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const rest = beginStep(queue.view.table, queue.group);
-    const chosen = await choose(streams, queue.view, queue.group, filter, cursor);
+    const chosen = await choose(streams, queue.view, queue.group, filter, cursor, isFirstTry);
     if (chosen instanceof HttpError) return refuse(ctx, chosen, true);
     const { jobs, letters, next } = chosen;
     const step = {

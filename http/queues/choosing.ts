@@ -33,17 +33,19 @@ export interface Chosen {
 /** Only an explicit state discards letters. */
 const includesDead = ({ action, state }: Filter): boolean => state === 'dead' || (state === null && action === 'retry');
 
+/** Without `trustsRecords`, every letter is sent whole, so that a cleanup cannot make the step fail. */
 export async function choose(
   streams: StreamsFacade,
   view: StreamsView,
   group: Group,
   filter: Filter,
   cursor: Cursor,
+  trustsRecords: boolean,
 ): Promise<Chosen | HttpError> {
   const { jobs, next } = chooseOpenJobs(view.table, group, filter, cursor);
   if (typeof next?.after !== 'number') return { jobs, letters: [], next };
   if (!includesDead(filter)) return { jobs, letters: [], next: null };
-  const letters = await chooseLetters(streams, view, group, filter, next.upTo, next.after);
+  const letters = await chooseLetters(streams, view, group, filter, next.upTo, next.after, trustsRecords);
   return letters instanceof HttpError ? letters : { ...letters, jobs };
 }
 
@@ -128,6 +130,7 @@ async function chooseLetters(
   filter: Filter,
   upTo: Lamport,
   after: Lamport,
+  trustsRecords: boolean,
 ): Promise<Omit<Chosen, 'jobs'> | HttpError> {
   const row = deadRowOf(view, group);
   if (!row) return { letters: [], next: null };
@@ -147,7 +150,7 @@ async function chooseLetters(
     if (ids && !(listed && (ids.has(listed.id) || ids.has(keyOf(listed.spareRecord))))) continue;
     if (filter.tenant !== null && filter.tenant !== listed?.routing.tenant) continue;
     if (filter.action === 'cancel') letters.push({ offset, count, record: 0, contents: noContents });
-    else if (dead) letters.push(toReplay(message, dead, record));
+    else if (dead) letters.push(toReplay(message, dead, trustsRecords ? record : undefined));
   }
   const last = messages.at(-1)?.offset ?? Infinity;
   return { letters, next: last < Math.min(upTo, row.tail) ? { upTo, after: last } : null };

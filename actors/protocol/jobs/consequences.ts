@@ -69,7 +69,7 @@ function consequenceOf(write: Write, { head, messages }: Step<Operation>, at: La
     case 'delete':
       return ofDeletion(table, table.get(head.id));
     case 'truncate':
-      return ofLostLetters(table, table.get(head.id), head.cut);
+      return ofTruncation(table, table.get(head.id), head.cut);
     case 'group':
     case 'ungroup': {
       const before = table.groups.get(head.kind === 'group' ? head.row.id : head.id)?.row;
@@ -239,10 +239,18 @@ function ofDeletion(table: StreamTable, row: StreamRow | undefined): Consequence
   const group = queueOf(table, row.name);
   if (!group || !isLine(folderOf(row.name))) return ofLostLetters(table, row, null);
   const hasDelayedJobs = folderOf(row.name) === 'sequences' && table.timers.hasAny(row.id);
-  if (hasDelayedJobs || group.letters.countWaitingIn(row.id) > 0) return (journal) => sweepAgain(journal, group);
-  const current = jobAt(table, group.positionIn(row.id));
-  if (current?.job.digest !== undefined) return (journal) => new Keeper(journal, group).cancel(current);
-  return current && ((journal) => new Keeper(journal, group).restate(current.id));
+  const hasDueJobs = group.positionIn(row.id).count < row.count || group.letters.countWaitingIn(row.id) > 0;
+  return hasDelayedJobs || hasDueJobs ? (journal) => sweepAgain(journal, group) : undefined;
+}
+
+/** To remove the message of an open job is to cancel it. A line can hold any number of those, so the sweep does that there. */
+function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point): Consequence | undefined {
+  const group = row && queueOf(table, row.name);
+  if (!group) return ofLostLetters(table, row, cut);
+  if (cut.count <= group.positionIn(row.id).count) return undefined;
+  if (isLine(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
+  const record = asOpenJob(row);
+  return record && cut.count === row.count ? (journal) => new Keeper(journal, group).cancel(record) : undefined;
 }
 
 function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | undefined {

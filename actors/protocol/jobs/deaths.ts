@@ -24,6 +24,8 @@ import { asOpenJob, jobAt, keepsJobs } from './state.ts';
 
 export const readsAtOnce = 16;
 const readBytes = 64 * 1024;
+/** Stacks are many times as large as most jobs. They may fill only this share of the stream of letters, so that further jobs can die. */
+const shareWithAttempts = 1 / 4;
 
 interface Death {
   readonly position: Position;
@@ -54,7 +56,7 @@ export function* recordDeaths(ports: ChorePorts): Task {
   });
 }
 
-function* deathAt({ committed, read }: ChorePorts, group: Group, position: Position): Task<Death> {
+function* deathAt({ committed, read, limits }: ChorePorts, group: Group, position: Position): Task<Death> {
   const { stream, letter } = position;
   const source = committed.get(stream);
   const record = keepsJobs(group) ? jobAt(committed, position) : undefined;
@@ -64,7 +66,8 @@ function* deathAt({ committed, read }: ChorePorts, group: Group, position: Posit
   const [first] = !record ? [] : message.offset === record.first ? [message] : yield* read(record.id, 0, 1);
   if (!record || !first)
     return { position, letter: { message, contents: deadLetterOf(deliveredFieldsOf(message, !!letter), position) } };
-  const failed = yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts')));
+  const hasRoom = (committed.named(deadLettersOf(group.row.name))?.bytes ?? 0) < shareWithAttempts * limits.keptBytes;
+  const failed = hasRoom ? yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts'))) : [];
   const job = jobMemberOf(source, first, attemptsOf(failed.map(({ value }) => value)));
   return {
     position,

@@ -64,7 +64,7 @@ export function withOutcome(mark: JobMark | null | undefined, state: OutcomeStat
 
 /**
  * All records of an `active` queue have true marks. In one that is `sweeping` or has been `restored`, the leader is still reading the
- * older ones (R93). In a `linked` one, it only has to move the lines past their ended jobs. It leaves the streams of a `suspended` one
+ * older ones (R93). In a `linked` one, it only has to bring the lines up to date. It leaves the streams of a `suspended` one
  * alone. The order is part of the log format.
  */
 const queuePhases = ['active', 'sweeping', 'restored', 'suspended', 'linked'] as const;

@@ -7,14 +7,13 @@
  * the rows again when it writes. A new leader starts from the beginning, but does not read the records that have marks.
  */
 
-import { objectIn } from '../formats/json.ts';
 import { dying, hasUsedAllTries } from '../groups/failures.ts';
 import type { Group } from '../groups/group.ts';
 import { deadLettersOf, type GroupRow } from '../groups/rows.ts';
 import { finishOf } from '../streams/finish.ts';
 import type { ChorePorts } from '../streams/journal.ts';
 import { deletionOf } from '../streams/lifetime.ts';
-import { maxTextBytes, timerLimits } from '../streams/limits.ts';
+import { timerLimits } from '../streams/limits.ts';
 import type { StreamMessage } from '../streams/reading.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import { type NameRange, nextAfter, rangeBelow } from '../streams/streamMap.ts';
@@ -25,28 +24,18 @@ import { readsAtOnce } from './deaths.ts';
 import { beginPhase } from './declaring.ts';
 import { Keeper } from './keeper.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
-import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
-import { digestOf, isWake, outcomeStateOf, textOf } from './messages.ts';
-import { type Folder, folderOf, prefixOf, siblingOf, streamOf } from './names.ts';
+import { unknownLine } from './marks.ts';
+import { type Folder, folderOf, prefixOf, siblingOf } from './names.ts';
 import { adoptLetter, matchLetter, recordedIn } from './olderLetters.ts';
+import { findingsOf, markFor } from './olderRecords.ts';
 import { jobsInStep } from './requests.ts';
-import { type JobRow, jobAt, stateOf, timerOf } from './state.ts';
-import { stateAt } from './table.ts';
+import { type JobRow, jobAt, type Table, timerOf } from './state.ts';
 
 /** How long the sweep waits before it looks again at a letter that a worker has. */
 const leasedLetterMs = 100;
 
 export const needsSweep = ({ row: { queue } }: Group): boolean =>
   queue !== undefined && queue.phase !== 'active' && queue.phase !== 'suspended';
-
-/** What the messages of a record say. */
-interface Findings {
-  readonly outcome?: OutcomeState;
-  /** The name of the job's line. */
-  readonly line?: string | undefined;
-  readonly digest?: number | undefined;
-  readonly unique?: string | undefined;
-}
 
 export class Sweep {
   readonly #ports: ChorePorts;
@@ -82,6 +71,12 @@ export class Sweep {
   }
 
   *#advanceLines(): Task {
+    const { committed, pause } = this.#ports;
+    yield* this.#pages(undefined, (rows) => {
+      const removed = rows.filter((row) => hasLostItsCopy(committed, row));
+      if (removed.length === 0) return pause(0);
+      return this.#each(removed, (keeper, row) => hasLostItsCopy(keeper.table, row) && keeper.cancel(row as JobRow));
+    });
     for (const folder of ['sequences', 'schedules'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, advanceLine));
     yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'active'));
@@ -126,7 +121,9 @@ export class Sweep {
   // -------------------------------------------------------------------------------------------------------- records
 
   *#markRecords(rows: readonly StreamRow[]): Task {
-    const findings = yield* this.#readEach(rows, (row) => this.#findingsOf(row));
+    const findings = yield* this.#readEach(rows, ({ id }) =>
+      findingsOf(this.#ports, this.#row.name, id, this.#isRestored),
+    );
     const changed: StreamRow[] = [];
     yield* this.#each(rows, (keeper, row, i) => {
       const found = findings[i];
@@ -137,32 +134,6 @@ export class Sweep {
     });
     // A timer has fired since the read, and its message decides where the job runs.
     if (changed.length > 0) yield* this.#markRecords(changed);
-  }
-
-  /** Returns undefined if the record has a mark, or if none of its messages is left. */
-  *#findingsOf({ id }: StreamRow): Task<Findings | undefined> {
-    const { committed } = this.#ports;
-    const row = committed.get(id);
-    if (!row || row.job || row.count === 0) return undefined;
-    const { count, cut, tail, finish } = row;
-    const hasTimer = committed.timers.hasAny(id);
-    if (count === 1 && !finish && !this.#isRestored) return {};
-    const [last] = yield* this.#ports.read(id, tail - 1, 1);
-    const outcome = last && outcomeStateOf(last.value);
-    if (outcome) return { outcome };
-    const [first] = count === 1 ? [last] : yield* this.#ports.read(id, cut.offset, 1);
-    if (!first) return finish?.count === count ? undefined : {};
-    const fields = objectIn(first.value);
-    // A record that a replay has created gets its line from its letter.
-    if (textOf(fields.replay_of)) return {};
-    const { name } = this.#row;
-    const schedule = finish && textOf(fields.schedule);
-    if (schedule) return { line: streamOf(name, schedule, 'schedules'), digest: digestOf(first.value) };
-    const unique = textOf(fields.unique);
-    const sequence = textOf(fields.sequence);
-    const hasOwnCopy = finish?.count !== count && !(last && isWake(last.value));
-    if (hasOwnCopy || (!sequence && (count > 1 || hasTimer))) return { unique };
-    return { line: streamOf(name, sequence ?? '', 'sequences'), unique };
   }
 
   #adoptSideStream(keeper: Keeper, row: StreamRow): void {
@@ -272,32 +243,20 @@ export class Sweep {
   }
 }
 
-function markFor({ table, group }: Keeper, row: StreamRow, found: Findings): JobMark {
-  if (found.outcome) return plainMark(found.outcome);
-  const { digest, unique } = found;
-  const lineRow = found.line === undefined ? undefined : table.named(found.line);
-  const line = found.line === undefined ? undefined : (lineRow?.id ?? unknownLine);
-  // A schedule has only one unfinished run, which is the next message in its line.
-  const position = digest !== undefined && lineRow ? group.positionIn(lineRow.id) : undefined;
-  const copy =
-    position && position.count < (lineRow?.count ?? 0)
-      ? { offset: position.offset + 1, count: position.count + 1 }
-      : undefined;
-  const mark: JobMark = { state: 'waiting', line, copy, digest };
-  const record: JobRow = { ...row, job: mark };
-  const state =
-    line === undefined && !timerOf(table, record) ? stateAt(group.positionIn(row.id)) : stateOf(table, group, record);
-  const hasStarted = (state !== 'waiting' && state !== 'delayed') || table.named(siblingOf(row.name, 'attempts'));
-  const isFree =
-    unique && Buffer.byteLength(unique) <= maxTextBytes && table.jobs.withKey(group.row.name, unique) === undefined;
-  return { ...mark, state, unique: isFree && !hasStarted ? unique : undefined };
-}
-
 /** Before log format 8, and in a backup, a job that has used all its tries waits for a claim. */
 function condemnIfSpent({ journal, table, group }: Keeper, stream: StreamId): void {
   const position = group.positionIn(stream);
   if (hasUsedAllTries(group.row, position) && !position.lease && !position.isBackingOff && jobAt(table, position))
     logWithConsequences(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
+}
+
+/** Whether this is an open job whose line has been deleted, or truncated past its copy. */
+function hasLostItsCopy(table: Table, row: StreamRow): boolean {
+  const { line: id, copy, letter } = row.job ?? {};
+  // A large delayed job still has to join its line, and creates that again.
+  if (!id || letter || table.timers.hasAny(row.id) || (!copy && !finishOf(row))) return false;
+  const line = table.get(id);
+  return !line || line.isDeleted || (copy !== undefined && copy.count <= line.cut.count);
 }
 
 function advanceLine(keeper: Keeper, { id }: StreamRow): void {

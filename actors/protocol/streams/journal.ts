@@ -38,6 +38,7 @@ export type ReadMessages = (id: StreamId, after: Lamport, maxBytes: number) => T
 export interface ChorePorts {
   readonly committed: StreamTable;
   readonly sizes: StreamSizes;
+  readonly limits: StreamLimits;
   readonly read: ReadMessages;
   /** Calls `write` when the next batch is formed, and waits until the log is committed up to there. */
   write(write: (journal: Journal) => void): Task;

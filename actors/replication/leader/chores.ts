@@ -34,6 +34,7 @@ export class Chores {
     this.#ports = {
       committed: core.streams.table,
       sizes: core.streamSizes,
+      limits: core.streamLimits,
       read: (id, after, maxBytes) => this.#read(id, after, maxBytes),
       write: (write) => wait((resume) => this.#write(write, resume)),
       pause: (ms) => wait((resume) => this.#pause(ms, resume)),

@@ -1,6 +1,8 @@
 /** Listing, retrying and cancelling many jobs over HTTP. */
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { QueueCalls } from './queueCalls.ts';
@@ -147,6 +149,19 @@ test(
     );
   },
   { nodes: 1 },
+);
+
+test(
+  'stacks do not use up the room for dead letters',
+  async ([node]) => {
+    const queue = new QueueCalls(node, 'stacks');
+    const ids = await queue.fill(20);
+    for (const _ of ids)
+      await queue.run('/fail', { error: { message: 'no', stack: 'x'.repeat(3_000) }, permanent: true });
+    assert.equal(await queue.ids('state=dead'), ids);
+    assert.is(((await queue.status(ids.at(-1))).attempts as unknown[]).length, 1);
+  },
+  { nodes: 1, node: { streamLimits: { ...streamLimits, keptBytes: 20_000 } } },
 );
 
 Many.run();

@@ -100,6 +100,19 @@ for (const isDeclared of [true, false])
     assert.equal(world.counts, { done: 2 });
   });
 
+Jobs('deleting a sequence or truncating a record cancels its jobs', async () => {
+  const world = new QueueWorld(1);
+  await world.declare();
+  await world.ask(...jobSteps('a', 1, { sequence: 's' }));
+  await world.ask(...jobSteps('b', 2, { sequence: 's', afterMs: 60_000 }));
+  await world.ask(...jobSteps('c', 3));
+  const { name, id, tail } = world.table.named('jobs/q/c')!;
+  await world.ask(step({ kind: 'truncate', name, id, cut: { offset: tail, count: 1 } }));
+  await world.ask(remove('jobs/q/sequences/s'));
+  await world.run(500);
+  assert.equal(world.counts, { cancelled: 3 });
+});
+
 /** Each function does one thing that a client or an operator can do. */
 function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
   const leases: Position[] = [];
@@ -141,19 +154,18 @@ function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
     const timer = { name: 'run', value: `{"value":${++value}}`, ms: 0, isDelay: false, schedule: { everyMs: 1_000 } };
     return world.ask(step(keptAppend('jobs/q/schedules/tick', { timers: [timer] })));
   };
-  const truncateLetters = async () => {
-    const dead = world.table.named('dead/q');
-    if (dead)
-      await world.ask(
-        step({ kind: 'truncate', name: dead.name, id: dead.id, cut: { offset: dead.tail, count: dead.count } }),
-      );
+  /** Only in an active queue do the nodes know which jobs a stream stands for. */
+  const destroy = (name: string) => {
+    const row = isActive(world.group) && world.table.named(name);
+    if (!row) return;
+    const truncation = step({ kind: 'truncate', name, id: row.id, cut: { offset: row.tail, count: row.count } });
+    return world.ask(random.chance(0.5) ? truncation : remove(name));
   };
   const rare = [
     schedule,
-    // In any other phase, a letter can be the only trace of a death.
-    () => isActive(world.group) && truncateLetters(),
-    () => isActive(world.group) && world.ask(remove('dead/q')),
-    () => world.ask(remove(`jobs/q/${anyId()}`)),
+    () => destroy('dead/q'),
+    () => destroy(`jobs/q/${anyId()}`),
+    () => destroy(`jobs/q/sequences/s${random.int(3)}`),
     () => world.declare(true, 0),
     () => world.run(6_000),
     () => world.restartAll(),
