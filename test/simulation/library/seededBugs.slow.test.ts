@@ -6,13 +6,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isSoak } from '../../support/seeds.ts';
 import { copyWith } from '../bugs/mutant.ts';
-import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
+import { bugsInCi, libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
 import { runLibrary } from './run.ts';
 
 const Bugs = suite('seeded bugs: the library');
 const folder = 'test/simulation/library/bugs';
 
-for (const bug of libraryBugs)
+for (const bug of isSoak ? libraryBugs : bugsInCi)
   Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
     const replacements = new Map([[`${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
     const { script, remove } = copyWith(replacements, `${folder}/hunt.js`);

@@ -39,7 +39,7 @@ const plainQueue: Plan['queue'] = {
 };
 const calm = { faults: [], hasQueue: true };
 
-export const libraryBugs: readonly LibraryBug[] = [
+export const bugsInCi: readonly LibraryBug[] = [
   {
     name: 'a timeout closes the shared socket',
     file: 'timeoutClosesSocket',
@@ -199,6 +199,11 @@ export const libraryBugs: readonly LibraryBug[] = [
     plan: { ...calm, queue: plainQueue },
     settings: {},
   },
+];
+
+/** The soak also searches for these further lies about jobs. */
+export const libraryBugs: readonly LibraryBug[] = [
+  ...bugsInCi,
   {
     name: 'a job behind another is said to wait for a worker',
     file: 'wrongReason',
