@@ -197,7 +197,10 @@ function areSound(numbers: readonly number[]): boolean {
 export interface DecodedBlock {
   readonly bytes: Buffer;
   readonly places: ReadonlyMap<StreamId, number>;
+  /** The long streams that have been looked up. Replays and sequences read those one message at a time. */
+  readonly long: Map<StreamId, StreamEntries>;
 }
+const minEntriesOfLongStream = 100;
 
 export function decodeBlock(bytes: Buffer, { crc }: Block): DecodedBlock | 'malformed' {
   if (crc32(bytes) !== crc) return 'malformed';
@@ -210,15 +213,20 @@ export function decodeBlock(bytes: Buffer, { crc }: Block): DecodedBlock | 'malf
     if (length > from.left) return 'malformed';
     for (let left = length; left > 0; left--) from.varint();
   }
-  return from.done ? { bytes, places } : 'malformed';
+  return from.done ? { bytes, places, long: new Map() } : 'malformed';
 }
 
 export function findInBlock(block: DecodedBlock | 'malformed', id: StreamId): StreamEntries | undefined | 'malformed' {
   if (block === 'malformed') return block;
+  const known = block.long.get(id);
+  if (known) return known;
   const at = block.places.get(id);
   if (at === undefined) return undefined;
   const from = new ByteReader(block.bytes, at);
   const previous = from.varint();
   const numbers = readList(from, readNumber);
-  return areSound(numbers) ? { previous, numbers } : 'malformed';
+  if (!areSound(numbers)) return 'malformed';
+  const entries = { previous, numbers };
+  if (countOf(entries) >= minEntriesOfLongStream) block.long.set(id, entries);
+  return entries;
 }
