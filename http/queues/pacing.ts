@@ -4,7 +4,7 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { Table } from '../../actors/protocol/jobs/state.ts';
 
 /** Followers are still applying a step when it is answered, so the rest is longer than the step. */
-const restPerStep = 1.5;
+const restPerStep = 2;
 /** A longer step has been waiting for the network, which holds up nobody else. */
 const maxRestMs = 150;
 

@@ -44,7 +44,8 @@ export function consequencesOf(write: Write, firstAt: Lamport): Consequence[] {
     if (consequence) consequences.push({ rank: rankOf(step.head), consequence });
     at += 1 + step.messages.length;
   }
-  return consequences.sort((a, b) => a.rank - b.rank).map(({ consequence }) => consequence);
+  if (consequences.length > 1) consequences.sort((a, b) => a.rank - b.rank);
+  return consequences.map(({ consequence }) => consequence);
 }
 
 /** New copies must be linked to their jobs before anything advances their line, and a line must advance with its job's outcome. */

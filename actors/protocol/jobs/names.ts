@@ -44,10 +44,16 @@ export const streamOf = (queue: string, key: string, folder?: Folder): string =>
 /** The length of the prefix `jobs/QUEUE/`, or 0 if the name has none. */
 const prefixLengthOf = (stream: string): number => (stream.startsWith(root) ? stream.indexOf('/', root.length) + 1 : 0);
 
+/** A job's every change asks for its queue, which is usually the same. A new string would have to be hashed for each lookup. */
+let last = { prefix: prefixOf(''), queue: '' };
+
 /** The name of the queue that the stream would belong to. It is an ordinary stream unless that queue is declared. */
 export function queueNameOf(stream: string): string | undefined {
+  if (stream.startsWith(last.prefix)) return last.queue;
   const length = prefixLengthOf(stream);
-  return length > 0 ? stream.slice(root.length, length - 1) : undefined;
+  if (length === 0) return undefined;
+  last = { prefix: stream.slice(0, length), queue: stream.slice(root.length, length - 1) };
+  return last.queue;
 }
 
 /** A queue's stream that lies in no known folder is a record. */
