@@ -243,10 +243,10 @@ export class Sweep {
   }
 }
 
-/** Before log format 8, and in a backup, a job that has used all its tries waits for a claim. */
+/** Before log format 8, and in a backup, a job that has used all its tries waits for a claim. If clocks differ, it may also back off. */
 function condemnIfSpent({ journal, table, group }: Keeper, stream: StreamId): void {
   const position = group.positionIn(stream);
-  if (hasUsedAllTries(group.row, position) && !position.lease && !position.isBackingOff && jobAt(table, position))
+  if (hasUsedAllTries(group.row, position) && !position.lease && !group.dying.has(stream) && jobAt(table, position))
     logWithConsequences(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
 }
 

@@ -184,10 +184,7 @@ export class StreamWriter {
   }
 
   get isDue(): boolean {
-    return this.#chores?.isDue === true || this.#hasTimedWork;
-  }
-  get #hasTimedWork(): boolean {
-    return this.#expirer?.isDue === true || this.idleMs <= 0;
+    return this.#chores?.isDue === true || this.#expirer?.isDue === true || this.idleMs <= 0;
   }
   /** How long it is until the next timer is due, the next lease or back-off ends, or a sweep takes its next step. */
   get idleMs(): number {
@@ -210,7 +207,7 @@ export class StreamWriter {
 
   /** Returns the next entry of the leader's own, if one is due. */
   next(): InternalEntry | null {
-    const { clock, configuration, diskFull, streamLimits } = this.#core;
+    const { clock, configuration, diskFull } = this.#core;
     this.#wasDiskFull ||= diskFull;
     const unswept = this.#unswept;
     unswept[this.#sweeps++ % unswept.length]?.sweep();
@@ -221,9 +218,20 @@ export class StreamWriter {
     this.#wasDiskFull = false;
     if (this.version >= formatOfJobs) this.#chores ??= new Chores(this.#core, table);
     // Chores take turns with timers and deadlines, because either can have work for a long time.
-    const chore = this.#wasChore && this.#hasTimedWork ? undefined : this.#chores?.next();
+    const goesFirst = !this.#wasChore;
+    this.#wasChore = false;
+    return goesFirst ? (this.#nextChore() ?? this.#nextTimed()) : (this.#nextTimed() ?? this.#nextChore());
+  }
+
+  #nextChore(): InternalEntry | null {
+    const chore = this.#chores?.next();
     this.#wasChore = chore !== undefined;
-    if (chore) return { type: 'streams', count: 1, writes: (at) => this.#writesOf([chore], at) };
+    return chore ? { type: 'streams', count: 1, writes: (at) => this.#writesOf([chore], at) } : null;
+  }
+
+  #nextTimed(): InternalEntry | null {
+    const { clock, streamLimits } = this.#core;
+    const { table } = this;
     const due = this.#deadlines.takeDue(table.groups, clock.now(), maxOwnWrites);
     const own = [...due.map((position) => this.#endOf(position)), ...this.#firings()];
     if (own.length > 0) return this.entryOf(own);

@@ -113,6 +113,20 @@ Jobs('deleting a sequence or truncating a record cancels its jobs', async () => 
   assert.equal(world.counts, { cancelled: 3 });
 });
 
+Jobs('a job that is restored with its last failure gets its letter, even if the old clock was ahead', async () => {
+  const world = new QueueWorld(1);
+  await world.declare(true);
+  await world.ask(...jobSteps('a', 1));
+  const group = world.group.row.id;
+  const { id, time } = world.table.named('jobs/q/a')!;
+  await world.ask(step({ kind: 'control', group, action: 'pause', stream: null }));
+  const failure = { failures: 1, error: 'no', isDead: true, retryAt: time + 60_000 };
+  await world.ask(step({ kind: 'place', group, stream: id, offset: id, count: 0, isPaused: false, ...failure }));
+  await world.declare(false);
+  await world.run(500);
+  assert.is((await world.openLetters()).length, 1);
+});
+
 /** Each function does one thing that a client or an operator can do. */
 function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
   const leases: Position[] = [];
