@@ -82,7 +82,7 @@ export function queueOf<Value, Result, Delivered>(
       checkOptions('add', options, addOptions);
       const checking = checkValue(value, schema);
       checking?.catch(() => {}); // It is awaited when its turn comes.
-      // Of several calls that replace a job, the last must win.
+      // When several calls replace the same job, the last one must win.
       const line = options.sequence ?? (options.replace ? options.unique : undefined);
       // The caller may change the value while the job waits.
       const mayWait = checking || line !== undefined;

@@ -56,7 +56,7 @@ const readPage: typeof getStream = async (edge, ctx, name) => {
   return refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
 };
 
-/** The name of the group or queue. Of the characters that it can have, clients escape only one. */
+/** Returns the name of the group or queue. Clients escape only the `@` in a name. */
 const nameIn = (path: string): string => (path.split('/')[3] ?? '').replaceAll('%40', '@');
 
 const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
