@@ -3,6 +3,9 @@
  * worker records the queue's deaths itself.
  */
 import { formatOfQueues } from '../limits.ts';
+import type { Signal } from '../runtime/waiting.ts';
+import { lacksRight } from '../streams/calls.ts';
+import { GroupCalls } from '../workers/groupCalls.ts';
 import type { Crew, GroupWork } from '../workers/plan.ts';
 import type { WorkerContext } from './context.ts';
 import { reportCrashes } from './crashes.ts';
@@ -38,6 +41,7 @@ export class Handover {
     try {
       const settings = { keep_finished: context.keepFinished };
       const { ready } = await declareQueue(context, { signal, timeoutMs: Infinity }, settings);
+      await this.#putDeathsGroup(signal);
       // This read waits a moment for the nodes to classify the existing jobs. A try that begins before that stores no stack.
       if (!ready) await askQueue(context, { route: '' }, { signal }).catch(() => {});
     } catch (error) {
@@ -49,5 +53,15 @@ export class Handover {
     this.isDone = true;
     this.#stopDeaths?.();
     reportCrashes(context, warn, signal, this.#deaths.options.leaseMs).catch(fail);
+  }
+
+  /** Programs of 0.10.0 can name the group QUEUE.dead, so it still exists. The nodes keep it drained, and the queue works without it. */
+  async #putDeathsGroup(signal: Signal): Promise<void> {
+    const { group, options } = this.#deaths;
+    try {
+      await new GroupCalls(this.#context.source(), group, signal, signal).put(options);
+    } catch (error) {
+      if (!lacksRight(error) && !['GROUP_DIFFERS', 'GROUP_LIMIT'].includes(Object(error).code)) throw error;
+    }
   }
 }

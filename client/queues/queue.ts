@@ -43,7 +43,7 @@ function contextOf(
   name: string,
   { schema, keepFinished = {} }: QueueOptions<unknown, unknown>,
 ): WorkerContext {
-  // On log format 7, it also needs a group named NAME.dead.
+  // It also has a group named NAME.dead.
   if (typeof name !== 'string' || !/^[a-z\d][\w.@-]{0,58}$/i.test(name))
     throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');
   checkOptions('keepFinished', keepFinished, ['seconds', 'count']);

@@ -64,6 +64,6 @@ function explained(error: LogError, { title, isPlainGroup }: WorkPlan, groups: r
   const names = groups.map((group) => `the group ${JSON.stringify(group)}`).join(' and ');
   return new LogError(error.code, `${error.message}, so the name of the ${title} clashes with another`, {
     ...error,
-    hint: `It needs ${names}. A workflow NAME also uses NAME.tasks, and a queue from log format 7 NAME.dead. Rename one of the two.`,
+    hint: `It needs ${names}. A workflow NAME also uses NAME.tasks, and a queue NAME.dead. Rename one of the two.`,
   });
 }

@@ -3,7 +3,7 @@ import type { GroupSummary } from '../../client/types.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams'>;
 
-/** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks, or the NAME.dead of a queue from before log format 8. */
+/** A queue, a workflow or a plain group. `helper` is a workflow's NAME.tasks, or a queue's NAME.dead. */
 export interface Worker<G extends Named = GroupSummary> {
   readonly kind: 'queue' | 'workflow' | 'group';
   readonly name: string;

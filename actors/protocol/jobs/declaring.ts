@@ -16,7 +16,7 @@ import { isActive } from './state.ts';
 
 const noSettings = { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null };
 
-/** The second group of a queue that a worker of 0.10.0 has worked on. */
+/** The second group of a queue that one of the library's workers has worked on. */
 export function companionIn({ groups }: StreamTable, queue: string): Group | undefined {
   const group = groups.named(companionOf(queue));
   return group?.row.streams === deadLettersOf(queue) ? group : undefined;

@@ -21,7 +21,7 @@ export const ownTimer = 'run';
 
 export const prefixOf = (queue: string): string => `${root}${queue}/`;
 
-/** Workers of 0.10.0 create this group beside the queue's own, and record deaths with it. */
+/** The library's workers create this group beside the queue's own. Those of 0.10.0 record deaths with it. */
 export const companionOf = (queue: string): string => `${queue}.dead`;
 
 /** Each id is one part of a stream's name, so the characters that a part cannot have are escaped as in a URL. */

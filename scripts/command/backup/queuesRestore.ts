@@ -18,7 +18,7 @@ type Named = Pick<ListedGroup, 'group' | 'streams'>;
 const queuesInWrite = 100;
 const maxPollMs = 500;
 
-/** Workers of 0.10.0 create this second group for a queue. While it is paused, the queue stays suspended. */
+/** The library's workers create this second group for a queue. While it is paused, the queue stays suspended. */
 const isHelperOf = (queue: string, { group, streams }: Named): boolean =>
   group === companionOf(queue) && streams === deadLettersOf(queue);
 

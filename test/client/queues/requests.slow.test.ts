@@ -38,7 +38,7 @@ for (const [status, code] of [
       ({ line }) => (line.includes('/v1/queues/') ? refusal(status, code) : undefined),
     ));
 
-test('a worker reads nothing for its jobs, their deaths and their replays, and has one group', (kit) =>
+test('a worker reads nothing for its jobs, their deaths and their replays, and claims from one group', (kit) =>
   withRequests(kit, async (log, requests) => {
     const queue = kit.queue('q');
     const kinds = [{}, { afterMs: 1 }, { sequence: 's' }, { sequence: 's', afterMs: 1 }];
@@ -51,7 +51,7 @@ test('a worker reads nothing for its jobs, their deaths and their replays, and h
     await Promise.all(jobs.map((job) => job.result()));
     // A worker also looks for crashes now and then.
     const others = linesOf(requests).filter((line) => !/groups\/q\/(claim|ack|fail|dead)$/.test(line));
-    assert.equal(others, ['PUT /v1/groups/q', 'PUT /v1/queues/q']);
+    assert.equal(others, ['PUT /v1/groups/q', 'PUT /v1/queues/q', 'PUT /v1/groups/q.dead']);
   }));
 
 test('the waits of all sessions share a few polls, and each session then sees what it has waited for', (kit) =>

@@ -136,6 +136,32 @@ Backup('connected workers get each job once, even if the backup has no group for
     )();
 });
 
+Backup('the restore of 0.10.0 loads a queue while a new worker is connected', async (user) => {
+  const values = ['a', 'b', 'c'];
+  for (const hasHadWorker of [false, true]) {
+    await withLog(user, async (log) => {
+      const queue = log.queue('q');
+      await queue.addAll(values, (id) => ({ id: `${id}`, sequence: 's' }));
+      await queue.add('later', { id: 'later', afterMs: hourMs });
+      await (await queue.add('cancelled', { id: 'cancelled', sequence: 't' })).cancel();
+    });
+    if (hasHadWorker) await user.succeeds('group q.dead --streams dead/q');
+    const file = await backUp(user);
+    await asUser((other) =>
+      withLog(other, async (log) => {
+        const runs: unknown[] = [];
+        const queue = log.queue('q');
+        queue.work(({ value }) => void runs.push(value));
+        await untilTrue('the group q.dead', async () => (await other.succeeds('groups')).out.includes('q.dead'));
+        await runReleased(other, 'restore', file);
+        await queue.job('c').result({ timeoutMs: 30_000 });
+        const { done, delayed, cancelled } = await queue.counts();
+        assert.equal([runs, done, delayed, cancelled], [values, 3, 1, 1]);
+      }),
+    )();
+  }
+});
+
 Backup('a job whose last failure has no letter yet is dead after the restore', async (user) => {
   await useFormat7(user);
   await user.succeeds('group q --streams jobs/q/*');

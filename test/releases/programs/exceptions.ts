@@ -54,14 +54,6 @@ const correctedResults: readonly Exception[] = [
       "A stream's next message started while the handler that had timed out was still running, which broke their order. " +
       'That handler now keeps its place until it ends, or for one more `leaseMs`.',
   },
-  {
-    release: '0.10.0',
-    name: 'a cancelled job is cleaned up as usual, unless a replay of its dead letter could run it',
-    failure: /the group "q.dead" does not exist/,
-    reason:
-      'It pauses the group `q.dead`, so that jobs still count as waiting after their last failure, and then cancels them. ' +
-      'A job is now dead with that failure, and no such group records it.',
-  },
 ];
 
 /** Expectations that were never promised: that a call is refused, how an error is worded, or which requests the library sends. */
