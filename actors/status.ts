@@ -119,8 +119,10 @@ export interface ClusterNode {
 export interface BlockedTrim {
   /** The copies do not fit on the disk, or retention waits until the log is large enough to make them worthwhile. */
   readonly cause: 'noRoom' | 'smallLog';
-  /** The id of the largest stream that needs a copy. Its name is not here, because anyone may see a node's status. */
+  /** The id of the largest stream that needs a copy, or 0. Its name is not here, because anyone may see a node's status. */
   readonly streamId: number;
+  /** With 'noRoom', how much more free space each full disk needs for the trim to finish. */
+  readonly neededBytes?: number;
 }
 
 export interface NodeStatus {

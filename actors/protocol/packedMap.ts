@@ -86,8 +86,8 @@ class Page implements PageImage {
     return this.startOf(this.size);
   }
 
-  /** Removes `count` values at this slot, which is 0 or 1, and inserts one. */
-  splice(slot: number, count: number, value?: Buffer): void {
+  /** Removes `count` values at this slot, which is 0 or 1, and inserts one. Returns by how many bytes the page has grown. */
+  splice(slot: number, count: number, value?: Buffer): number {
     const { starts, used } = this;
     const begin = this.startOf(slot);
     const end = this.startOf(slot + count);
@@ -98,8 +98,9 @@ class Page implements PageImage {
     if (value) this.bytes.set(value, begin);
     if (added !== 0) starts.copyWithin(slot + count + added, slot + count, this.size + 1);
     this.size += added;
-    if (growth === 0) return;
+    if (growth === 0) return 0;
     for (let i = slot + count + added; i <= this.size; i++) starts[i] = (starts[i] as number) + growth;
+    return growth;
   }
   resize(needed: number): void {
     const bytes = Buffer.allocUnsafeSlow(Math.ceil(needed * 1.25) + 64);
@@ -128,6 +129,8 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
   readonly #found = { key: undefined as K | undefined, at: 0, slot: 0, isThere: false };
   /** The slot at which the last `find` ended. */
   #scannedTo = 0;
+  /** The size of the encoded values. */
+  bytes = 0;
 
   /** `onPlaced` hears the number of each value's page whenever that changes, so that another index can point to it. */
   constructor(packing: Packing<K, V>, onPlaced?: OnPlaced) {
@@ -203,7 +206,7 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     const page = this.#edit(key);
     const { at, slot, isThere } = this.#found;
     if (isThere) addTo(page.sums, this.#weightsAt(page, slot), -1);
-    page.splice(slot, isThere ? 1 : 0, encoded);
+    this.bytes += page.splice(slot, isThere ? 1 : 0, encoded);
     addTo(page.sums, this.#weightsAt(page, slot), 1);
     this.#found.isThere = true;
     if (!isThere) this.#onPlaced?.(encoded, 0, page.number);
@@ -220,10 +223,11 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     const { at, slot, isThere } = this.#found;
     if (!isThere) return;
     addTo(page.sums, this.#weightsAt(page, slot), -1);
-    page.splice(slot, 1);
+    this.bytes += page.splice(slot, 1);
     this.#found.key = undefined;
     if (page.size > maxValues * minShare || page.used > maxBytes * minShare || this.#pages.length === 1) return;
     this.#pages.splice(at, 1);
+    this.bytes -= page.used;
     this.#lows.splice(Math.max(0, at - 1), 1);
     this.#byNumber[page.number] = undefined;
     this.#freeNumbers.push(page.number);
@@ -258,6 +262,7 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
       page.size = size;
       page.starts.set(starts);
       page.sums = [...sums];
+      this.bytes += page.used;
       for (let slot = 0; slot < size; slot++) this.#onPlaced?.(bytes, page.startOf(slot), number);
       return page;
     });

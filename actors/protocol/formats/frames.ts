@@ -112,6 +112,15 @@ export interface Ping {
 export interface DiskSpace {
   readonly log: number;
   readonly free: number;
+  /** Nodes before 0.11.0 neither send nor understand this. */
+  readonly room?: Room;
+}
+export interface Room {
+  /** How much the log can grow: the rest of its segments, and the further segments that fit. */
+  readonly bytes: number;
+  /** With less room than this, the node refuses new data (R38). */
+  readonly reserve: number;
+  readonly segmentBytes: number;
 }
 export interface Probe {
   readonly kind: 'probe';

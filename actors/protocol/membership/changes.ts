@@ -116,6 +116,8 @@ function judgeStart(firstId: number, { format, start }: Configuration, lastId: n
 
 /** The minimum retention. With less, entries would be trimmed while a learner is still copying them. */
 export const minRetention: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
+/** A small disk needs a lower limit, but the log always has the segment that it is writing. */
+export const minRetainedBytesOf = (segmentBytes: number): number => Math.min(minRetention.bytes, 2 * segmentBytes);
 function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
   const { format, keep } = configuration;
   if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };

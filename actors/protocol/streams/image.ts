@@ -165,6 +165,7 @@ function* decodeLanes(blocks: BlockReader): Reading<LaneImage[]> {
 
 function writeCounts(out: ByteWriter, counts: TableImage['counts']): void {
   out.varint(counts.size).varint(counts.producerCount).varint(counts.expiring).varint(counts.keptBytes);
+  out.varint(counts.copyOverhead).varint(counts.copyAhead);
   out.varint(counts.appliedTo).varint(counts.clock).varint(counts.firstTime);
   writeList(out, counts.erasures, writeErasures);
 }
@@ -173,6 +174,8 @@ const readCounts = (from: ByteReader): TableImage['counts'] => ({
   producerCount: from.varint(),
   expiring: from.varint(),
   keptBytes: from.varint(),
+  copyOverhead: from.varint(),
+  copyAhead: from.varint(),
   appliedTo: from.varint(),
   clock: from.varint(),
   firstTime: from.varint(),

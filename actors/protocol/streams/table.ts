@@ -8,7 +8,7 @@
  * Invariants, which also hold at a node that knows only some rows:
  * - Writes are applied in the order of the log, each once. A draft is never behind its committed table.
  * - A name belongs to one row at a time. A stream's id and name never change, and its count never decreases.
- * - `size`, `expiring`, `keptBytes` and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
+ * - `size`, `expiring`, the sizes of the kept streams and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
  *   (group.ts). They stay right because every change to a row goes through `#replace`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
@@ -43,11 +43,14 @@ import {
   withMark,
   withRouting,
 } from './rows.ts';
+import { copyAheadOf, copyOverheadOf } from './space.ts';
 import { bytesOf, type Step } from './steps.ts';
 import { DraftStreams, PackedStreams, SortedStreams, type StreamMap } from './streamMap.ts';
 import { type Timer, type TimersImage, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
+/** A row takes this much in addition to its packed size. */
+const bytesInCheckpoint = { row: 3, producer: 64, letter: 16 };
 
 export interface TableSnapshot {
   readonly streams: Pick<StreamMap, 'named' | 'within' | 'totalsOf'>;
@@ -57,7 +60,16 @@ export interface TableSnapshot {
 
 type Counts = Pick<
   StreamTable,
-  'size' | 'producerCount' | 'expiring' | 'keptBytes' | 'appliedTo' | 'clock' | 'firstTime' | 'erasures'
+  | 'size'
+  | 'producerCount'
+  | 'expiring'
+  | 'keptBytes'
+  | 'copyOverhead'
+  | 'copyAhead'
+  | 'appliedTo'
+  | 'clock'
+  | 'firstTime'
+  | 'erasures'
 >;
 
 /** All that a committed table holds, in a form that image.ts can encode while the table changes (R79). */
@@ -88,6 +100,9 @@ export class StreamTable {
   /** The number of streams that can expire or are finished, and the size of the kept ones. */
   expiring = 0;
   keptBytes = 0;
+  /** What copies of the kept streams need besides that (space.ts). */
+  copyOverhead = 0;
+  copyAhead = 0;
   /** The Lamport time at which the last write ends. */
   appliedTo: Lamport = 0;
   /** The newest reading of the clock that times to live count on (R47). */
@@ -109,8 +124,9 @@ export class StreamTable {
     Object.assign(this, base.#counts);
   }
   get #counts(): Counts {
-    const { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures } = this;
-    return { size, producerCount, expiring, keptBytes, appliedTo, clock, firstTime, erasures };
+    const { size, producerCount, expiring, keptBytes, copyOverhead, copyAhead, appliedTo, clock, firstTime, erasures } =
+      this;
+    return { size, producerCount, expiring, keptBytes, copyOverhead, copyAhead, appliedTo, clock, firstTime, erasures };
   }
 
   /** A table that can run ahead of this one, and shares its rows. This one must get the same writes, and no others. */
@@ -135,6 +151,14 @@ export class StreamTable {
   }
   forkCountOf(id: StreamId): number {
     return this.#forks.get(id) ?? 0;
+  }
+
+  /** The approximate size of a checkpoint. Only a committed table knows it. */
+  get checkpointBytes(): number {
+    const rows = (this.streams as PackedStreams).byName.pages.bytes + bytesInCheckpoint.row * this.size;
+    const timers = (this.timers.all as PackedMap<string, Timer>).bytes;
+    const letters = this.groups.all.reduce((sum, group) => sum + group.letters.taken.size, 0);
+    return rows + timers + bytesInCheckpoint.producer * this.producerCount + bytesInCheckpoint.letter * letters;
   }
 
   /** The streams and timers as they are now, for a read that takes several turns. Only a committed table has them. */
@@ -379,7 +403,11 @@ export class StreamTable {
   #count(row: StreamRow, sign: 1 | -1): void {
     const { fork, keep, ttlSeconds, expiresAt } = row.settings;
     this.size += sign;
-    if (keep) this.keptBytes += sign * row.bytes;
+    if (keep) {
+      this.keptBytes += sign * row.bytes;
+      this.copyOverhead += sign * copyOverheadOf(row);
+      this.copyAhead += sign * copyAheadOf(row, this.sizes);
+    }
     if (ttlSeconds !== null || expiresAt !== null || finishOf(row)) this.expiring += sign;
     if (!fork) return;
     const count = this.forkCountOf(fork.source) + sign;
