@@ -152,6 +152,10 @@ export class StreamTable {
   forkCountOf(id: StreamId): number {
     return this.#forks.get(id) ?? 0;
   }
+  /** What a row adds to `keptBytes`. */
+  keptBytesOf({ settings, bytes }: StreamRow): number {
+    return settings.keep ? bytes : 0;
+  }
 
   /** The approximate size of a checkpoint. Only a committed table knows it. */
   get checkpointBytes(): number {
@@ -404,7 +408,7 @@ export class StreamTable {
     const { fork, keep, ttlSeconds, expiresAt } = row.settings;
     this.size += sign;
     if (keep) {
-      this.keptBytes += sign * row.bytes;
+      this.keptBytes += sign * this.keptBytesOf(row);
       this.copyOverhead += sign * copyOverheadOf(row);
       this.copyAhead += sign * copyAheadOf(row, this.sizes);
     }
