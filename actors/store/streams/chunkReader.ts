@@ -11,6 +11,8 @@ import type { Located } from './search.ts';
 
 /** Reading across a gap of this size is cheaper than another call to the disk. */
 const grouping = { maxGapBytes: 16 * 1024, maxReadBytes: 1024 * 1024 };
+/** A finished job has two writes, the job and its outcome. Each lies beside those of the next jobs in a listing. */
+const maxReadAheadEntries = 2;
 
 export type ChunksOutcome =
   | { readonly kind: 'chunks'; readonly chunks: readonly StreamChunk[] }
@@ -51,12 +53,17 @@ export class ChunkReader {
     );
   }
 
-  /** Reading ahead pays for a stream with a single write. The writes of a longer one are read side by side instead. */
+  /** Reading ahead pays for a short stream. The writes of a longer one are read side by side instead. */
   #readOlder(entries: readonly Located[], done: (outcome: ChunksOutcome) => void): void {
-    if (entries.length > 1) return readFromDisk(entries, this.#read, done);
-    this.#ahead.find(entries[0] as Located, (chunks) =>
-      chunks ? done({ kind: 'chunks', chunks }) : readFromDisk(entries, this.#read, done),
-    );
+    if (entries.length > maxReadAheadEntries) return readFromDisk(entries, this.#read, done);
+    const readFrom = (i: number, chunks: readonly StreamChunk[]): void => {
+      const entry = entries[i];
+      if (!entry) return done({ kind: 'chunks', chunks });
+      this.#ahead.find(entry, (found) =>
+        found ? readFrom(i + 1, chunks.concat(found)) : readFromDisk(entries, this.#read, done),
+      );
+    };
+    readFrom(0, []);
   }
 }
 
