@@ -18,6 +18,7 @@ import { cut, heal, killNode, pause, revive } from './chaosRoutes.ts';
 import { getArchiveProgress } from './cluster/archiveRoute.ts';
 import { getCluster, patchCluster } from './cluster/clusterRoutes.ts';
 import { readinessRoute } from './cluster/readiness.ts';
+import { getSpace } from './cluster/space/route.ts';
 import { getHealth, getLamportTime, getLeader, getLive, getState } from './cluster/status.ts';
 import { Docs } from './docs/page.ts';
 import type { Edge } from './edge.ts';
@@ -58,6 +59,7 @@ const gets: Routes = [
   ['/lamport_time', getLamportTime],
   ['/cluster', getCluster],
   ['/cluster/archive', getArchiveProgress],
+  ['/cluster/space', getSpace],
   ['/incidents', getIncidents],
   ['/session', getSession],
 ];

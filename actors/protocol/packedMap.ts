@@ -183,6 +183,24 @@ export class PackedMap<K extends string | number, V> implements SortedMap<K, V> 
     }
   }
 
+  /**
+   * The values of at most `maxPages` pages, with their encoded sizes. Each stands for `factor` values of the whole map. Half of a
+   * page's chance comes from its size, and half from its share of this sum, so that a few heavy values are not missed.
+   */
+  *sample(maxPages: number, sum = 0): Iterable<{ readonly value: V; readonly bytes: number; readonly factor: number }> {
+    const total = this.#pages.reduce((all, { sums }) => all + (sums[sum] ?? 0), 0);
+    let due = 0.5;
+    for (const page of this.#pages) {
+      const share = (page.used / this.bytes + (page.sums[sum] ?? 0) / (total || 1)) / 2;
+      const chance = this.#pages.length <= maxPages ? 1 : Math.min(1, maxPages * share);
+      due += chance;
+      if (due < 1) continue;
+      due--;
+      for (let slot = 0; slot < page.size; slot++)
+        yield { value: this.#read(page, slot), bytes: page.startOf(slot + 1) - page.startOf(slot), factor: 1 / chance };
+    }
+  }
+
   /** Only the pages at both ends are decoded. */
   sum(low: K, high: K): number[] {
     this.#search(low);

@@ -87,7 +87,7 @@ export const errors = {
   DISK_FULL: {
     status: 507,
     error: 'Disk full',
-    hint: 'Free up space on the disks listed by /health. Writes then resume automatically.',
+    hint: 'Run distributed-log status or read /health for the command that makes room. Writes then resume automatically.',
     retryAfterMs: 10_000,
   },
   NOT_LINEARIZABLE: {

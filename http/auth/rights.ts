@@ -22,7 +22,16 @@ export interface Caller {
 }
 
 /** These routes show nodes and their state but no messages, so operators who may not read the log can use them too. */
-const aboutNodes = ['/cluster', '/incidents', '/leader', '/state', '/lamport_time', '/openapi.json', '/docs'];
+const aboutNodes = [
+  '/cluster',
+  '/cluster/space',
+  '/incidents',
+  '/leader',
+  '/state',
+  '/lamport_time',
+  '/openapi.json',
+  '/docs',
+];
 
 const toChange: readonly Right[] = ['admin'];
 const each = (method: string, paths: readonly string[], needs: readonly Right[]) =>

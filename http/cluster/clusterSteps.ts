@@ -6,6 +6,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
+import { advisedLimitOf, advisedShare, keepCommand, voterDisksOf } from './space/sizeLimit.ts';
 
 /** The first log format that supports membership changes. */
 export const formatOfChanges = 2;
@@ -51,40 +52,23 @@ export function stepsFor(view: ClusterView): readonly Step[] {
 
 const bytesInGb = 1e9;
 const secondsInDay = 86_400;
-/** The share of its space that a log can use, given that segments are deleted whole and the next one is preallocated. */
-const usable = 0.9;
-/** The share that we recommend, which leaves room for other files. A log that is larger without hitting a limit is at risk. */
-const advised = 0.8;
 
 /**
  * Suggests a size limit if a voter's disk would fill up before retention removes anything. `expected` is the size that the log
  * would reach under its age limit. Without that estimate or a pure size limit, we warn only once the log uses most of its space.
  */
-export function keepLess(
-  { nodes }: ClusterView,
-  keep: ClusterView['keep'],
-  expected: number | null = null,
-): Step | null {
-  const small = nodes.flatMap(({ id, role, log_bytes: log, free_bytes: free }) => {
-    if (role === 'copies' || role === 'leaves' || log == null || free == null) return [];
-    const room = log + free;
+export function keepLess(view: ClusterView, keep: ClusterView['keep'], expected: number | null = null): Step | null {
+  const small = voterDisksOf(view).filter(({ logBytes, bytes, maxLimit }) => {
     const isKnown = keep.seconds === 0 && keep.bytes > 0;
-    const isFilled = expected === null ? log > advised * room : expected > usable * room;
-    const fits = keep.bytes > 0 && keep.bytes <= usable * room;
-    return !fits && (isKnown || isFilled) ? [{ id, room }] : [];
+    const isFilled = expected === null ? logBytes > advisedShare * bytes : expected > maxLimit;
+    const fits = keep.bytes > 0 && keep.bytes <= maxLimit;
+    return !fits && (isKnown || isFilled);
   });
-  const gb = Math.floor((advised * Math.min(...small.map(({ room }) => room))) / bytesInGb);
-  if (small.length === 0 || gb < 1) return null;
+  const bytes = advisedLimitOf(view);
+  if (small.length === 0 || bytes === null || small.some(({ maxLimit }) => bytes > maxLimit)) return null;
   const days = Math.ceil(keep.seconds / secondsInDay);
-  const command = keepCommand({ bytes: gb * bytesInGb, seconds: keep.seconds });
-  return { kind: 'keepLess', nodes: small.map(({ id }) => id), days, gb, command };
-}
-
-/** `keep` replaces both limits, so a suggested command has to repeat the one that stays. It takes whole numbers only. */
-export function keepCommand({ bytes, seconds }: ClusterView['keep']): string {
-  const days = seconds > 0 ? ` --days ${Math.ceil(seconds / secondsInDay)}` : '';
-  const gb = bytes > 0 ? ` --gb ${Math.ceil(bytes / bytesInGb)}` : '';
-  return `keep${days + gb || ' --all'}`;
+  const command = keepCommand({ bytes, seconds: keep.seconds });
+  return { kind: 'keepLess', nodes: small.map(({ id }) => id), days, gb: bytes / bytesInGb, command };
 }
 
 /** Pairs voters that are down with learners. While all voters are up, a learner may be intentional, so nothing is suggested. */

@@ -8,6 +8,8 @@ export interface MemberView
   /** The size of the node's log, and the free space on its disk. Null if unknown. */
   readonly log_bytes?: number | null;
   readonly free_bytes?: number | null;
+  /** How much the log can grow, and the room below which the node refuses new data. Nodes before 0.11.0 do not report it. */
+  readonly room?: { readonly bytes: number; readonly reserve_bytes: number; readonly segment_bytes: number };
 }
 export interface RescueView {
   readonly first_id: number;
@@ -63,5 +65,8 @@ export const viewOf = ({
     is_up: isUp,
     log_bytes: space?.log ?? null,
     free_bytes: space?.free ?? null,
+    ...(space?.room && {
+      room: { bytes: space.room.bytes, reserve_bytes: space.room.reserve, segment_bytes: space.room.segmentBytes },
+    }),
   })),
 });

@@ -7,11 +7,15 @@
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
 import { describeValidity, expiresSoon, isValidAt } from '../connections/certificate.ts';
 import type { Edge } from '../edge.ts';
-import { archiveProblem, heldBackByArchive } from './archiveProblems.ts';
+import { archiveProblem } from './archiveProblems.ts';
 import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
-import { formatOfLimits, hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
+import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
 import { limitUses } from './limitUse.ts';
+import { spaceAdviceOf } from './space/advice.ts';
+import type { MayRead } from './space/keptPrefixes.ts';
+import { fullDisks, type Situation, spaceWarnings } from './space/problems.ts';
+import { spaceFactsOf } from './space/route.ts';
 
 export type HealthNeeds = Pick<
   Edge,
@@ -39,6 +43,7 @@ export const problemCodes = [
   'DISK_NEARLY_FULL',
   'DISK_TOO_SMALL',
   'TRIM_BLOCKED',
+  'KEPT_DATA_TOO_LARGE',
   'LIMIT_NEARLY_REACHED',
   'FEW_CONNECTIONS_LEFT',
   'CERTIFICATE_INVALID',
@@ -48,8 +53,10 @@ export interface HealthProblem {
   readonly code: (typeof problemCodes)[number];
   /** Node ids in ascending order. Absent if the problem affects only the reporting node. */
   readonly nodes?: readonly number[];
-  /** The id of the stream that causes the problem. /health needs no token, so it never shows a stream's name. */
+  /** The id of the stream that causes the problem. /health needs no token, so this is not its name. */
   readonly stream_id?: number;
+  /** The free space to add on each full disk. */
+  readonly needed_bytes?: number;
   readonly hint: string;
 }
 type Kind = (
@@ -210,50 +217,6 @@ const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
   return clusterId !== null && leaderId === null && isAlone ? { code: 'NOT_CALLED', hint } : null;
 };
 
-const nearlyFull = 0.9;
-function lessLog(status: NodeStatus, { node }: HealthNeeds): string {
-  const cluster = node.cluster();
-  const upgrade = cluster.format.agreed < formatOfLimits ? ' Both need distributed-log upgrade first.' : '';
-  return `${heldBackByArchive(status, cluster)}To remove old messages: distributed-log trim ID. To set retention limits: distributed-log keep --days N --gb N.${upgrade}`;
-}
-/** Includes the peers' disks, because no node accepts writes while a majority is out of space. */
-const fullDisks: Kind = (status, edge) => {
-  const { nodeId, diskFull, peers } = status;
-  const others = peers.flatMap((peer) => (peer.diskFull ? [peer.id] : []));
-  const nodes = [...(diskFull ? [nodeId] : []), ...others].sort((a, b) => a - b);
-  const hint = `There is no space left on the disk of ${named(nodes)}. ${lessLog(status, edge)} You can also free up space, or move the data folder to a larger disk. Writes resume automatically.`;
-  return nodes.length === 0 ? null : { code: 'DISK_FULL', nodes, hint };
-};
-
-/** Warns while there is still time to act. */
-const nearlyFullDisk: Kind = (status, edge) => {
-  const { diskFull, diskUsed } = status;
-  if (diskFull || diskUsed === null || diskUsed < nearlyFull) return null;
-  const percent = Math.floor(diskUsed * 100);
-  const hint = `The disk of this node is ${percent} % full, and the node stops accepting writes when it runs out of space. ${lessLog(status, edge)}`;
-  return { code: 'DISK_NEARLY_FULL', hint };
-};
-
-/** Reports voters whose disks would fill up before retention removes anything. */
-const smallDisks: Kind = (_, { node }) =>
-  stepsFor(viewOf(node.cluster())).flatMap((step) => {
-    if (step.kind !== 'keepLess') return [];
-    const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;
-    return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
-  });
-
-const blockedTrim: Kind = ({ blockedTrim: blocked }) => {
-  if (blocked === null) return null;
-  const cause = {
-    noRoom:
-      'Old messages cannot be removed, because the disk has no room to copy the kept streams. Enlarge the disks, trim fewer messages, or delete a kept stream.',
-    smallLog:
-      'Retention keeps old messages longer than asked: it waits until the log is four times as large as the kept streams, which it must copy. To remove them now: distributed-log trim ID.',
-  }[blocked.cause];
-  const hint = `${cause} The largest stream to copy has the id ${blocked.streamId}.`;
-  return { code: 'TRIM_BLOCKED', stream_id: blocked.streamId, hint };
-};
-
 const nearLimits: Kind = (_, { node }) =>
   limitUses(node.streams).flatMap(({ name, used, limit, remedy }) => {
     const hint = `The cluster has ${used} ${name}, and refuses new ones at its limit of ${limit}. ${remedy}`;
@@ -279,7 +242,7 @@ const certificate: Kind = ({ nodeId }, { certificateValidity }) => {
 
 const archive: Kind = (status, { node }, mayRead) => archiveProblem(status, node.cluster(), mayRead);
 
-const kinds: readonly Kind[] = [
+const kinds = (space: Situation): readonly Kind[] => [
   twoProcesses,
   leftBehind,
   noMajority,
@@ -291,16 +254,21 @@ const kinds: readonly Kind[] = [
   notFormed,
   notCalled,
   certificate,
-  fullDisks,
+  () => fullDisks(space),
   voterDown,
   archive,
-  nearlyFullDisk,
-  smallDisks,
-  blockedTrim,
+  () => spaceWarnings(space),
   nearLimits,
   fewConnections,
 ];
 
-/** `mayRead` says whether the caller may read the log. /health itself needs no token. */
-export const problemsOf = (status: NodeStatus, edge: HealthNeeds, mayRead: boolean): readonly HealthProblem[] =>
-  kinds.flatMap((kind) => kind(status, edge, mayRead) ?? []);
+/** /health needs no token. `mayRead` says whether the caller may read the log, and `mayName` which streams it may hear of. */
+export function problemsOf(
+  status: NodeStatus,
+  edge: HealthNeeds,
+  mayRead: boolean,
+  mayName: MayRead = () => mayRead,
+): readonly HealthProblem[] {
+  const advice = spaceAdviceOf(spaceFactsOf(status, edge.node, mayName));
+  return kinds({ status, cluster: edge.node.cluster(), advice }).flatMap((kind) => kind(status, edge, mayRead) ?? []);
+}

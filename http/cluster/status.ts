@@ -4,6 +4,7 @@ import type { NodeStatus } from '../../actors/status.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
 import { rescueView, roundedLag } from './clusterView.ts';
 import { type HealthNeeds, type HealthProblem, problemsOf } from './problems.ts';
+import { readableBy } from './space/route.ts';
 
 /** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */
 export function getHealth(edge: HealthNeeds, ctx: Context): void {
@@ -12,7 +13,7 @@ export function getHealth(edge: HealthNeeds, ctx: Context): void {
   const { access } = edge;
   // Whoever may read messages also sees the object store's errors, in the answer to a failed read.
   const mayRead = !access.isNeeded || access.tokenFor !== 'all' || access.callerOf(ctx.req) !== undefined;
-  const problems = problemsOf(status, edge, mayRead);
+  const problems = problemsOf(status, edge, mayRead, readableBy(access, ctx));
   const lag = roundedLag(status.archive);
   const rescue = rescueView(edge.node.cluster().rescue);
   const strangers = problems.find(({ code }) => code === 'WRONG_SECRET')?.nodes;

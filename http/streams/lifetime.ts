@@ -4,8 +4,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
 import { parsed } from '../../actors/protocol/formats/json.ts';
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { finishOf } from '../../actors/protocol/streams/finish.ts';
 import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
 import { formatOfTimers, maxTextBytes, nameError, streamSizes } from '../../actors/protocol/streams/limits.ts';
+import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
@@ -88,15 +90,16 @@ export async function postTruncate(edge: WriteNeeds, ctx: Exchange): Promise<voi
 
 /** Each stream is deleted by a write of its own. After an error some may be gone, and a repeat deletes the rest. */
 export async function postDelete(edge: WriteNeeds, ctx: Exchange): Promise<void> {
-  const given = await callWith(edge, ctx, ['prefix', 'idle_ms', 'from', 'dry_run']);
+  const given = await callWith(edge, ctx, ['prefix', 'idle_ms', 'finished', 'from', 'dry_run']);
   if (!given) return;
   const { call, fields } = given;
-  const { prefix, idle_ms: idleMs = 0, from = '', dry_run: isDry = false } = fields;
+  const { prefix, idle_ms: idleMs = 0, finished = false, from = '', dry_run: isDry = false } = fields;
   if (typeof prefix !== 'string' || prefix === '' || prefix.includes('*') || Buffer.byteLength(prefix) > maxTextBytes)
     return refuse(ctx, invalid('"prefix" must be the beginning of stream names, such as "orders/", without "*"'));
   if (!isTtl(idleMs) || idleMs === null)
     return refuse(ctx, invalid('"idle_ms" must be a whole number of milliseconds'));
   if (typeof from !== 'string') return refuse(ctx, invalid('"from" must be the "next" of the previous answer'));
+  if (typeof finished !== 'boolean') return refuse(ctx, invalid('"finished" must be true or false'));
   if (typeof isDry !== 'boolean') return refuse(ctx, invalid('"dry_run" must be true or false'));
   const view =
     requireRights(edge, ctx, [`write:${prefix}`]) ??
@@ -108,34 +111,53 @@ export async function postDelete(edge: WriteNeeds, ctx: Exchange): Promise<void>
     return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
   const idleSince = isForIdle ? Math.max(1, Math.floor(view.wallClock.now()) - idleMs) : 0;
   const range = { ...rangeBelow(prefix), low: from > prefix ? from : prefix };
-  const { names, next } = await chosenIn(view, range, idleSince, isDry ? deleteLimits.examined : deleteLimits.deleted);
-  if (isDry) return sendJson(ctx, 200, { streams: names.length, next }, ['Lamport-Time', `${view.commit}`]);
-  const results = await Promise.all(
-    names.map((name) => write(edge, [{ head: { kind: 'delete', name, idleSince }, messages: [] }], call)),
-  );
+  const choose = (stream: Stream): Deletion | null => deletionOf(view, stream, idleSince, finished);
+  const { deletions, next } = await chosenIn(view, range, choose, isDry ? deleteLimits.examined : deleteLimits.deleted);
+  if (isDry) return sendJson(ctx, 200, { streams: deletions.length, next }, ['Lamport-Time', `${view.commit}`]);
+  const results = await Promise.all(deletions.map((head) => write(edge, [{ head, messages: [] }], call)));
   const done = results.flatMap((result) =>
     result instanceof HttpError || result.head?.kind === 'refused' ? [] : result,
   );
   const error = results.find((result) => result instanceof HttpError);
   if (error) {
-    const detail = `${error.detail}; ${done.length} of ${names.length} streams are known to be deleted`;
+    const detail = `${error.detail}; ${done.length} of ${deletions.length} streams are known to be deleted`;
     return refuse(ctx, new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
   }
   const token = Math.max(view.commit, ...done.map((result) => result.token));
   sendJson(ctx, 200, { streams: done.length, next }, ['Lamport-Time', `${token}`]);
 }
 
-/** The names of the first streams to delete, and the name at which the next call goes on. */
-async function chosenIn({ table, format }: StreamsView, range: NameRange, idleSince: number, wanted: number) {
-  const names: string[] = [];
+type Deletion = Extract<StreamRequest, { kind: 'delete' }>;
+
+/** Null if the stream is spared. The leader checks `idleSince` again, so it also spares a job that is retried meanwhile. */
+function deletionOf(
+  { table, format }: StreamsView,
+  stream: Stream,
+  since: number,
+  onlyFinished: boolean,
+): Deletion | null {
+  const { row } = stream;
+  if (row.isDeleted || (onlyFinished && !finishOf(row))) return null;
+  const idleSince = since || (onlyFinished ? Math.max(1, row.time) : 0);
+  return idleSince === 0 || isIdle(table, stream, idleSince, format)
+    ? { kind: 'delete', name: row.name, idleSince }
+    : null;
+}
+
+/** The first deletions, and the name at which the next call goes on. */
+async function chosenIn(
+  { table }: StreamsView,
+  range: NameRange,
+  choose: (stream: Stream) => Deletion | null,
+  wanted: number,
+) {
+  const deletions: Deletion[] = [];
   let left: NameRange | null = range;
-  for (let seen = 0; left && seen < deleteLimits.examined && names.length < wanted; seen += streamSizes.sweepRows) {
+  for (let seen = 0; left && seen < deleteLimits.examined && deletions.length < wanted; seen += streamSizes.sweepRows) {
     const { streams, rest } = table.streams.step(left, streamSizes.sweepRows);
-    for (const stream of streams)
-      if (!stream.row.isDeleted && (idleSince === 0 || isIdle(table, stream, idleSince, format)))
-        names.push(stream.row.name);
+    deletions.push(...streams.flatMap((stream) => choose(stream) ?? []));
     left = rest;
     await nextTurn();
   }
-  return { names, next: left?.low ?? null };
+  return { deletions, next: left?.low ?? null };
 }

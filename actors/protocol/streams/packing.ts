@@ -152,6 +152,8 @@ export function idAt(bytes: Buffer, at: number): StreamId {
 }
 
 const noWeights = [0, 0, 0, 0, 0, 0];
+/** Which of a page's sums adds up the sizes of the streams. */
+export const sumOfBytes = 5;
 /** Which of a page's sums counts the jobs in this state. */
 export const sumOfState = (state: StoredState): number => 1 + noWeights.length + storedStates.indexOf(state);
 

@@ -66,6 +66,32 @@ const archiveProgress: Operation = {
   examples: [{ path: '/cluster/archive', status: 200, answer: { lag_seconds: null, error: null } }],
 };
 
+const space: Operation = {
+  id: 'getSpaceAdvice',
+  method: 'GET',
+  path: '/cluster/space',
+  group: 'node',
+  summary: { en: 'See what to do about disk space', es: 'Consultar qué hacer con el espacio en disco' },
+  description: 'Returns the advice that `status`, `keep` and the dashboard show. It needs no leader.',
+  answers: [jsonAnswer(200, "This node's advice.", schema('SpaceAdvice'))],
+  errors: [],
+  examples: [
+    {
+      path: '/cluster/space',
+      status: 200,
+      answer: {
+        full_nodes: [],
+        room: null,
+        needed_bytes: 0,
+        kept: null,
+        deleted: null,
+        start_index: 1,
+        commit_index: 52,
+      },
+    },
+  ],
+};
+
 const change: Operation = {
   id: 'patchCluster',
   method: 'PATCH',
@@ -128,4 +154,4 @@ const change: Operation = {
   ],
 };
 
-export const clusterOperations: readonly Operation[] = [look, archiveProgress, change];
+export const clusterOperations: readonly Operation[] = [look, archiveProgress, space, change];

@@ -11,6 +11,7 @@ import { groupSchemas } from './groupSchemas.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
 import { enumOf, fields, nodeId, object, type Properties, positive, ref, type Schema, whole } from './jsonSchema.ts';
 import { queueSchemas } from './queueSchemas.ts';
+import { spaceSchema } from './spaceSchema.ts';
 import { streamSchemas } from './streamSchemas.ts';
 
 const id = positive('The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.');
@@ -111,6 +112,7 @@ const healthExtras: Properties = {
           type: 'integer',
           description: 'The stream that causes the problem, by its `id` in `GET /v1/streams`.',
         },
+        needed_bytes: whole('The free space to add on each full disk.'),
         hint: { type: 'string', description: 'What to do about it.' },
       },
       required: ['code', 'hint'],
@@ -246,22 +248,33 @@ export const schemas = {
     },
     error: { type: ['string', 'null'], description: 'Why uploads are failing, or null.' },
   }),
-  ClusterNode: object('A node, identified by its id and its disk.', {
-    id: nodeId,
-    disk,
-    role: { ...parts, description: '`copies` means that the node is a learner and does not vote.' },
-    release: {
-      type: ['string', 'null'],
-      description: 'The release that the node runs. Null if it has not been heard from, or is too old to report it.',
+  SpaceAdvice: spaceSchema,
+  ClusterNode: object(
+    'A node, identified by its id and its disk.',
+    {
+      id: nodeId,
+      disk,
+      role: { ...parts, description: '`copies` means that the node is a learner and does not vote.' },
+      release: {
+        type: ['string', 'null'],
+        description: 'The release that the node runs. Null if it has not been heard from, or is too old to report it.',
+      },
+      format: { type: ['integer', 'null'], description: 'The newest log format that it supports.' },
+      address: { type: ['string', 'null'], description: 'The address at which its peers reach it.' },
+      missing: { type: ['integer', 'null'], minimum: 0, description: 'How many log entries it is missing.' },
+      is_leader: { type: 'boolean' },
+      is_up: { type: 'boolean' },
+      log_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The size of the log on its disk.' },
+      free_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The free space on that disk.' },
     },
-    format: { type: ['integer', 'null'], description: 'The newest log format that it supports.' },
-    address: { type: ['string', 'null'], description: 'The address at which its peers reach it.' },
-    missing: { type: ['integer', 'null'], minimum: 0, description: 'How many log entries it is missing.' },
-    is_leader: { type: 'boolean' },
-    is_up: { type: 'boolean' },
-    log_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The size of the log on its disk.' },
-    free_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The free space on that disk.' },
-  }),
+    {
+      room: object('Nodes before 0.11.0 do not report this.', {
+        bytes: whole('How much the log can grow.'),
+        reserve_bytes: whole('With less room than this, the node refuses new data.'),
+        segment_bytes: whole('The size of its segments.'),
+      }),
+    },
+  ),
   ClusterChange: {
     description: 'Exactly one of these changes.',
     oneOf: [

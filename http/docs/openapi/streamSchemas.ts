@@ -219,6 +219,10 @@ export const streamSchemas = {
       idle_ms: whole(
         'Spares the streams that were written to within this time, have timers, are paused, or are not yet handled by a group.',
       ),
+      finished: {
+        type: 'boolean',
+        description: 'Deletes only the finished streams that wait for their cleanup, such as finished jobs.',
+      },
       from: { type: 'string', description: 'The `next` of the previous response.' },
       dry_run: { type: 'boolean', description: 'Only counts the streams.' },
     },

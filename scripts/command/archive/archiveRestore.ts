@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { maxNodeId, type NodeId } from '../../../actors/protocol/epoch.ts';
 import { type Before, lastIdAt } from '../../../actors/restore/points.ts';
 import { type Restored, restore } from '../../../actors/restore/restore.ts';
+import { sizeOf } from '../../../http/cluster/space/size.ts';
 import { parseTime } from '../../../http/request/times.ts';
 import { explainDiskError } from '../../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../../storage/fileDisk.ts';
@@ -17,7 +18,6 @@ import { textIn } from '../../node/textFile.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { sizeOf } from '../shared/size.ts';
 import { locationOf, urlHelp, withArchive } from './archiveSource.ts';
 import { warningsOf, wordsOfPoint, wordsOfProgress } from './archiveWords.ts';
 

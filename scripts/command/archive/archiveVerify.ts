@@ -2,11 +2,11 @@
 import { justAfter } from '../../../actors/restore/points.ts';
 import { timelinesIn } from '../../../actors/restore/timelines.ts';
 import { verify } from '../../../actors/restore/verify.ts';
+import { sizeOf } from '../../../http/cluster/space/size.ts';
 import { Arguments, reportFaults } from '../../arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';
 import { counted } from '../shared/counted.ts';
-import { sizeOf } from '../shared/size.ts';
 import { locationOf, urlHelp, withArchive } from './archiveSource.ts';
 import { warningsOf, wordsOfBefore, wordsOfPoint, wordsOfProgress } from './archiveWords.ts';
 

@@ -6,13 +6,13 @@
  */
 import { leapFrom } from '../../../actors/protocol/membership/rescue.ts';
 import { connect, type Log, LogError, type ReadOptions } from '../../../client/node.ts';
+import { sizeOf } from '../../../http/cluster/space/size.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
 import { askNodes, hasLeader } from '../shared/nodes.ts';
-import { sizeOf } from '../shared/size.ts';
 import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import type { BackupJob } from './jobs.ts';

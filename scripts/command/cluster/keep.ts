@@ -1,12 +1,14 @@
 /** `distributed-log keep`: sets the retention limits. */
-import { formatOfLimits, keepCommand, keepLess, reasonFor } from '../../../http/cluster/clusterSteps.ts';
+import { formatOfLimits, keepLess, reasonFor } from '../../../http/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../../http/cluster/clusterView.ts';
+import { keepCommand } from '../../../http/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';
 import { ageIn, bothLimits, bytesInGb, type Limits, secondsInDay, sizeIn, stayInArchive } from '../shared/limits.ts';
 import { confirm } from '../shared/question.ts';
 import { warnOfUnkeptStreams } from '../streams/streams.ts';
+import { followRetention } from './space.ts';
 
 export const keep = clientCommand({
   word: 'keep',
@@ -14,9 +16,10 @@ export const keep = clientCommand({
   usage: '([--days N] [--gb N] | --all) [--yes]',
   help: `Sets both retention limits: one that you leave out is removed. A message is deleted once it exceeds either limit.
 With an archive, it is deleted only from the disks, and stays in the bucket. Describes the change and asks for confirmation.
+On full disks, it waits until writes are accepted again. If the limits do not achieve that, it says why and exits with 1.
 
   --days N              delete messages older than N days
-  --gb N                delete the oldest messages when a node's log exceeds N GB
+  --gb N                delete the oldest messages when a node's log exceeds N GB, such as 50 or 0.5
   --all                 keep all messages
   --yes                 do not ask for confirmation
   --json                print JSON: {"keep":{"bytes":0,"seconds":604800}}`,
@@ -24,12 +27,12 @@ With an archive, it is deleted only from the disks, and stays in the bucket. Des
   values: ['days', 'gb'],
   plan: (given) => {
     const days = given.integer('days', { min: 1, max: 100_000 }) ?? 0;
-    const gb = given.integer('gb', { min: 1, max: 1_000_000 }) ?? 0;
+    const gb = Number(given.matching('gb', 'a number from 0.00001 to 1000000, such as 50 or 0.5', { test: isGb }) ?? 0);
     given.exclude('all', 'days');
     given.exclude('all', 'gb');
     if (!['all', 'days', 'gb'].some((name) => given.has(name)))
       given.faults.push('--days, --gb or --all: (nothing given)');
-    const limits: Limits = { bytes: gb * bytesInGb, seconds: days * secondsInDay };
+    const limits: Limits = { bytes: Math.round(gb * bytesInGb), seconds: days * secondsInDay };
     return async (context) => {
       const seen = await clusterNow(context);
       const { url, view } = seen;
@@ -47,9 +50,13 @@ With an archive, it is deleted only from the disks, and stays in the bucket. Des
         if (result.kind === 'refused') throw unchanged(result.words);
       }
       await context.report({ keep: limits }, `Retention is set: ${bothLimits(limits)}.`);
+      await context.out.flush();
+      await followRetention(seen, limits, context);
     };
   },
 });
+
+const isGb = (text: string): boolean => /^\d*\.?\d+$/.test(text) && Number(text) >= 1e-5 && Number(text) <= 1e6;
 
 /** A log younger than this gives no useful estimate of its growth rate. */
 const leastSeconds = 3600;

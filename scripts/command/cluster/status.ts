@@ -1,5 +1,6 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
 import type { ArchiveProgressView, ArchiveView, RescueView } from '../../../http/cluster/clusterView.ts';
+import { deletedLines, keptLines } from '../../../http/cluster/space/words.ts';
 import { stalledGroups } from '../groups/groups.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { clusterSeenBy, type Seen } from '../shared/clusterCalls.ts';
@@ -12,6 +13,7 @@ import { aligned } from '../shared/table.ts';
 import type { Target } from '../shared/target.ts';
 import { visible } from '../shared/visible.ts';
 import { nameBlockingStream } from '../streams/streams.ts';
+import { spaceAt, textOf } from './space.ts';
 
 export const status = clientCommand({
   word: 'status',
@@ -20,7 +22,7 @@ export const status = clientCommand({
   help: `Queries every node. Exits with 3 if no node answers or there is no leader, and with 1 if it cannot show the whole cluster,
 for example without the right token.
 
-  --json                print JSON with the responses of /health, /cluster and /cluster/archive`,
+  --json                print JSON with the responses of /health, /cluster, /cluster/archive and /cluster/space`,
   flags: [],
   values: [],
   plan: () => async (context) => {
@@ -34,9 +36,13 @@ for example without the right token.
     // Before a cluster is formed, a node knows only itself.
     const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
     const stalls = formed && hasLeader(nodes) ? await stalledGroups(formed, context) : [];
+    const space = formed && (await spaceAt(formed, target));
     const advice = [
-      ...adviceFor(nodes, formed?.view),
+      // /health was asked without the token, so its hint may lack the names.
+      ...adviceFor(nodes, formed?.view, space?.kept ? ['KEPT_DATA_TOO_LARGE'] : []),
       ...(await nameBlockingStream(nodes, context)),
+      ...(space?.kept ? [`KEPT_DATA_TOO_LARGE: ${textOf(keptLines(space.kept))}`] : []),
+      ...(space?.deleted ? [textOf(deletedLines(space.deleted))] : []),
       ...stalls,
       ...fault,
     ];
@@ -45,7 +51,7 @@ for example without the right token.
     const members = formed ? `\n${membersOf(formed, archive)}` : '';
     await out.say(
       isJson
-        ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive })}\n`
+        ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster, archive, space })}\n`
         : tableOf(nodes) + members + wordsOfErasure(nodes),
     );
     await out.flush();

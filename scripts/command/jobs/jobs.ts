@@ -8,6 +8,7 @@ import { clientCommand, type Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode } from '../shared/streamCalls.ts';
 import { visible } from '../shared/visible.ts';
+import { clean } from './clean.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
 import { planAdd, planForJob } from './oneJob.ts';
 import { pauseOrResume, planForMany } from './queueActions.ts';
@@ -15,7 +16,7 @@ import { planList, showCounts } from './queueViews.ts';
 
 const adding = ['add', 'add-file'] as const;
 const filtering = ['list', 'retry', 'cancel'] as const;
-const actions = [...adding, ...filtering, 'pause', 'resume'] as const;
+const actions = [...adding, ...filtering, 'pause', 'resume', 'clean'] as const;
 type Action = (typeof actions)[number];
 
 const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
@@ -33,6 +34,7 @@ export const jobs = clientCommand({
 
   --wait                wait without a timeout, and print the result as JSON; fails if the job is dead or cancelled
   --pause, --resume     stop or start giving the queue's jobs to workers
+  --clean               delete the finished and cancelled jobs now, with their results; dead letters stay
   --json                print lines of JSON
 
 To add a job:
@@ -60,7 +62,7 @@ To list, retry or cancel jobs:
 
 --retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
 `,
-  flags: ['wait', 'replace', ...filtering, 'pause', 'resume'],
+  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean'],
   values: [...adding, ...jobOptionNames, 'state', 'limit'],
   files: [0, Number.POSITIVE_INFINITY],
   plan: (given) => {
@@ -113,6 +115,8 @@ function planFor(name: string, ids: readonly string[], action: Action | undefine
     case 'pause':
     case 'resume':
       return (context) => pauseOrResume(name, action, context);
+    case 'clean':
+      return (context) => clean(name, context);
     case 'retry':
       return planForMany(name, action, ids, given);
     case 'cancel':

@@ -11,7 +11,8 @@ export function ageIn({ seconds }: Pick<Limits, 'seconds'>): string {
   if (seconds % secondsInDay !== 0) return `${seconds} seconds`;
   return seconds === secondsInDay ? '1 day' : `${seconds / secondsInDay} days`;
 }
-export const sizeIn = ({ bytes }: Limits): string => `${Number((bytes / bytesInGb).toFixed(3))} GB`;
+export const sizeIn = ({ bytes }: Limits): string =>
+  `${Number((bytes / bytesInGb).toFixed(bytes < bytesInGb / 10 ? 6 : 3))} GB`;
 
 export const ageLimit = (limit: Pick<Limits, 'seconds'>): string =>
   limit.seconds > 0 ? `age limit ${ageIn(limit)}` : 'no age limit';

@@ -79,8 +79,15 @@ export function mixedLogs(nodes: readonly NodeAnswer[]): string | undefined {
   return other && `${led[0]?.url} and ${other.url} serve different logs. Give only one cluster's addresses in --urls.`;
 }
 
-/** Returns advice, or nothing if all is well. With the cluster's `view`, it also covers nodes that are not in `--urls`. */
-export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): readonly string[] {
+/**
+ * Returns advice, or nothing if all is well. With the cluster's `view`, it also covers nodes that are not in `--urls`.
+ * `explained` has the codes of the problems that the caller explains itself.
+ */
+export function adviceFor(
+  nodes: readonly NodeAnswer[],
+  view?: ClusterView,
+  explained: readonly string[] = [],
+): readonly string[] {
   if (nodes.every(({ health }) => health === undefined))
     return [`No node answers. Give their addresses with --urls, or start three nodes on this machine: ${called} start`];
   // A node that was left behind has an outdated view of the membership.
@@ -96,7 +103,7 @@ export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): rea
     ...adviceForVoters(nodes, view),
     ...adviceAfterRescue(nodes, view),
     // One node cannot tell a dead peer from a cut link. The advice above can, so it replaces theirs.
-    ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED']),
+    ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED', ...explained]),
     ...steps.map((step) => `${reasonFor(step)}: ${called} ${step.command}`),
   ];
 }

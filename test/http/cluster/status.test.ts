@@ -86,12 +86,19 @@ Status(
     const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
     assert.is((await health()).troubles, undefined);
     const peers = node.status().peers.map((peer) => ({ ...peer, diskFull: peer.id === 3 }));
+    node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, space: { log: 1e9, free: 0 } })) };
     for (const leaderId of [3, null]) {
       node.statusPatch = { leaderId, peers, diskFull: true };
       const { status, disk_full, troubles, hint } = await health();
       const [full, ...more] = troubles as readonly Record<string, unknown>[];
-      assert.equal([disk_full, full?.code, full?.nodes, more], [true, 'DISK_FULL', [1, 3], []]);
-      assert.match(String(full?.hint), 'disk of nodes 1 and 3. To remove old messages: distributed-log trim');
+      assert.equal(
+        [disk_full, full?.code, full?.nodes, more.map(({ code }) => code)],
+        [true, 'DISK_FULL', [1, 3], ['DISK_TOO_SMALL']],
+      );
+      assert.match(
+        String(full?.hint),
+        'disk of nodes 1 and 3. To limit the log to 800 MB: distributed-log keep --gb 0.8.',
+      );
       assert.equal([status, hint], leaderId ? ['healthy', undefined] : ['unhealthy', full?.hint]);
     }
     node.statusPatch = { diskUsed: 0.93 };
@@ -129,10 +136,12 @@ Status(
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null }), /majority is damaged.*rescue FOLDER/);
     const refused = [{ id: 3, cause: 'rescuedThere' }] as const;
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null, refused }), /^LEFT_BEHIND: .*$/);
-    node.clusterPatch = { format: { agreed: 1, known: 2 } };
-    assert.match(await hintFor({ diskFull: true }), /keep --days N --gb N.*need distributed-log upgrade first/);
-    node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
+    const nodes = node.cluster().nodes.map((one) => ({ ...one, space: { log: 10e9, free: 0 } }));
+    node.clusterPatch = { nodes, format: { agreed: 1, known: 2 } };
+    assert.match(await hintFor({ diskFull: true }), /first run: distributed-log upgrade\..*keep --gb 8\./);
+    node.clusterPatch = { nodes, format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
+    assert.match(await hintFor({ diskUsed: 0.95 }), /^DISK_NEARLY_FULL: .*keep --days 30 --gb 8\./);
   },
 );
 Status(

@@ -1,0 +1,134 @@
+/**
+ * Decides what an operator should do about disk space. Pure: /health, `status`, `keep` and the dashboard only show the result.
+ *
+ * Every node knows the stream table and the disks of its peers, so any of them can give this advice.
+ */
+import type { StreamsView } from '../../../actors/facade.ts';
+import { liveBytesOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
+import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import type { NodeStatus } from '../../../actors/status.ts';
+import { formatOfLimits } from '../clusterSteps.ts';
+import type { ClusterView, MemberView } from '../clusterView.ts';
+import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
+import { advisedLimitOf, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
+import type { DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
+
+export interface SpaceFacts {
+  readonly status: Pick<
+    NodeStatus,
+    'nodeId' | 'peers' | 'diskFull' | 'diskUsed' | 'logBytes' | 'lastId' | 'blockedTrim'
+  >;
+  readonly cluster: ClusterView;
+  /** Null while this node does not know all streams. */
+  readonly streams: Pick<StreamsView, 'table' | 'commitIndex' | 'localStartIndex'> | null;
+  readonly mayRead: MayRead;
+  /** How much of the log is deleted data, if that has been estimated (deletedBytes.ts). */
+  readonly deletedBytes?: number;
+}
+
+export const nearlyFullShare = 0.9;
+/** In a smaller log, deleted data is not worth an operator's attention. */
+const largeLogBytes = 1024 ** 3;
+/** The limit that we suggest for a log of which little is in use. */
+const modestLimitBytes = 5e8;
+
+export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
+  const { nodeId, diskFull, diskUsed, peers, blockedTrim } = facts.status;
+  const nodes = [{ id: nodeId, diskFull }, ...peers];
+  const full = nodes.flatMap((node) => (node.diskFull ? node.id : [])).sort((a, b) => a - b);
+  const isShort = full.length > 0 || (diskUsed ?? 0) >= nearlyFullShare;
+  const kept = keptAdviceOf(facts, isShort);
+  return {
+    full_nodes: full,
+    room: isShort ? roomAdviceOf(facts, full, kept) : null,
+    needed_bytes: blockedTrim?.neededBytes ?? 0,
+    kept,
+    deleted: isShort ? null : deletedAdviceOf(facts),
+  };
+}
+
+function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvice | null): RoomAdvice {
+  const { cluster } = facts;
+  const { keep, nodes, format } = cluster;
+  const limit = fittingLimitOf(facts);
+  const logBytes = Math.max(0, ...voterDisksOf(cluster).map((disk) => disk.logBytes));
+  // If other files have filled a disk, its log may be smaller than any limit.
+  const helps = (bytes: number): boolean => full.length === 0 || bytes < logBytes;
+  const fits = keep.bytes > 0 && keep.bytes <= Math.max(maxLimitOf(cluster), minLimitOf(cluster));
+  return {
+    needs_upgrade: format.agreed < formatOfLimits,
+    limit: limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null,
+    limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks,
+    trim: trimCommandOf(facts),
+    missing_bytes: Math.max(0, ...nodes.filter(({ id }) => full.includes(id)).map(missingBytesOf)),
+  };
+}
+
+/** The log grows by whole segments. */
+function missingBytesOf({ room }: MemberView): number {
+  if (!room) return 0;
+  return (1 + Math.ceil(Math.max(0, room.reserve_bytes - room.bytes) / room.segment_bytes)) * room.segment_bytes;
+}
+
+/** The usual limit for these disks, or a higher one if the kept data needs that and it still fits. */
+function fittingLimitOf({ cluster, streams }: SpaceFacts): number | null {
+  const advised = advisedLimitOf(cluster);
+  const needed = streams ? rounded(steadyLogBytesOf(streams.table), Math.ceil) : 0;
+  return advised !== null && needed <= maxLimitOf(cluster) ? Math.max(advised, needed) : advised;
+}
+
+function limitStepOf(facts: SpaceFacts, bytes: number): LimitStep {
+  const table = facts.streams?.table;
+  return {
+    command: keepCommand({ ...facts.cluster.keep, bytes }),
+    bytes,
+    plain_messages: plainMessagesOf(facts),
+    has_unkept_streams: !table || table.streams.totalsOf(rangeBelow('')).bytes > table.keptBytes,
+  };
+}
+
+/** A rescue leaves a gap in the ids. */
+export function plainMessagesOf({ status: { lastId }, cluster: { first_id, rescue } }: SpaceFacts): number {
+  const gap = rescue ? Math.min(rescue.next_id, lastId + 1) - Math.max(rescue.first_id, first_id) : 0;
+  return Math.max(0, lastId + 1 - first_id - Math.max(0, gap));
+}
+
+/** A trim ends at a plain message. Where those are rare, it may free next to nothing. */
+function trimCommandOf(facts: SpaceFacts): string | null {
+  const { streams, status } = facts;
+  const count = plainMessagesOf(facts);
+  const areRare = streams && streams.table.appliedTo > 0 && 2 * count < streams.commitIndex - streams.localStartIndex;
+  return count < 2 || areRare ? null : `trim ${status.lastId + 1 - Math.floor(count / 2)}`;
+}
+
+function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolean): KeptAdvice | null {
+  if (!streams) return null;
+  const { table } = streams;
+  const { keep } = cluster;
+  const bytes = liveBytesOf(table);
+  const steadyBytes = steadyLogBytesOf(table);
+  const maxLimit = maxLimitOf(cluster);
+  const fillsDisks = isShort && bytes > maxLimit && steadyBytes > minLimitOf(cluster);
+  if (!fillsDisks && (keep.bytes === 0 || steadyBytes <= keep.bytes)) return null;
+  // The first of these lets the kept data grow a little.
+  const higher = [1.25, 1].map((factor) => rounded(factor * steadyBytes, Math.ceil)).find((limit) => limit <= maxLimit);
+  return {
+    bytes,
+    log_bytes: steadyBytes,
+    fills_disks: fillsDisks,
+    raise: higher ? keepCommand({ ...keep, bytes: higher }) : null,
+    largest: largestPrefixes(table, mayRead),
+  };
+}
+
+export const isLargeAndUnlimited = ({ status, cluster: { keep } }: SpaceFacts): boolean =>
+  (status.logBytes ?? 0) > largeLogBytes && keep.bytes + keep.seconds === 0;
+
+function deletedAdviceOf(facts: SpaceFacts): DeletedAdvice | null {
+  const { deletedBytes = 0, status, streams } = facts;
+  const logBytes = status.logBytes ?? 0;
+  if (!streams || !isLargeAndUnlimited(facts) || 2 * deletedBytes <= logBytes) return null;
+  const wanted = Math.max(modestLimitBytes, logBytes - deletedBytes, 1.25 * steadyLogBytesOf(streams.table));
+  const limit = Math.min(rounded(wanted, Math.ceil), fittingLimitOf(facts) ?? Infinity);
+  return { bytes: deletedBytes, log_bytes: logBytes, limit: limitStepOf(facts, limit) };
+}

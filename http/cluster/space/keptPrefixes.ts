@@ -1,0 +1,107 @@
+/** Finds the prefixes that hold most of the kept data, and the commands that remove it. The work is bounded for any table. */
+import type { StreamsView } from '../../../actors/facade.ts';
+import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/protocol/jobs/names.ts';
+import { isActive, queueNamed } from '../../../actors/protocol/jobs/state.ts';
+import type { PackedMap } from '../../../actors/protocol/packedMap.ts';
+import { sumOfBytes } from '../../../actors/protocol/streams/packing.ts';
+import { copyOverheadOf } from '../../../actors/protocol/streams/space.ts';
+import type { PackedStreams } from '../../../actors/protocol/streams/streamMap.ts';
+import type { Timer } from '../../../actors/protocol/streams/timers.ts';
+import type { KeptPrefix, Removal } from './spaceView.ts';
+
+type Table = StreamsView['table'];
+/** Says whether the caller may read a stream, or with `orders/*` all streams below a prefix. */
+export type MayRead = (streams: string) => boolean;
+
+/** A page has up to 128 rows. In a table with more pages than this, the sizes are estimated from a sample. */
+const maxPages = { streams: 48, timers: 8 };
+const maxPrefixes = 3;
+/** Removing a smaller share of the kept data would not help. */
+const minShare = 0.05;
+const lettersFolder = deadLettersOf('');
+
+export function largestPrefixes(table: Table, mayRead: MayRead): readonly KeptPrefix[] {
+  const families = new Map<string, { readonly prefix: string; readonly bytes: number }>();
+  let total = 0;
+  for (const [name, bytes] of sizesIn(table)) {
+    const queue = queueOf(name);
+    const family = queue ? prefixOf(queue) : familyOf(name);
+    const known = families.get(family) ?? { prefix: queue ? family : name, bytes: 0 };
+    families.set(family, { prefix: commonFolder(known.prefix, name), bytes: known.bytes + bytes });
+    total += bytes;
+  }
+  return [...families.values()]
+    .sort((a, b) => b.bytes - a.bytes)
+    .filter(({ bytes }, rank) => rank === 0 || bytes >= minShare * total)
+    .filter(({ prefix }) => mayRead(prefix.endsWith('/') ? `${prefix}*` : prefix))
+    .slice(0, maxPrefixes)
+    .map(({ prefix, bytes }) => ({ prefix, bytes: Math.round(bytes), steps: removalsOf(table, prefix) }));
+}
+
+/** Rows and timers count too, because every checkpoint holds them. The value of a delayed job is in its timer. */
+function* sizesIn(table: Table): Iterable<readonly [name: string, bytes: number]> {
+  const rows = (table.streams as PackedStreams).byName.pages;
+  for (const { value, bytes, factor } of rows.sample(maxPages.streams, sumOfBytes)) {
+    const kept = table.keptBytesOf(value.row);
+    yield [value.row.name, factor * (bytes + (kept > 0 ? kept + copyOverheadOf(value.row) : 0))];
+  }
+  for (const { value, bytes, factor } of (table.timers.all as PackedMap<string, Timer>).sample(maxPages.timers)) {
+    const row = table.get(value.stream);
+    if (row) yield [row.name, factor * bytes];
+  }
+}
+
+/** Only the name counts, because before log format 8 a queue has no group until its first worker starts. */
+function queueOf(name: string): string | undefined {
+  const queue = queueNameOf(name);
+  return queue && queueNamePattern.test(queue) ? queue : undefined;
+}
+
+const familyOf = (name: string): string =>
+  name.startsWith(lettersFolder) ? name : name.slice(0, name.indexOf('/') + 1) || name;
+
+function commonFolder(prefix: string, name: string): string {
+  if (prefix === name) return name;
+  let length = 0;
+  while (length < prefix.length && prefix[length] === name[length]) length++;
+  return prefix.slice(0, prefix.lastIndexOf('/', length - 1) + 1);
+}
+
+function removalsOf(table: Table, prefix: string): readonly Removal[] {
+  const queue = queueOf(prefix);
+  if (queue) return removalsOfJobs(table, queue);
+  const name = quoted(prefix);
+  const see: Removal = { kind: 'see', command: `streams ${name}` };
+  if (prefix.endsWith('/')) return [see, { kind: 'delete', command: `streams --delete-prefix ${name}` }];
+  const group = table.groups.all.find(({ row }) => deadLettersOf(row.name) === prefix);
+  if (group)
+    return [
+      { kind: 'see', command: `read --stream ${name}` },
+      { kind: 'discard', command: `group ${group.row.name} --discard` },
+    ];
+  const row = table.named(prefix);
+  // Neither a fork nor its source can be truncated, and truncation leaves the timers.
+  const canTruncate = row && !row.settings.fork && table.forkCountOf(row.id) === 0 && !table.timers.hasAny(row.id);
+  if (canTruncate) return [see, { kind: 'truncate', command: `streams --truncate ${name} --before now` }];
+  return [see, { kind: 'delete', command: `streams --delete ${name}` }];
+}
+
+function removalsOfJobs(table: Table, queue: string): readonly Removal[] {
+  const clean: Removal = { kind: 'clean', command: `jobs ${queue} --clean` };
+  const group = queueNamed(table, queue);
+  // The nodes know the states of jobs only in an active queue.
+  if (!group || !isActive(group))
+    return [
+      { kind: 'see', command: `streams ${prefixOf(queue)}` },
+      clean,
+      { kind: 'delete', command: `streams --delete-prefix ${prefixOf(queue)}` },
+    ];
+  const cancellations = (['delayed', 'waiting', 'retrying', 'running'] as const)
+    .filter((state) => table.jobs.countOf(queue, state) > 0)
+    .map((state): Removal => ({ kind: 'cancel', command: `jobs ${queue} --cancel --state ${state}` }));
+  return [{ kind: 'see', command: `jobs ${queue}` }, ...cancellations, clean];
+}
+
+/** Any writer can choose a name, and the operator pastes the command into a shell. */
+const quoted = (name: string): string => (/^[\w.,=@/-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`);

@@ -1,0 +1,67 @@
+/** The advice about disk space, as `GET /cluster/space` shows it. Each `command` holds the arguments to `distributed-log`. */
+
+export interface Removal {
+  readonly kind: 'see' | 'cancel' | 'clean' | 'discard' | 'truncate' | 'delete';
+  readonly command: string;
+}
+export interface KeptPrefix {
+  /** A prefix that ends in a slash, or the name of one stream. */
+  readonly prefix: string;
+  readonly bytes: number;
+  readonly steps: readonly Removal[];
+}
+
+/** A size limit to set, and what it would remove besides deleted data. */
+export interface LimitStep {
+  readonly command: string;
+  readonly bytes: number;
+  readonly plain_messages: number;
+  readonly has_unkept_streams: boolean;
+}
+
+/** How to make room on disks that are full or nearly full. */
+export interface RoomAdvice {
+  readonly needs_upgrade: boolean;
+  /** Null if no lower limit would help. */
+  readonly limit: LimitStep | null;
+  /** The size limit is low enough, so retention makes room by itself. */
+  readonly limit_fits: boolean;
+  /** The command that removes the older half of a log of plain messages. */
+  readonly trim: string | null;
+  /** With this much more free space, each full disk accepts writes even if nothing is removed. 0 if that is unknown. */
+  readonly missing_bytes: number;
+}
+
+/** The kept data is too large for the size limit, or for the disks. */
+export interface KeptAdvice {
+  readonly bytes: number;
+  /** The size at which retention can hold the log. */
+  readonly log_bytes: number;
+  readonly fills_disks: boolean;
+  /** The command that sets a limit which is high enough, if one fits the disks. */
+  readonly raise: string | null;
+  /** Only those that the caller may read. */
+  readonly largest: readonly KeptPrefix[];
+}
+
+/** Most of a large log is deleted data, and no limit is set. */
+export interface DeletedAdvice {
+  readonly bytes: number;
+  readonly log_bytes: number;
+  readonly limit: LimitStep;
+}
+
+export interface SpaceAdvice {
+  readonly full_nodes: readonly number[];
+  readonly room: RoomAdvice | null;
+  /** The free space to add on each full disk before a trim can finish, or 0. Only the leader knows it. */
+  readonly needed_bytes: number;
+  readonly kept: KeptAdvice | null;
+  readonly deleted: DeletedAdvice | null;
+}
+
+export interface SpaceView extends SpaceAdvice {
+  /** The indexes of the first and the last entry. A trim that copies kept streams moves them, even while it frees nothing. */
+  readonly start_index: number;
+  readonly commit_index: number;
+}

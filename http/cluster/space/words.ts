@@ -1,0 +1,78 @@
+/** Puts the advice about disk space into sentences. Pure. The dashboard has the same ones in Spanish. */
+import { sizeOf } from './size.ts';
+import type { DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice } from './spaceView.ts';
+
+/** If there is a command, the text leads up to it. Otherwise the text is whole sentences. */
+export interface Line {
+  readonly text: string;
+  readonly command?: string;
+}
+
+/** Rounds up, because less space than this would not be enough. */
+export const megabytesOf = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
+
+export const english = {
+  upgrade: 'Nothing can be removed in this log format, so first run',
+  limit: (bytes: number) => `To limit the log to ${sizeOf(bytes)}`,
+  alsoRemoves: (plainMessages: number, hasUnkept: boolean): string => {
+    const others = [
+      plainMessages > 0 && `plain messages (the log has ${plainMessages})`,
+      hasUnkept && 'messages of streams that are not kept',
+    ].filter(Boolean);
+    return others.length === 0
+      ? 'At present that removes only deleted data, because there are no plain messages and all streams are kept.'
+      : `Besides deleted data, that removes the oldest ${others.join(' and the oldest ')}. Jobs and other kept streams stay.`;
+  },
+  limitFits: 'The size limit fits the disks, so retention makes room by itself.',
+  trim: 'To remove the older half of the plain messages just once',
+  addSpace: (bytes: number) =>
+    `To make room without removing anything from the log, free up ${bytes > 0 ? `${megabytesOf(bytes)} on each full disk` : 'other space'}, or move the data folder to a larger disk.`,
+  noRoom: (bytes: number) =>
+    `Old messages cannot be removed, because there is no room to copy the kept streams. Add ${bytes > 0 ? `${megabytesOf(bytes)} of ` : ''}free space on each full disk. Retention then goes on by itself, but a refused trim must be repeated.`,
+  keptFillsDisks: (bytes: number) =>
+    `Kept data takes ${sizeOf(bytes)}, which is too much for these disks, and retention never removes it.`,
+  keptOverLimit: (bytes: number, logBytes: number) =>
+    `Kept data takes ${sizeOf(bytes)}, which is over half of the size limit, so the log can grow to about ${sizeOf(logBytes)}.`,
+  raise: 'To set a limit that retention can hold',
+  hidden: 'To see where it is, run this with a token that may read all streams',
+  prefix: (prefix: string, bytes: number) => `${prefix} holds about ${sizeOf(bytes)}.`,
+  removals: {
+    see: 'To see it',
+    cancel: 'To cancel jobs that need not run',
+    clean: 'To delete the finished and cancelled jobs now',
+    discard: 'To discard these dead letters',
+    truncate: 'To delete its messages',
+    delete: 'To delete all of it',
+  },
+  deleted: (bytes: number, logBytes: number) =>
+    `About ${sizeOf(bytes)} of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks until you set a retention limit.`,
+};
+export type SpaceWords = typeof english;
+
+const limitLines = (limit: LimitStep, words: SpaceWords): Line[] => [
+  { text: words.limit(limit.bytes), command: limit.command },
+  { text: words.alsoRemoves(limit.plain_messages, limit.has_unkept_streams) },
+];
+
+export const roomLines = (room: RoomAdvice, words = english): Line[] => [
+  ...(room.needs_upgrade ? [{ text: words.upgrade, command: 'upgrade' }] : []),
+  ...(room.limit ? limitLines(room.limit, words) : []),
+  ...(room.limit_fits ? [{ text: words.limitFits }] : []),
+  ...(room.trim ? [{ text: words.trim, command: room.trim }] : []),
+  { text: words.addSpace(room.missing_bytes) },
+];
+
+export const keptLines = (kept: KeptAdvice, words = english): Line[] => [
+  { text: kept.fills_disks ? words.keptFillsDisks(kept.bytes) : words.keptOverLimit(kept.bytes, kept.log_bytes) },
+  ...(kept.raise ? [{ text: words.raise, command: kept.raise }] : []),
+  ...(kept.largest.length === 0 ? [{ text: words.hidden, command: 'status' }] : []),
+  ...kept.largest.flatMap(({ prefix, bytes, steps }) => [
+    { text: words.prefix(prefix, bytes) },
+    ...steps.map(({ kind, command }) => ({ text: words.removals[kind], command })),
+  ]),
+];
+
+export const deletedLines = (deleted: DeletedAdvice, words = english): Line[] => [
+  { text: words.deleted(deleted.bytes, deleted.log_bytes) },
+  ...limitLines(deleted.limit, words),
+];
