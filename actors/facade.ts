@@ -47,6 +47,8 @@ export interface AppendRequest {
   readonly format?: number;
   /** The write is a claim that waits at the leader (R80), and is withdrawn when its time is up. */
   readonly waits?: boolean;
+  /** Full disks still accept the write (R38). */
+  readonly isRemoval?: boolean;
 }
 
 /** A run: many single-message writes for the cost of one. Message i has the idempotency key `session:first + i` (R10e). */

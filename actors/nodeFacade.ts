@@ -21,6 +21,7 @@ import { maxMessagesInWrite } from './protocol/formats/write.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
 import { startOf } from './protocol/membership/configuration.ts';
 import { limitsIn } from './protocol/streams/limits.ts';
+import { isRemoval } from './protocol/streams/removals.ts';
 import { formatFor, requestCodec } from './protocol/streams/requests.ts';
 import type { HistoryRead } from './runtime/archiveEvents.ts';
 import type { Viewer } from './runtime/events.ts';
@@ -104,6 +105,7 @@ export function streamRequestOf(
     keySince,
     isStreams: true,
     format: formatFor(steps),
+    isRemoval: isRemoval(steps),
     waits: first?.kind === 'claim' && first.waits === true,
   };
 }

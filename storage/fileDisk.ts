@@ -277,7 +277,8 @@ export function fileDisk(
     space(done) {
       statfs(folder, (error, stats) => {
         if (error) return done(failure(error));
-        done({ ok: true, value: spaceOf(stats) });
+        const { freeBytes, totalBytes } = spaceOf(stats);
+        done({ ok: true, value: { freeBytes: Math.min(totalBytes, freeBytes + spares.bytes), totalBytes } });
       });
     },
   };

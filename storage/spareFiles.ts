@@ -29,6 +29,7 @@ export class SpareFiles {
   readonly #keepMs: number;
   /** Oldest first. */
   readonly #paths: string[] = [];
+  readonly #sizes = new Map<string, number>();
   readonly #expired = new Set<string>();
   #number = 0;
   #hasLooked = false;
@@ -37,6 +38,11 @@ export class SpareFiles {
   constructor(folder: string, keepMs: number) {
     this.#folder = folder;
     this.#keepMs = keepMs;
+  }
+
+  /** The space that the spares take. It counts as free, because the next large files will use it. */
+  get bytes(): number {
+    return this.#paths.reduce((sum, path) => sum + (this.#sizes.get(path) ?? 0), 0);
   }
 
   /** Picks up the spares that an earlier process left. Runs only once: any later spare is already known or is being freed. */
@@ -70,11 +76,15 @@ export class SpareFiles {
     const spare = bytes < leastBytes ? undefined : this.#paths.pop();
     if (spare === undefined) return done(null);
     this.#expired.delete(spare);
+    this.#sizes.delete(spare);
     truncate(spare, bytes, (error) => (error ? unlink(spare, () => done(null)) : done(basename(spare))));
   }
 
   #keep(path: string): void {
     this.#paths.push(path);
+    stat(path, (missing, file) => {
+      if (!missing && this.#paths.includes(path)) this.#sizes.set(path, file.size);
+    });
     setTimeout(() => {
       if (this.#paths.includes(path)) this.#expired.add(path);
       this.#freeSurplus();
@@ -92,6 +102,7 @@ export class SpareFiles {
     this.#isGivingBack = true;
     const path = this.#paths.shift() as string;
     this.#expired.delete(path);
+    this.#sizes.delete(path);
     const remove = (): void =>
       unlink(path, () => {
         this.#isGivingBack = false;

@@ -31,8 +31,8 @@ export class Admission {
   }
 
   /** Returns why a write of this size is refused while `waiting` other writes are pending, or null if it is admitted. */
-  refusal(bytes: number, waiting: number): RequestError | null {
-    if (this.gate === 'diskFull')
+  refusal(bytes: number, waiting: number, isRemoval = false): RequestError | null {
+    if (this.gate === 'diskFull' && !isRemoval)
       return notDone(
         'DISK_FULL',
         'the disk of this node is full, or those of too many other nodes: /health shows which',

@@ -6,7 +6,7 @@
  *   open        writes are accepted
  *   throttled   the backlog is large, so large writes are refused
  *   shedding    the backlog is full, so every write is refused as not done
- *   diskFull    this node's disk is full, or too few voters have disk space
+ *   diskFull    this node's disk is full, or too few voters have disk space, so only removals are accepted
  */
 import { assign, setup } from 'xstate-pinned';
 import type { Gate, GatewayEvent } from '../runtime/events.ts';

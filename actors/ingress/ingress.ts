@@ -187,7 +187,7 @@ export class Ingress {
     const refusal =
       (isTooEarly ? formatTooOld(this.#format) : null) ??
       order?.failure ??
-      this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0));
+      this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0), request.isRemoval);
     if (refusal) {
       order?.failed(refusal);
       return settle(refusal);
@@ -253,9 +253,9 @@ export class Ingress {
   }
 
   /** Returns why a write with this size and Lamport token would be refused now. Without arguments, why any write would be. */
-  refusal(bytes = 0, waitsFor: Lamport = 0): RequestError | null {
+  refusal(bytes = 0, waitsFor: Lamport = 0, isRemoval = false): RequestError | null {
     if (this.#stopping) return stopping;
-    return absurdToken(waitsFor, this.#commitLamport) ?? this.#admission.refusal(bytes, this.waiting);
+    return absurdToken(waitsFor, this.#commitLamport) ?? this.#admission.refusal(bytes, this.waiting, isRemoval);
   }
 
   // -------------------------------------------------------------------------------------------------- sending

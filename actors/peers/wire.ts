@@ -16,7 +16,14 @@ import type { Clock, Connection, LogLines } from '../ports.ts';
 import { RoundTrips } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
-import { type Frame, type FrameKind, isLegacy, maxFrameBytes } from '../protocol/formats/frames.ts';
+import {
+  type Frame,
+  type FrameKind,
+  formatOf,
+  formatOfRoom,
+  isLegacy,
+  maxFrameBytes,
+} from '../protocol/formats/frames.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';
@@ -73,6 +80,8 @@ export class Wire {
   #isPinged = false;
   #theirSentAt = -1;
   #hasSentHello = false;
+  /** The newest log format that the peer knows, or 0 until its HELLO has arrived. */
+  #peerFormat = 0;
   #isHandshakeDone = false;
   #theirSentAtSince = 0;
   /** The number of pings sent since the last echo on this connection. */
@@ -115,6 +124,7 @@ export class Wire {
         this.#receivedBytes = event.connection.receivedBytes;
         this.#theirSentAt = -1;
         this.#hasSentHello = false;
+        this.#peerFormat = 0;
         this.#isHandshakeDone = false;
         this.#unanswered = 0;
         this.#healthLog.connected();
@@ -199,7 +209,9 @@ export class Wire {
     if (frame.kind !== 'ping') return frame;
     const now = this.#input.clock.now();
     const ping = { ...frame, sentAt: now, echo: this.#theirSentAt, heldMs: now - this.#theirSentAtSince, receiving };
-    return isLegacy(connection) ? { ...ping, start: 0, space: null } : ping;
+    if (isLegacy(connection)) return { ...ping, start: 0, space: null };
+    const { space } = ping;
+    return space && this.#peerFormat < formatOfRoom ? { ...ping, space: { log: space.log, free: space.free } } : ping;
   }
 
   /** Whether data, but no ping, has arrived since our last ping. Then the peer is alive, and its pings are queued behind data. */
@@ -228,6 +240,7 @@ export class Wire {
     }
     let roundTripSentAt = -1;
     let rttMs = -1;
+    if (frame.kind === 'hello') this.#peerFormat = formatOf(frame);
     if (frame.kind === 'ping') {
       this.#isPinged = true;
       this.#theirSentAt = frame.sentAt;

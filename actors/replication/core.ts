@@ -30,6 +30,7 @@ import type { Recovered } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 import type { BlockedTrim } from '../status.ts';
+import { ClusterRoom } from './clusterRoom.ts';
 
 /** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
 const sparedShare = 1 / 4;
@@ -75,8 +76,7 @@ export class Core {
   foundersFormat: number;
   #toldConfiguration: Configuration;
   damaged: boolean;
-  /** This node's disk space, or null if unknown. */
-  space: DiskSpace | null = null;
+  readonly room: ClusterRoom;
   /** Too few voters have disk space to commit a write. */
   diskFull = false;
   /** Returns what holds up trims, if anything. The trimmer sets this. */
@@ -121,12 +121,17 @@ export class Core {
     this.damaged = identity.damaged;
     this.foundersFormat = identity.roster === null ? newestFormat : (identity.format ?? 1);
     this.scope = scope;
+    this.room = new ClusterRoom(this);
     this.notedCommit = log.commit;
     this.#toldConfiguration = log.configurations.newest;
   }
 
   get configuration(): Configuration {
     return this.log.configurations.newest;
+  }
+  /** This node's disk space, or null if unknown. */
+  get space(): DiskSpace | null {
+    return this.room.own;
   }
   noteHello(peer: NodeId, hello: Hello): void {
     const { boot, incarnation, about } = hello;
@@ -257,6 +262,7 @@ export class Core {
   persist(epoch: Epoch, previous: Position, batch: Batch, how: 'own' | 'received' | 'begins' = 'own'): void {
     const { commit } = this.log;
     this.notedCommit = commit;
+    this.room.writtenBytes += batch.bytes.length;
     tell(this.scope, 'writer', {
       type: 'log.write',
       ticket: this.lastTicket,

@@ -68,12 +68,14 @@ export class Pipeline {
         break;
       case 'ping.noted':
         core.hearStart(event.ping.start);
+        core.room.note(event.peer, event.ping.space);
         break;
       case 'peer.connected':
         this.#connected.add(event.peer);
         break;
       case 'peer.disconnected':
         this.#connected.delete(event.peer);
+        core.room.forget(event.peer);
         break;
       case 'disk.filled':
       case 'disk.freed':
@@ -87,8 +89,7 @@ export class Pipeline {
         core.log.configurations.formed(event.roster);
         return core.tellConfiguration();
       case 'space.measured':
-        core.space = event.space;
-        return;
+        return core.room.note(core.self, event.space);
       case 'log.shortened':
         return core.log.beginAt(event.beginning, event.lowestId);
       case 'office.halted':

@@ -313,6 +313,8 @@ export type CommitAdvanced = {
 // -------------------------------------------------------------------------------------------------- store, writer
 
 export type StoreEvent =
+  /** Room is getting short, so the next measurement should come soon. */
+  | { readonly type: 'room.low' }
   /** The writer reports that the disk has run out of space, or that it has space again. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' }
@@ -330,6 +332,15 @@ export interface TableReport {
   /** The committed start of the log. */
   readonly start: Index;
 }
+
+/** The first batch of a segment, and the size of the files that a trim to it would free. */
+export interface SegmentStart {
+  readonly index: Index;
+  readonly firstId: number;
+  readonly lamport: Lamport;
+  readonly freedBytes: number;
+}
+
 export type WriterEvent =
   | {
       readonly type: 'log.write';
@@ -366,6 +377,13 @@ export type WriterEvent =
       readonly range: StreamRange;
       readonly commit: Index;
       readonly reply: (chunks: readonly StreamChunk[]) => void;
+    }
+  /** Asks for the segments whose first entry lies in this range, and at which the log could start. */
+  | {
+      readonly type: 'segments.list';
+      readonly after: Index;
+      readonly upTo: Index;
+      readonly reply: (starts: readonly SegmentStart[]) => void;
     }
   /** Asks at which index the log would have to start for its files to fit in `bytes`. */
   | { readonly type: 'log.measure'; readonly bytes: number; readonly reply: (first: Index) => void }

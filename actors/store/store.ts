@@ -55,6 +55,7 @@ export interface ScrubberInput {
 }
 
 const spaceEveryMs = 2000;
+const lowSpaceEveryMs = 100;
 const nearlyFullAt = 0.9;
 const spaceAgainAt = 0.88;
 
@@ -85,7 +86,7 @@ export const store = setup({
   },
   actions: {
     spawnWriter: enqueueActions(
-      ({ context, enqueue }, { queue, image }: { queue: WriteQueue; image: Index | null }) => {
+      ({ context, enqueue }, { queue, image, recovered }: Extract<Events, { type: 'recovery.done' }>) => {
         const { disk, clock, failpoints, log, segmentBytes, streamSizes: sizes = streamSizes } = context;
         const images = context.memory
           ? null
@@ -93,7 +94,7 @@ export const store = setup({
         enqueue.spawnChild('writer', {
           id: 'writer',
           systemId: 'writer',
-          input: { queue, images, clock, failpoints, log },
+          input: { queue, images, table: recovered.streams.table, clock, failpoints, log },
         });
       },
     ),
@@ -117,6 +118,7 @@ export const store = setup({
         self.send({ type: 'space.known', usedRatio: 1 - freeBytes / totalBytes, freeBytes });
       });
     },
+    askSpaceSoon: ({ context }) => context.space.by(context.clock.now() + lowSpaceEveryMs),
     noteSpace: ({ event, self, system }) => {
       if (event.type !== 'space.known') return;
       const { usedRatio, freeBytes } = event;
@@ -131,7 +133,7 @@ export const store = setup({
       context.log.write(
         'warn',
         'disk_nearly_full',
-        `the disk is ${percent} % full; writes will be refused once there is no room for the log's next segment`,
+        `the disk is ${percent} % full; writes will be refused once only the log's reserve is left`,
         {
           used_percent: percent,
         },
@@ -191,6 +193,7 @@ export const store = setup({
       on: {
         'store.close': { target: 'closing', actions: { type: 'noteClosing', params: ({ event }) => event.closed } },
         'space.due': { actions: 'askSpace' },
+        'room.low': { actions: 'askSpaceSoon' },
         'space.known': [
           { guard: 'getsFull', actions: ['noteSpace', 'noteNearlyFull', 'warnNearlyFull'] },
           { guard: 'getsRoom', actions: ['noteSpace', 'noteEnoughRoom'] },

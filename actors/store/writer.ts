@@ -13,7 +13,8 @@
  * - After a failed write or fsync, nothing more is written and the node stops (R-D2). The page cache may have dropped data that
  *   a retry would report as written.
  * - A full disk is not a failure: pending writes are retried, and the store announces the condition. It does so early, while the
- *   last segment still has room for batches in flight and for a new leader's barrier (no-op entry).
+ *   last segment still has room for batches in flight and for a new leader's barrier (no-op entry). With streams, it also
+ *   leaves a reserve for the trim that makes room again (R38).
  * - Files before the agreed start are deleted as soon as the log says so. A full disk may have no room for the entries that say
  *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees room to continue the log or
  *   to replace it.
@@ -21,10 +22,12 @@
 
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
+import type { TableSize } from '../protocol/streams/space.ts';
 import type { ReadReply, TableReport, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
 import type { ImageKeeper } from './image/imageKeeper.ts';
+import { RoomGauge } from './roomGauge.ts';
 import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
 import type { ChunksOutcome } from './streams/chunkReader.ts';
 import { beginningFormat, type WriteQueue } from './writeQueue.ts';
@@ -33,6 +36,8 @@ export interface WriterInput {
   readonly queue: WriteQueue;
   /** Null if the log is kept in memory. */
   readonly images: ImageKeeper | null;
+  /** The stream table as it was recovered. */
+  readonly table: TableSize;
   readonly clock: Clock;
   readonly failpoints: Failpoints;
   readonly log: LogLines;
@@ -50,6 +55,8 @@ export class Writer {
   readonly #group: Wake;
   readonly #quiet: Wake;
   readonly #retry: Wake;
+  /** Null if the log is kept in memory. */
+  readonly #gauge: RoomGauge | null;
   #state: 'idle' | 'busy' | 'refusing' | 'finished' = 'idle';
   /** Whether the last write was refused for lack of space. */
   #isRefused = false;
@@ -70,6 +77,7 @@ export class Writer {
     this.#quiet = new Wake(input.clock, () => this.#tellSelf({ type: 'quiet.due' }));
     this.#retry = new Wake(input.clock, () => this.#tellSelf({ type: 'retry.due' }));
     const { segments } = input.queue;
+    this.#gauge = input.images && new RoomGauge(segments, input.table);
     segments.onRoomChanged = () => this.#tellSelf({ type: 'room.changed' });
     // Recovery may have found the disk full before there was a listener to notify.
     if (!segments.hasRoom) this.#retry.by(input.clock.now());
@@ -131,11 +139,9 @@ export class Writer {
       case 'table.reported':
         return this.#reportTable(event);
       case 'space.measured':
-        images?.noteSpace(event.freeBytes);
-        return tell(this.#scope, 'pipeline', {
-          type: 'space.measured',
-          space: { log: this.bytes, free: event.freeBytes },
-        });
+        return this.#noteSpace(event.freeBytes);
+      case 'segments.list':
+        return event.reply(queue.segments.startsIn(event.after, event.upTo));
       case 'log.read':
         return queue.segments.read(event.after, event.maxBytes, (outcome) => this.#answer(event.reply, outcome));
       case 'log.measure':
@@ -193,7 +199,16 @@ export class Writer {
     }
   }
 
+  #noteSpace(free: number): void {
+    this.#gauge?.measured(free);
+    const room = this.#gauge?.room;
+    this.#input.images?.noteSpace(free, room?.reserve ?? 0);
+    tell(this.#scope, 'pipeline', { type: 'space.measured', space: { log: this.bytes, free, ...(room && { room }) } });
+    this.#noteRoom();
+  }
+
   #reportTable(report: TableReport): void {
+    if (this.#gauge) this.#gauge.table = report.streams.table;
     const { clusterId, incarnation, boot, damaged } = this.#input.queue.identity;
     const mayWrite = clusterId !== null && !damaged && !this.#isFull;
     this.#input.images?.report(report, mayWrite ? { clusterId, incarnation, boot } : null);
@@ -202,7 +217,8 @@ export class Writer {
   /** Tells the store when the disk becomes full or has room again. Keeps retrying while it is full. */
   #noteRoom(): void {
     if (this.#state === 'finished') return;
-    const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom;
+    const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom || !!this.#gauge?.isFull(this.#isFull);
+    if (this.#gauge?.isLow) tell(this.#scope, 'store', { type: 'room.low' });
     if (isFull) this.#input.images?.dropAll();
     if (isFull) this.#retry.by(this.#input.clock.now() + retryFullMs);
     if (isFull !== this.#isFull) tell(this.#scope, 'store', { type: isFull ? 'disk.filled' : 'disk.freed' });

@@ -28,6 +28,8 @@ export interface WriteRules {
   readonly timeouts?: { readonly min: number; readonly max: number; readonly otherwise: number };
   /** Whether the call accepts an idempotency key. */
   readonly isKeyed?: boolean;
+  /** Whether the call can turn out to be a removal, which full disks still accept. */
+  readonly mayRemove?: boolean;
 }
 
 /** The default is long, because a single 503 ends an idempotent producer of the stream protocol. */
@@ -37,11 +39,11 @@ const streamTimeouts = { min: 1, max: maxTimeoutMs, otherwise: maxTimeoutMs };
 export function writeHeadOf(
   node: NodeFacade,
   req: IncomingMessage,
-  { parameters = ['timeout'], timeouts = streamTimeouts, isKeyed = false }: WriteRules,
+  { parameters = ['timeout'], timeouts = streamTimeouts, isKeyed = false, mayRemove = false }: WriteRules,
   partsHaveKeys = false,
 ): WriteHead | HttpError {
   const busy = node.writeRefusal();
-  if (busy) return refusalOf(busy);
+  if (busy && !(mayRemove && busy.code === 'DISK_FULL')) return refusalOf(busy);
   const query = parameters === 'any' ? parseQuery(req.url ?? '') : parametersOf(req.url ?? '', parameters);
   if (query instanceof HttpError) return query;
   const timeoutMs = integerOf(query, 'timeout', timeouts);
@@ -61,7 +63,7 @@ export async function callOf(
   ctx: Exchange,
   rules: WriteRules = {},
 ): Promise<Call | undefined> {
-  const head = writeHeadOf(node, ctx.req, rules, ctx.parts !== undefined);
+  const head = writeHeadOf(node, ctx.req, { ...rules, mayRemove: true }, ctx.parts !== undefined);
   if (head instanceof HttpError) return void refuse(ctx, head);
   const { query, timeoutMs, lamportTime, key, keySince } = head;
   const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };

@@ -123,7 +123,12 @@ const draws: Draws = {
     confirmEpoch: whole,
     confirmRound: whole,
     start: whole,
-    space: fc.option(record({ log: whole, free: whole })),
+    space: fc.option(
+      fc.oneof(
+        record({ log: whole, free: whole }),
+        record({ log: whole, free: whole, room: record({ bytes: whole, reserve: whole, segmentBytes: whole }) }),
+      ),
+    ),
   }),
   probe: record({ nonce: whole }),
   probeOk: record({ nonce: whole, seenEpoch: whole }),

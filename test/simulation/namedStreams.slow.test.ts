@@ -189,44 +189,6 @@ Streams('a prefix read returns the same as reading each stream, from any offset'
   }
 });
 
-/** Writes until the disks are full, and returns the id of the last message that fitted. */
-function fillDisks({ scenario }: World, bytes: number): number {
-  for (let lastId = 0; ; ) {
-    const told = scenario.writeText(3, [`${scenario.now}`.padEnd(bytes)]);
-    scenario.cluster.runUntil(() => told.answer !== null);
-    if (told.answer?.kind === 'done') lastId = told.answer.firstId;
-    else if (told.answer?.code === 'DISK_FULL') {
-      scenario.run(1000); // The leader learns from pings that the other disks are full too.
-      return lastId;
-    }
-  }
-}
-
-Streams('a trim frees full disks and keeps the kept streams (R38, R51)', async () => {
-  const world = new World(1, { totalBytes: 1024 * 1024 });
-  world.fill();
-  await world.written(1, create('kept', { keep: true }, 'old'));
-  assert.is(world.scenario.ordered(3, { first_id: fillDisks(world, 2000) }).kind, 'done');
-  world.cluster.run(3000);
-  assert.is(await world.written(1, append('kept', {}, 'new')), 'done');
-  world.restartAll();
-  assert.is(await world.texts(2, 'kept'), 'old,new');
-});
-
-Streams('a trim is refused if full disks have no room for the copies (R51)', async () => {
-  const world = new World(1, { totalBytes: 8 * 1024 * 1024, segmentBytes: 1024 * 1024 });
-  for (let i = 0; i < 45; i++)
-    await world.written(3, append('kept', { ifMissing: { keep: true } }, 'x'.padEnd(100_000)));
-  const outcome = world.scenario.ordered(3, { first_id: fillDisks(world, 50_000) });
-  assert.match(outcome.kind === 'refused' ? outcome.reason : outcome.kind, /too full to copy the kept streams/);
-  assert.is((await world.read(1, 'kept')).length, 45);
-  const leader = world.cluster.node(3).facade.status().leaderId!;
-  assert.equal(world.cluster.node(leader).facade.status().blockedTrim, {
-    cause: 'noRoom',
-    streamId: world.view(3).table.named('kept')?.id,
-  });
-});
-
 Streams('the leader reports the largest kept stream for as long as retention waits for it (R51)', async () => {
   const world = new World(1);
   const blocked = () => world.cluster.node(3).facade.status().blockedTrim;

@@ -29,7 +29,7 @@ const writeBytes = 32;
 /** The estimated size of an entry without its writes. Each entry is a separate write to disk. */
 const emptyEntryBytes = 4096;
 /** The size of the keys that we keep when the disks are full and only half a segment is left. */
-const bytesWhenFull = 4 * 1024 * 1024;
+export const keyBytesWhenFull = 4 * 1024 * 1024;
 
 /** An entry that is being filled. */
 interface Draft {
@@ -67,7 +67,7 @@ export class KeyCheckpoint {
   readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
   readonly #ready: ReadyEntry[] = [];
   readonly #draft: Draft = { batches: [], bytes: 0 };
-  readonly #isFull: boolean;
+  readonly #maxBytes: number;
   #isFinished = false;
   #forgotten: LogPlace = nowhere;
   readonly #old: LogPlace;
@@ -75,18 +75,19 @@ export class KeyCheckpoint {
 
   /**
    * @param old The keys of entries up to here may be forgotten.
+   * @param maxBytes Only the newest keys that fit into this size are kept.
    * @param entryBytes The target size of one `keys` entry. A batch is never split across entries.
    */
   constructor(
     keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>,
     old: LogPlace = nowhere,
-    isFull = false,
+    maxBytes = Number.POSITIVE_INFINITY,
     entryBytes = streamSizes.keyEntryBytes,
   ) {
     this.#entryBytes = entryBytes;
     this.#keys = keys;
     this.#old = old;
-    this.#isFull = isFull;
+    this.#maxBytes = maxBytes;
   }
 
   /** Starts a checkpoint for trimming up to `last`. Returns the index up to which the log does not need to be read. */
@@ -117,7 +118,7 @@ export class KeyCheckpoint {
     return this.isReady ? this.#ready.shift()?.entry : undefined;
   }
   get isReady(): boolean {
-    return this.#ready.length > 0 && (!this.#isFull || this.#isFinished);
+    return this.#ready.length > 0 && (this.#maxBytes === Number.POSITIVE_INFINITY || this.#isFinished);
   }
   /** The content of the final entry: the table's state, with the floor raised past the omitted keys. */
   remembered(memory: KeysMemory): CheckpointEntry {
@@ -132,7 +133,7 @@ export class KeyCheckpoint {
     this.#ready.push({ entry, bytes: emptyEntryBytes + draft.bytes, end: endOf(last) });
     draft.batches = [];
     draft.bytes = 0;
-    while (this.#isFull && this.#ready.reduce((sum, { bytes }) => sum + bytes, 0) > bytesWhenFull) this.#dropOldest();
+    while (this.#ready.reduce((sum, { bytes }) => sum + bytes, 0) > this.#maxBytes) this.#dropOldest();
   }
   /** The oldest keys may have been read last, because an earlier checkpoint can lie behind newer batches. */
   #dropOldest(): void {

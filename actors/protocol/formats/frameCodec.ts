@@ -22,6 +22,7 @@ import {
 import { Batch, decodeBatch } from './batch.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import {
+  type DiskSpace,
   type Forward,
   type ForwardedWrite,
   type Frame,
@@ -66,6 +67,16 @@ const writePosition = (out: ByteWriter, position: Position): void => {
   out.f64(position.epoch).f64(position.index);
 };
 const readPosition = (from: ByteReader): Position => ({ epoch: from.integer(), index: from.integer() });
+function writeSpace(out: ByteWriter, { log, free, room }: DiskSpace): void {
+  out.f64(log).f64(free);
+  if (room) out.f64(room.bytes).f64(room.reserve).f64(room.segmentBytes);
+}
+const readSpace = (from: ByteReader): DiskSpace => ({
+  log: from.integer(),
+  free: from.integer(),
+  ...(from.left > 0 && { room: { bytes: from.integer(), reserve: from.integer(), segmentBytes: from.integer() } }),
+});
+
 const oneOf = <T>(from: ByteReader, values: readonly T[]): T => {
   const value = values[from.u8()];
   if (value === undefined) from.fail();
@@ -183,7 +194,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       writePosition(out, f.position);
       out.f64(f.readRound).f64(f.confirmEpoch).f64(f.confirmRound);
       if (f.start > 0 || f.space) out.f64(f.start);
-      if (f.space) out.f64(f.space.log).f64(f.space.free);
+      if (f.space) writeSpace(out, f.space);
     },
     read: (from) => ({
       sentAt: from.finite(),
@@ -201,7 +212,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
       confirmEpoch: from.integer(),
       confirmRound: from.integer(),
       start: from.left > 0 ? from.integer() : 0,
-      space: from.left > 0 ? { log: from.integer(), free: from.integer() } : null,
+      space: from.left > 0 ? readSpace(from) : null,
     }),
   },
   probe: {

@@ -112,9 +112,10 @@ export interface Ping {
 export interface DiskSpace {
   readonly log: number;
   readonly free: number;
-  /** Nodes before 0.11.0 neither send nor understand this. */
   readonly room?: Room;
 }
+/** Only nodes that know this log format understand the room in a ping, whichever format the cluster has agreed on. */
+export const formatOfRoom = 8;
 export interface Room {
   /** How much the log can grow: the rest of its segments, and the further segments that fit. */
   readonly bytes: number;

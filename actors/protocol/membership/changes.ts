@@ -74,11 +74,12 @@ export function judgeAdminRequest(
   connected: readonly Candidate[],
   lastId = 0,
   nextId = lastId + 1,
+  minRetainedBytes = minRetention.bytes,
 ): Verdict {
   const verdict =
     'next_id' in change
       ? judgeNextId(change.next_id, configuration, nextId)
-      : judgeChange(change, configuration, connected, lastId);
+      : judgeChange(change, configuration, connected, lastId, minRetainedBytes);
   const isOutdated = revision !== null && revision !== configuration.revision;
   if (verdict.kind === 'done' || !isOutdated) return verdict;
   const reason = `the cluster has changed in the meantime: the voters are now ${listed(configuration.ids)}. Check its status and try again`;
@@ -90,10 +91,11 @@ function judgeChange(
   configuration: Configuration,
   connected: readonly Candidate[],
   lastId: number,
+  minRetainedBytes: number,
 ): Verdict {
   if ('format' in change) return judgeFormat(change.format, configuration, connected);
   if ('first_id' in change) return judgeStart(change.first_id, configuration, lastId);
-  if ('keep' in change) return judgeRetention(change.keep, configuration);
+  if ('keep' in change) return judgeRetention(change.keep, configuration, minRetainedBytes);
   if ('archive' in change) return judgeArchive(change.archive, configuration, connected);
   return judgeVoters(change.voters, configuration, connected);
 }
@@ -118,12 +120,12 @@ function judgeStart(firstId: number, { format, start }: Configuration, lastId: n
 export const minRetention: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
 /** A small disk needs a lower limit, but the log always has the segment that it is writing. */
 export const minRetainedBytesOf = (segmentBytes: number): number => Math.min(minRetention.bytes, 2 * segmentBytes);
-function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
+
+function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration, minBytes: number): Verdict {
   const { format, keep } = configuration;
   if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };
   if (format < formatOfTrims) return tooOld;
-  if (bytes > 0 && bytes < minRetention.bytes)
-    return refuse(`the retention limit must be at least ${minRetention.bytes} bytes`);
+  if (bytes > 0 && bytes < minBytes) return refuse(`the retention limit must be at least ${minBytes} bytes`);
   if (seconds > 0 && seconds < minRetention.seconds)
     return refuse(`the retention limit must be at least ${minRetention.seconds} seconds`);
   return {

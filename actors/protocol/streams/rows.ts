@@ -55,7 +55,7 @@ export interface Settings extends Routing {
   readonly fork: Fork | null;
 }
 
-/** A copy of a kept stream, which holds all its own messages up to the time `upTo` (R51). */
+/** A copy of a kept stream's first messages (R51). All its parts, and the stream's other messages, lie after the time `upTo` in the log. */
 export interface Copy {
   readonly upTo: Lamport;
   readonly parts: readonly CopyPart[];

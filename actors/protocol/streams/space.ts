@@ -36,9 +36,10 @@ export const copyAheadOf = (row: StreamRow, sizes: StreamSizes): number =>
 export const liveBytesOf = ({ keptBytes, copyOverhead, checkpointBytes }: TableSize): number =>
   keptBytes + copyOverhead + checkpointBytes;
 
+export const minLogPerKeptByte = 2;
 /** Retention can hold the log at this size or above. In a smaller log, it would do little else than copy the kept streams. */
 export const steadyLogBytesOf = (table: TableSize): number =>
-  Math.ceil(Math.max(2 * table.keptBytes, 1.5 * liveBytesOf(table)));
+  Math.ceil(Math.max(minLogPerKeptByte * table.keptBytes, 1.5 * liveBytesOf(table)));
 
 /** Nothing but barriers, markers and the last entries of a trim may use this room. */
 export const lastRoomOf = (segmentBytes: number): number => segmentBytes / 16;
@@ -46,9 +47,9 @@ export const lastRoomOf = (segmentBytes: number): number => segmentBytes / 16;
 /** With this much room, a trim can go through the whole log, one segment at a time. */
 export function workingRoomOf(table: TableSize, segmentBytes: number): number {
   const copies = table.keptBytes + table.copyOverhead;
-  // The copies of a segment can be a little larger than the segment, and that adds up along the log.
-  const step = Math.min(copies, segmentBytes + table.copyAhead + copies / 32);
-  return Math.ceil(segmentBytes / 4 + 1.25 * (step + table.checkpointBytes));
+  // The nodes' segments end at different entries, so some free theirs a step later. Copies can also be a little larger than what they free.
+  const step = Math.min(copies, 2 * segmentBytes + table.copyAhead + copies / 32);
+  return Math.ceil(segmentBytes / 4 + step + 1.25 * table.checkpointBytes);
 }
 
 /** A disk with less room than this refuses new data. */

@@ -20,9 +20,11 @@ import {
   judgeInitialFormat,
   type Order,
   settled,
+  type Verdict,
 } from '../../protocol/membership/changes.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
+import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';
 import { Archiving } from './archiving.ts';
 import { Checkpointer } from './checkpointer.ts';
@@ -116,10 +118,10 @@ export class Changes {
     if (archive) return this.#entry(() => new Configuration({ ...newest, archive }));
     if (this.checkpointer.isDue) return this.#dated(this.checkpointer.next());
     for (const ask of this.#asks) {
-      const verdict = judgeAdminRequest(ask.order, newest, connected(), log.lastCommittedId, log.nextId);
+      const verdict = this.#judge(ask.order);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);
       if (verdict.kind === 'trim' && (this.archiving.allows({ id: verdict.firstId }) || this.#mayWait(ask)))
-        return this.#trim({ id: verdict.firstId }, (index) => index);
+        return this.#trim({ id: verdict.firstId });
       this.#asks = this.#asks.slice(1);
       this.#waiting = null;
       if (verdict.kind === 'done') this.#succeed(ask, newest.revision);
@@ -130,7 +132,17 @@ export class Changes {
       this.trimmer.abandon();
       return this.#dated(due);
     }
-    return this.#trim(due, () => newest.revision);
+    return this.#trim(due);
+  }
+
+  #judge(order: Order): Verdict {
+    const { log, configuration, room } = this.#core;
+    const { change } = order;
+    // An early step may have removed all the messages already, but not yet the stream writes before the first one that stays.
+    if ('first_id' in change && this.trimmer.isHalfwayTo({ id: change.first_id }))
+      return { kind: 'trim', firstId: change.first_id };
+    const connected = this.#leadership.connected();
+    return judgeAdminRequest(order, configuration, connected, log.lastCommittedId, log.nextId, room.minRetainedBytes);
   }
 
   #succeed(ask: QueuedAsk, revision: Index): void {
@@ -156,24 +168,30 @@ export class Changes {
     return { kind: 'refused', code: 'CLUSTER_REFUSED', reason };
   }
 
-  #trim(target: TrimTarget, revision: (index: Index) => Index): InternalEntry | null {
+  #trim(target: TrimTarget): InternalEntry | null {
     if (!this.archiving.allows(target)) {
       this.trimmer.abandon();
       return null;
     }
-    const entry = this.trimmer.next(target, revision);
+    const entry = this.trimmer.next(target);
     if (entry === null && this.trimmer.needsTable) {
       this.checkpointer.want();
       return this.#dated(this.checkpointer.next());
     }
-    const [ask] = this.#asks;
-    if (entry === 'noRoom' && 'id' in target && ask) {
-      this.#asks = this.#asks.slice(1);
-      const reason = 'the disks are too full to copy the kept streams: enlarge them, or remove fewer messages';
-      this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason });
+    if (entry === null || (entry !== 'nothingToTrim' && 'type' in entry)) {
+      if (entry?.type === 'config' && !this.trimmer.isHalfwayTo(target)) this.retention.fulfilled(true);
+      return this.#dated(entry);
     }
-    if (typeof entry === 'string' || entry?.type === 'config') this.retention.fulfilled();
-    return typeof entry === 'string' ? null : this.#dated(entry);
+    if (entry !== 'nothingToTrim' && 'id' in target) this.#refuseTrim(entry);
+    this.retention.fulfilled(false);
+    return null;
+  }
+  #refuseTrim({ neededBytes = 0 }: BlockedTrim): void {
+    const [ask, ...others] = this.#asks;
+    this.#asks = others;
+    const remedy = `free ${Math.ceil(neededBytes / 1e6)} MB on each of them, or delete kept streams`;
+    const reason = `the disks are too full to copy the kept streams: ${remedy}`;
+    if (ask) this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason });
   }
 
   #entry(content: (index: Index) => Configuration | null): InternalEntry | null {

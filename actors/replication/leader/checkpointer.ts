@@ -31,12 +31,14 @@ export class Checkpointer {
     this.#isWanted = true;
   }
   get isDue(): boolean {
-    const { configuration, streams, streamSizes, diskFull } = this.#core;
+    const { configuration, streams, streamSizes, diskFull, room } = this.#core;
     if (this.#isWanted || this.#running) return true;
     const { size, producerCount, timers } = streams.table;
     const rows = size + producerCount + timers.size;
     const hasGrown = streams.bytesSinceCheckpoint > Math.max(streamSizes.checkpointGapBytes, rows * bytesBetweenPerRow);
-    return configuration.tableFrom > 0 && hasGrown && !diskFull;
+    if (configuration.tableFrom === 0 || !hasGrown || diskFull) return false;
+    // This checkpoint only makes starts faster, so it leaves the reserve alone (R38).
+    return room.bytes > room.reserve + streams.table.checkpointBytes;
   }
 
   /** Returns the next entry, which must be appended at once, or null while the previous part is uncommitted. */

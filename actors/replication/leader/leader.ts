@@ -23,6 +23,7 @@ import {
 } from '../../protocol/formats/frames.ts';
 import { type EncodedWrite, partsOfRun } from '../../protocol/formats/write.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
+import { isRemoval } from '../../protocol/streams/removals.ts';
 import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
@@ -51,6 +52,8 @@ interface Forming {
   readonly entry: 'barrier' | InternalEntry | null;
   /** Whether the claims that are due are decided at its end. */
   readonly decidesClaims: boolean;
+  /** Whether it belongs to a change of the configuration, such as a trim. */
+  readonly isChange?: boolean;
 }
 
 /** The entry for claims that are due while no other stream write is. */
@@ -69,6 +72,8 @@ const maxAlarmMs = 60_000;
 
 /** Marks the read rounds that admin requests wait for. No read has a negative nonce. */
 const adminNonce = -1;
+
+const needsRoom = ({ write: { decoded } }: ForwardedWrite): boolean => !decoded || !isRemoval(decoded.requests);
 
 export class Leader {
   readonly epoch: Epoch;
@@ -135,9 +140,10 @@ export class Leader {
 
   // ---------------------------------------------------------------------------------------- accepting writes
 
-  forwarded(origin: NodeId, epoch: Epoch, writes: readonly ForwardedWrite[]): void {
-    if (epoch !== this.epoch) return this.#answers.refuse(origin, writes, 'notLeader');
-    if (this.#core.diskFull) return this.#answers.refuse(origin, writes, 'diskFull');
+  forwarded(origin: NodeId, epoch: Epoch, all: readonly ForwardedWrite[]): void {
+    if (epoch !== this.epoch) return this.#answers.refuse(origin, all, 'notLeader');
+    const writes = this.#core.diskFull ? all.filter((each) => !needsRoom(each)) : all;
+    if (writes.length < all.length) this.#answers.refuse(origin, all.filter(needsRoom), 'diskFull');
     if (this.#submissions.bytes > maxWaitingBytes) return this.#answers.refuse(origin, writes, 'overloaded');
     for (const { write, firstTry } of writes) {
       const submission = { origin, write, firstTry };
@@ -149,9 +155,11 @@ export class Leader {
     this.#claims.withdraw(origin, n);
   }
 
-  /** Refuses all queued writes because too few voters have disk space. They are in no log and never will be. */
+  /** Refuses the queued writes, except removals, because too few voters have disk space. They are in no log and never will be. */
   refuseWaiting(): void {
-    this.#answers.refuseAll([...this.#submissions.takeAll(), ...this.#claims.takeAll()], 'diskFull');
+    const waiting = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
+    this.#submissions.putBack(waiting.filter((each) => !needsRoom(each)));
+    this.#answers.refuseAll(waiting.filter(needsRoom), 'diskFull');
   }
 
   /** Starts the next batch from the queued writes, unless something blocks it. */
@@ -159,6 +167,8 @@ export class Leader {
     const core = this.#core;
     const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
     const hasTable = core.configuration.tableFrom > 0;
+    if (core.diskFull && this.#submissions.hasStreamWrites && !this.streams.removalRoom.allows('client'))
+      this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
     const mayForm = this.established && !isHeld();
     const change = mayForm ? this.changes.next() : null;
@@ -169,6 +179,7 @@ export class Leader {
         count: entry.type === 'streams' ? entry.count : 1,
         entry,
         decidesClaims: !change,
+        isChange: change !== null,
       });
     if (this.changes.isBeginning) return;
     const decidesStreams = this.established && hasTable; // Stream writes need the table at the end of the log (R43).
@@ -268,6 +279,10 @@ export class Leader {
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
     const origins = originsOf(submissions);
     this.#note(batch, submissions, origins);
+    if (!forming.isChange) {
+      this.changes.retention.changedAt = batch.endIndex;
+      this.streams.removalRoom.appended(batch);
+    }
     // Send to the followers first, because the path to their disks is longer than the path to ours.
     this.followers.feedAll(batch, origins);
     core.persist(this.epoch, previous, batch);

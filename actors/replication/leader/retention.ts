@@ -29,28 +29,40 @@ export class Retention {
   readonly #ledSince: number;
   #lookedAt: number;
   /** The commit index at which the log has grown enough for an early check. */
-  #grownAt: Index = Number.POSITIVE_INFINITY;
+  #grownAt: Index = 0;
   #target: { readonly index: Index } | null = null;
+  /** The target comes from the limits of this revision. */
+  #revision: Index;
+  #wasDiskFull = false;
+  /** The newest entry that is not part of a trim. */
+  changedAt: Index = 0;
 
   constructor(core: Core) {
     this.#core = core;
     this.#ledSince = core.clock.now();
     this.#lookedAt = this.#ledSince;
+    this.#revision = core.configuration.revision;
   }
 
   isDue(now: number): boolean {
-    const hasGrown = this.#core.log.commit >= this.#grownAt;
-    return now >= this.#lookedAt + (hasGrown ? checkAfterGrowthMs : checkEveryMs);
+    const { log, configuration, diskFull } = this.#core;
+    const hasChanged = configuration.revision !== this.#revision || diskFull !== this.#wasDiskFull;
+    const isUrgent = configuration.keep.bytes > 0 && (log.commit >= this.#grownAt || hasChanged);
+    return now >= this.#lookedAt + (isUrgent ? checkAfterGrowthMs : checkEveryMs);
   }
 
   /** Returns a time checkpoint to append, an index to trim to, or null. The newest configuration must be committed. */
   next(): InternalEntry | { readonly index: Index } | null {
-    const { log, clock, time, scope } = this.#core;
+    const { log, clock, time, scope, diskFull } = this.#core;
     const { newest } = log.configurations;
+    // A trim can take long, and must not go on under limits that no longer hold.
+    if (newest.revision !== this.#revision) this.#target = null;
     if (this.#target) return this.#target;
     const now = clock.now();
     if (!this.isDue(now)) return null;
     this.#lookedAt = now;
+    this.#revision = newest.revision;
+    this.#wasDiskFull = diskFull;
     const { bytes, seconds } = newest.keep;
     const reply = (first: Index): void => tell(scope, 'pipeline', { type: 'log.measured', first });
     if (bytes > 0) tell(scope, 'writer', { type: 'log.measure', bytes, reply });
@@ -79,19 +91,23 @@ export class Retention {
 
   /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
   measured(first: Index): void {
-    const { commit } = this.#core.log;
-    this.#grownAt = commit + (commit - first) / checksPerRetainedSize;
-    this.want(first);
+    const { log, start, diskFull } = this.#core;
+    this.#grownAt = log.commit + Math.max(1, (log.commit - first) / checksPerRetainedSize);
+    // On full disks, a trim copies whatever it must. Once the log holds only its copies, another round would free nothing.
+    if (!diskFull || start.index <= this.changedAt) this.want(first);
   }
 
   /** Requests a trim. `index` is the first entry that one of the limits retains. */
   want(index: Index): void {
     const { commit, configurations } = this.#core.log;
     if (index <= configurations.newest.start.index || index > commit) return;
+    this.#revision = configurations.newest.revision;
     if (this.#target === null || this.#target.index < index) this.#target = { index };
   }
-  /** The trim is done, or it would not have removed any message. */
-  fulfilled(): void {
+  /** The trim is done, or has been given up. */
+  fulfilled(isDone: boolean): void {
+    // Its copies may have taken the log beyond its size limit again.
+    if (isDone) this.#grownAt = 0;
     // The copies that a slow trim made may be due for the next one already. Without a rest, the leader would never stop copying.
     const now = this.#core.clock.now();
     if (this.#target && now >= this.#lookedAt + checkEveryMs) this.#lookedAt = now;

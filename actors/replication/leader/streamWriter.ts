@@ -44,6 +44,7 @@ import { Chores } from './chores.ts';
 import { Expirer } from './expirer.ts';
 import { encodedWriteOf, FollowUps } from './followUps.ts';
 import type { InternalEntry } from './internalEntry.ts';
+import { RemovalRoom } from './removalRoom.ts';
 
 const ownWrite = { tag: { origin: 0, boot: 0, n: 0 }, seen: 0, physicalSeconds: 0 };
 const maxOwnWrites = 1_000;
@@ -63,6 +64,7 @@ export interface OwnWrite {
 
 export class StreamWriter {
   readonly #core: Core;
+  readonly removalRoom: RemovalRoom;
   #table: StreamTable | undefined;
   #expirer: Expirer | undefined;
   readonly #deadlines = new Deadlines(() => this.#core.wallClock.now());
@@ -81,6 +83,7 @@ export class StreamWriter {
 
   constructor(core: Core) {
     this.#core = core;
+    this.removalRoom = new RemovalRoom(core);
   }
 
   /** Do not use this before the barrier is committed. */
@@ -211,12 +214,14 @@ export class StreamWriter {
     this.#wasDiskFull ||= diskFull;
     const unswept = this.#unswept;
     unswept[this.#sweeps++ % unswept.length]?.sweep();
-    if (configuration.tableFrom === 0 || diskFull) return null;
+    if (configuration.tableFrom === 0) return null;
     const { table } = this;
+    if (this.version >= formatOfJobs) this.#chores ??= new Chores(this.#core, table);
+    // Jobs can be cancelled or discarded only once the chores have marked them or written their letters.
+    if (diskFull) return this.removalRoom.allows('leader') ? (this.#nextExpired() ?? this.#nextChore()) : null;
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).
     if (this.#wasDiskFull) this.#deadlines.startAll(table.groups, clock.now());
     this.#wasDiskFull = false;
-    if (this.version >= formatOfJobs) this.#chores ??= new Chores(this.#core, table);
     // Chores take turns with timers and deadlines, because either can have work for a long time.
     const goesFirst = !this.#wasChore;
     this.#wasChore = false;
@@ -235,14 +240,8 @@ export class StreamWriter {
     const due = this.#deadlines.takeDue(table.groups, clock.now(), maxOwnWrites);
     const own = [...due.map((position) => this.#endOf(position)), ...this.#firings()];
     if (own.length > 0) return this.entryOf(own);
-    const expired = this.#expiry.takeExpired(maxOwnWrites);
-    if (expired.length > 0)
-      return this.entryOf(
-        expired.map((row) => ({
-          head: ({ now }) => deletionOf(table, row, now),
-          isOutdated: () => !table.get(row.id),
-        })),
-      );
+    const deletions = this.#nextExpired();
+    if (deletions) return deletions;
     if (this.#expiry.needsTick)
       return this.entryOf([{ head: ({ clock }) => ({ kind: 'touch', id: 0, usedAt: clock }) }]);
     for (const id of this.#produced) {
@@ -251,6 +250,15 @@ export class StreamWriter {
       this.#produced.delete(id);
     }
     return null;
+  }
+
+  #nextExpired(): InternalEntry | null {
+    const { table } = this;
+    const expired = this.#expiry.takeExpired(maxOwnWrites);
+    if (expired.length === 0) return null;
+    return this.entryOf(
+      expired.map((row) => ({ head: ({ now }) => deletionOf(table, row, now), isOutdated: () => !table.get(row.id) })),
+    );
   }
 
   #endOf(position: Position): OwnWrite {

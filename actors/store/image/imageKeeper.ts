@@ -60,6 +60,8 @@ export class ImageKeeper {
   #stored: Index | null;
   #attempt: Attempt | null = null;
   #restsUntil = 0;
+  /** Images leave the log's reserve alone (R38). */
+  #reserve = 0;
   /** `bytesSinceImage` at the previous report. */
   #reportedBytes = 0;
   /** The files that could not be deleted. Each report tries again. */
@@ -84,8 +86,9 @@ export class ImageKeeper {
     run(this.#replace(streams, this.#attempt));
   }
 
-  noteSpace(freeBytes: number): void {
-    if (freeBytes < spareSegments * this.#input.segmentBytes) this.dropAll();
+  noteSpace(freeBytes: number, reserve: number): void {
+    this.#reserve = reserve;
+    if (freeBytes - reserve < spareSegments * this.#input.segmentBytes) this.dropAll();
   }
   dropAll(): void {
     this.dropBefore(Number.POSITIVE_INFINITY);
@@ -134,6 +137,7 @@ export class ImageKeeper {
     const { freeBytes, totalBytes } = space.value;
     const room =
       freeBytes -
+      this.#reserve -
       Math.max(2 * spareSegments * segmentBytes, minFreeShare * (Number.isFinite(totalBytes) ? totalBytes : 0));
     let bytes = imageHeaderBytes;
     for (const block of encodeImage(image, sizes.partBytes)) {

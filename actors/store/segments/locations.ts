@@ -13,6 +13,7 @@ import { type Index, type Lamport, type Position, samePosition, start } from '..
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { isBefore, type Place } from '../../protocol/formats/record.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
+import type { SegmentStart } from '../../runtime/events.ts';
 import { SparseIndex } from './sparseIndex.ts';
 
 const markEveryBytes = 64 * 1024;
@@ -139,6 +140,20 @@ export class Locations {
       first = before.index + 1;
     }
     return first;
+  }
+  /** The segments whose first entry lies in this range, and at which the log could start. */
+  startsIn(after: Index, upTo: Index, bytesOf: (segment: number) => number): SegmentStart[] {
+    const starts: SegmentStart[] = [];
+    let freedBytes = 0;
+    for (const each of this.#sparseIndexes) {
+      const index = each.before.index + 1;
+      if (index > upTo) break;
+      if (index <= after) freedBytes = 0;
+      else if (!this.#isCrossed(each))
+        starts.push({ index, firstId: each.firstId, lamport: each.firstLamport, freedBytes });
+      freedBytes += bytesOf(each.segment);
+    }
+    return starts;
   }
   /** Forgets the segments before this one. */
   beginWith({ segment, before }: SparseIndex): void {

@@ -11,7 +11,7 @@ export class NextSegment {
   hasRoom = true;
   /** Called when `hasRoom` changes. */
   onRoomChanged: () => void = () => undefined;
-  #isUnderWay = false;
+  isUnderWay = false;
   #whenMade: ((error: DiskError | null) => void) | null = null;
 
   constructor(disk: Disk, segmentBytes: number) {
@@ -23,11 +23,11 @@ export class NextSegment {
   make(segment: number, done: ((error: DiskError | null) => void) | null = null): void {
     if (this.file) return done?.(null);
     if (done) this.#whenMade = done;
-    if (this.#isUnderWay) return;
-    this.#isUnderWay = true;
+    if (this.isUnderWay) return;
+    this.isUnderWay = true;
     const name = segmentName(segment);
     const finish = (outcome: DiskOutcome<DiskFile>): void => {
-      this.#isUnderWay = false;
+      this.isUnderWay = false;
       const waiting = this.#whenMade;
       this.#whenMade = null;
       if (outcome.ok) this.file = outcome.value;

@@ -28,6 +28,7 @@ import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
+import type { SegmentStart } from '../../runtime/events.ts';
 import { StreamStore } from '../streams/streamStore.ts';
 import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
 import { Locations } from './locations.ts';
@@ -164,6 +165,23 @@ export class SegmentedLog {
   /** The first entry of the newest segments that fit into `bytes`. The newest segment counts even if it alone is larger. */
   firstWithin(bytes: number): Index {
     return this.#locations.firstWithin(bytes, (segment) => this.#ends[segment - 1] ?? 0);
+  }
+  startsIn(after: Index, upTo: Index): SegmentStart[] {
+    return this.#locations.startsIn(after, upTo, (segment) => this.#ends[segment - 1] ?? 0);
+  }
+  get segmentBytes(): number {
+    return this.#options.segmentBytes;
+  }
+  /** The newest segment that exists, which may still be empty. */
+  get newestSegment(): number {
+    return this.#segment + (this.#next.file ? 1 : 0);
+  }
+  get isCreatingSegment(): boolean {
+    return this.#next.isUnderWay && this.hasRoom;
+  }
+  /** How much can be written without another file. */
+  get unusedBytes(): number {
+    return this.#currentFile().bytes - this.#fileEnd + (this.#next.file?.bytes ?? 0);
   }
   /** False while there is no room for the next segment. */
   get hasRoom(): boolean {

@@ -182,9 +182,9 @@ Image("is deleted when the log's start passes it, even while it is being written
 
 Image('is not written of an incomplete table, and leaves the disk to the log', () => {
   const node = aNodeWithImage();
-  node.keeper.noteSpace(4 * segmentBytes);
+  node.keeper.noteSpace(4 * segmentBytes, 0);
   assert.is(node.images.length, 1);
-  node.keeper.noteSpace(4 * segmentBytes - 1);
+  node.keeper.noteSpace(4 * segmentBytes - 1, 0);
   node.report({ isComplete: false });
   node.world.platter.faults.freeBytes = 8 * segmentBytes;
   node.report();

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
-import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
+import { KeyCheckpoint, keyBytesWhenFull, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import {
   type CheckpointEntry,
   finderIn,
@@ -66,7 +66,7 @@ class TrimmedLog {
   }
   /** Checkpoints the keys before `start`, and then trims those batches. */
   trim(start: Index, old = nowhere): void {
-    const checkpoint = new KeyCheckpoint(this.keys, old, this.isDiskFull);
+    const checkpoint = new KeyCheckpoint(this.keys, old, this.isDiskFull ? keyBytesWhenFull : undefined);
     const first = this.batches.find(({ baseIndex }) => baseIndex >= start) as Batch;
     const readTo = checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
     for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) checkpoint.add(batch);

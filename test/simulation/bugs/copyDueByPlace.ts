@@ -3,9 +3,9 @@
  * messages that were written during the copying lie between the two, and are trimmed.
  */
 
-import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/copier.ts';
+import type { Errand } from '../../../actors/replication/leader/errand.ts';
 import type { OwnWrite, StreamWriter } from '../../../actors/replication/leader/streamWriter.ts';
 
 export * from '../../../actors/replication/leader/copier.ts';
@@ -20,7 +20,7 @@ const byPlace = (write: OwnWrite): OwnWrite => ({
 });
 
 export class Copier extends real.Copier {
-  constructor(core: Core, writer: StreamWriter, start: Lamport) {
-    super(core, { table: writer.table, entryOf: (own) => writer.entryOf(own.map(byPlace)) } as StreamWriter, start);
+  constructor(core: Core, writer: StreamWriter, errand: Errand) {
+    super(core, { table: writer.table, entryOf: (own) => writer.entryOf(own.map(byPlace)) } as StreamWriter, errand);
   }
 }

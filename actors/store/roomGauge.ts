@@ -1,0 +1,58 @@
+/**
+ * Tells how much the log can still grow on this disk, and whether that is less than the reserve (R38).
+ *
+ * The free space is measured only now and then. In between, the gauge subtracts the segments that the log has created since.
+ */
+import type { Room } from '../protocol/formats/frames.ts';
+import { reserveOf, type TableSize } from '../protocol/streams/space.ts';
+import type { SegmentedLog } from './segments/segments.ts';
+
+/** A full disk accepts data again with this share of a segment above its reserve, so that its state does not change with every write. */
+const hysteresis = 1 / 8;
+/** With fewer segments than this above twice the reserve, the free space is measured often. */
+const lowSegments = 8;
+
+export class RoomGauge {
+  table: TableSize;
+  readonly #segments: SegmentedLog;
+  /** The number of the last segment that fits on the disk. */
+  #lastFitting = Number.POSITIVE_INFINITY;
+  #reserve = 0;
+
+  constructor(segments: SegmentedLog, table: TableSize) {
+    this.table = table;
+    this.#segments = segments;
+  }
+
+  measured(freeBytes: number): void {
+    const { newestSegment, segmentBytes, isCreatingSegment } = this.#segments;
+    const lastFitting = newestSegment + Math.floor(freeBytes / segmentBytes);
+    // A segment that is being created may have taken its space already.
+    this.#lastFitting = isCreatingSegment && this.#lastFitting > lastFitting ? lastFitting + 1 : lastFitting;
+    this.#updateReserve();
+  }
+
+  /** Call this only after a measurement. */
+  get room(): Room {
+    const bytes = Math.min(this.#bytes, Number.MAX_SAFE_INTEGER);
+    return { bytes, reserve: this.#reserve, segmentBytes: this.#segments.segmentBytes };
+  }
+  get isLow(): boolean {
+    return this.table.size > 0 && this.#bytes < 2 * this.#reserve + lowSegments * this.#segments.segmentBytes;
+  }
+
+  isFull(wasFull: boolean): boolean {
+    if (this.isLow) this.#updateReserve();
+    const margin = wasFull ? hysteresis * this.#segments.segmentBytes : 0;
+    return this.#reserve > 0 && this.#bytes < this.#reserve + margin;
+  }
+
+  get #bytes(): number {
+    const { unusedBytes, newestSegment, segmentBytes } = this.#segments;
+    return unusedBytes + Math.max(0, this.#lastFitting - newestSegment) * segmentBytes;
+  }
+  /** This flushes the table's cache, which is too slow for every write on a disk with plenty of room. */
+  #updateReserve(): void {
+    this.#reserve = Math.ceil(reserveOf(this.table, this.#segments.segmentBytes));
+  }
+}
