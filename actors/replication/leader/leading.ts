@@ -90,7 +90,8 @@ export class Leading extends Role {
       case 'disk.freed':
         return leader.flush();
       case 'log.measured':
-        return leader.changes.retention.measured(event.first);
+        leader.changes.retention.measured(event.first);
+        return leader.flush();
       case 'archive.advanced':
       case 'archive.expired':
         leader.changes.archiving.note(event);

@@ -70,9 +70,10 @@ function aLongStream(): Log {
 Copies('has every message once and in order, after any series of trims and crashes', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new SeededRandom(seed);
-    const below = (limit: number): number => Math.floor(random.next() * limit);
+    const below = (limit: number): number => random.int(limit);
     const log = new Log();
     log.trim(100);
+    log.append(1);
     for (let round = 0; round < 40; round++) {
       for (let left = below(8); left > 0; left--) log.append(below(2 ** below(16)));
       log.trim(log.start + 2 * below((log.end - log.start) / 2 + 1), below(partBytes), below(3) ? Infinity : below(12));
