@@ -140,7 +140,7 @@ const nodeView = record({
     diskUsed: orNull(number),
     trouble: orNull(text),
     archive: maybe(record({ lagSeconds: orNull(number), error: orNull(record({ kind: text, message: text })) })),
-    blockedTrim: maybe(record({ cause: oneOf('noRoom', 'smallLog'), streamId: whole })),
+    blockedTrim: maybe(record({ cause: oneOf('noRoom', 'smallLog'), streamId: whole, neededBytes: maybe(whole) })),
     log: maybe(orNull(text)),
   }),
   links: list(

@@ -106,14 +106,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          summary: 'the disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full; for the command that makes room, run distributed-log status'
 
       - alert: DiskFull
         expr: dlog_disk_full == 1
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} is refusing writes: its disk has no room for the next segment'
+          summary: '{{ $labels.instance }} is refusing writes: its disk is full; for the command that makes room, run distributed-log status'
 
       - alert: LimitNearlyReached
         expr: max by (cluster, limit) (dlog_limit_used_ratio) >= 0.8

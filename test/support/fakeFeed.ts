@@ -17,6 +17,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
+import type { SpaceAdvice } from '../../http/cluster/space/spaceView.ts';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { packedMessages } from '../../http/live/packedMessages.ts';
 import { packed } from '../../http/live/packedTrace.ts';
@@ -107,7 +108,8 @@ const take = async (req: IncomingMessage): Promise<Posted> => {
 /** The tick interval. A page marks a node as stale after 3 s of silence, and closes the connection after 10 s. */
 const beatMs = 500;
 
-export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed> {
+export async function fakeFeed(hello: Hello | null = aHello(), advice: Partial<SpaceAdvice> = {}): Promise<FakeFeed> {
+  const space: SpaceAdvice = { full_nodes: [], room: null, needed_bytes: 0, kept: null, deleted: null, ...advice };
   const folder = builtPage();
   const sockets = new Set<WebSocket>();
   /** The sockets that have subscribed to ticks. */
@@ -134,6 +136,10 @@ export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed
     }
     if (req.method === 'GET' && req.url?.startsWith('/incidents?')) {
       res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(feed.incidents));
+      return;
+    }
+    if (req.url === '/cluster/space') {
+      res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(space));
       return;
     }
     const one = feed.log.find(({ id }) => req.url?.startsWith(`/messages/${id}?`));

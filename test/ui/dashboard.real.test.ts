@@ -314,6 +314,8 @@ test('shows voters, learners and their progress, and the command that an operato
       'older than 30 s or fall outside the newest 125 GB',
       'begins at id 2,001. It takes up to 2 GB',
       'Trimming is blocked',
+      "About 1.90 GB of the log's 2.00 GB is deleted data",
+      'distributed-log keep --gb 0.5',
       'the leader is not uploading',
       'The archive begins at id 1, and keeps at least the last 90 days.',
       'a-b is 75 s behind',
@@ -325,7 +327,10 @@ test('shows voters, learners and their progress, and the command that an operato
     await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
     assert.equal(faults, []);
   };
-  await onPage(await fakeFeed(), look, { hash: 'cluster' });
+  const limit = { command: 'keep --gb 0.5', bytes: 5e8, plain_messages: 0, has_unkept_streams: false };
+  await onPage(await fakeFeed(undefined, { deleted: { bytes: 1.9e9, log_bytes: 2e9, limit } }), look, {
+    hash: 'cluster',
+  });
 });
 
 Dashboard.run();

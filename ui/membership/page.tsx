@@ -9,6 +9,7 @@ import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { adviceFor, copiedShare, votersOf } from './parts.ts';
 import { Retention } from './retention.tsx';
+import { SpaceAdvice } from './space.tsx';
 import { clusterWords } from './words.ts';
 
 const everyMs = 500;
@@ -44,6 +45,7 @@ export function ClusterPage() {
           </>
         )}
       </section>
+      <SpaceAdvice />
       {votersOf(cluster).length > 0 && <Retention {...cluster} />}
     </>
   );

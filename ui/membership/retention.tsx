@@ -2,6 +2,7 @@
 import type { ClusterStatus } from '../../actors/status.ts';
 import { isLive, members } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
+import { spaceWords } from './spaceWords.ts';
 import { clusterWords } from './words.ts';
 
 export function Retention({ firstId, keep, archive, nodes }: ClusterStatus) {
@@ -21,7 +22,8 @@ export function Retention({ firstId, keep, archive, nodes }: ClusterStatus) {
         <p>
           {w.begins(f.count(firstId))} {sizes.length > 0 && w.takes(f.size(Math.max(...sizes)))}
         </p>
-        {blocked && <p class="waits">{w.blocked[blocked.cause]}</p>}
+        {blocked?.cause === 'noRoom' && <p class="waits">{wordsOf(spaceWords).noRoom(blocked.neededBytes ?? 0)}</p>}
+        {blocked?.cause === 'smallLog' && <p class="waits">{w.blocked.smallLog}</p>}
         {archive && leader && (!uploads || uploads.error) && <p class="waits">{w.blocked.archive}</p>}
         {!leader && <p class="faint">{w.noLeaderReport}</p>}
         <p class="faint">

@@ -32,10 +32,7 @@ export const clusterWords = dictionary(
     begins: (firstId: string) => `The log on the disks begins at id ${firstId}.`,
     takes: (size: string) => `It takes up to ${size} on each reachable node.`,
     blocked: {
-      noRoom:
-        'Trimming is blocked: the disk has no room to copy the kept streams. Enlarge the disks or delete a kept stream.',
-      smallLog:
-        'Retention waits until the log is four times as large as the kept streams. To remove messages now, use trim.',
+      smallLog: 'Retention waits until the log is about twice as large as the kept streams, which it must copy.',
       archive: 'Only archived messages can leave the disks, and the leader is not uploading.',
     },
     noLeaderReport: 'Without a report from a leader, it is unknown whether trimming and uploads work.',
@@ -86,10 +83,8 @@ export const clusterWords = dictionary(
     begins: (firstId: string) => `En los discos, el registro empieza en el id ${firstId}.`,
     takes: (size: string) => `Ocupa hasta ${size} en cada nodo accesible.`,
     blocked: {
-      noRoom:
-        'El recorte está bloqueado: no hay espacio para copiar los flujos conservados. Amplía los discos o borra uno de esos flujos.',
       smallLog:
-        'La retención espera a que el registro ocupe cuatro veces más que los flujos conservados. Para eliminar mensajes ya, usa trim.',
+        'La retención espera a que el registro ocupe cerca del doble que los flujos conservados, que debe copiar.',
       archive: 'Solo los mensajes archivados pueden salir de los discos, y el líder no los está subiendo.',
     },
     noLeaderReport: 'Sin noticias de un líder, no se sabe si el recorte y las subidas funcionan.',

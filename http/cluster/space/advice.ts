@@ -31,6 +31,8 @@ export const nearlyFullShare = 0.9;
 const largeLogBytes = 1024 ** 3;
 /** The limit that we suggest for a log of which little is in use. */
 const modestLimitBytes = 5e8;
+/** Where the disks allow it, a suggested limit lets the kept data grow by this factor. */
+const roomToGrow = 1.25;
 
 export function spaceAdviceOf(facts: SpaceFacts): SpaceAdvice {
   const { nodeId, diskFull, diskUsed, peers, blockedTrim } = facts.status;
@@ -110,8 +112,9 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
   const maxLimit = maxLimitOf(cluster);
   const fillsDisks = isShort && bytes > maxLimit && steadyBytes > minLimitOf(cluster);
   if (!fillsDisks && (keep.bytes === 0 || steadyBytes <= keep.bytes)) return null;
-  // The first of these lets the kept data grow a little.
-  const higher = [1.25, 1].map((factor) => rounded(factor * steadyBytes, Math.ceil)).find((limit) => limit <= maxLimit);
+  const higher = [roomToGrow, 1]
+    .map((factor) => rounded(factor * steadyBytes, Math.ceil))
+    .find((limit) => limit <= maxLimit);
   return {
     bytes,
     log_bytes: steadyBytes,
@@ -125,10 +128,18 @@ export const isLargeAndUnlimited = ({ status, cluster: { keep } }: SpaceFacts): 
   (status.logBytes ?? 0) > largeLogBytes && keep.bytes + keep.seconds === 0;
 
 function deletedAdviceOf(facts: SpaceFacts): DeletedAdvice | null {
-  const { deletedBytes = 0, status, streams } = facts;
+  const { deletedBytes = 0, status } = facts;
   const logBytes = status.logBytes ?? 0;
-  if (!streams || !isLargeAndUnlimited(facts) || 2 * deletedBytes <= logBytes) return null;
-  const wanted = Math.max(modestLimitBytes, logBytes - deletedBytes, 1.25 * steadyLogBytesOf(streams.table));
-  const limit = Math.min(rounded(wanted, Math.ceil), fittingLimitOf(facts) ?? Infinity);
-  return { bytes: deletedBytes, log_bytes: logBytes, limit: limitStepOf(facts, limit) };
+  if (!isLargeAndUnlimited(facts) || 2 * deletedBytes <= logBytes) return null;
+  return { bytes: deletedBytes, log_bytes: logBytes, limit: modestLimitOf(facts, logBytes - deletedBytes) };
+}
+
+export const insteadOfTrim = (facts: SpaceFacts): LimitStep | null =>
+  facts.streams?.table.appliedTo && plainMessagesOf(facts) === 0 ? modestLimitOf(facts, 0) : null;
+
+/** A limit that follows from what is in use, and not from the size of the disks. */
+function modestLimitOf(facts: SpaceFacts, usedBytes: number): LimitStep {
+  const steadyBytes = facts.streams ? steadyLogBytesOf(facts.streams.table) : 0;
+  const wanted = rounded(Math.max(modestLimitBytes, usedBytes, roomToGrow * steadyBytes), Math.ceil);
+  return limitStepOf(facts, Math.min(wanted, fittingLimitOf(facts) ?? wanted, facts.cluster.keep.bytes || wanted));
 }

@@ -3,8 +3,7 @@
  * The estimate is low on purpose, because it leads to advice that removes messages.
  */
 
-import type { StreamsView } from '../../../actors/facade.ts';
-import { isError, type StreamsFacade } from '../../../actors/facade.ts';
+import { isError, type StreamsFacade, type StreamsView } from '../../../actors/facade.ts';
 import { frameBytes } from '../../../actors/protocol/formats/record.ts';
 import { oldestErasuresFrom } from '../../../actors/protocol/streams/erasures.ts';
 import { type PackedStreams, rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';

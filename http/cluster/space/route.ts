@@ -6,7 +6,7 @@ import { sendJson } from '../../answer/answer.ts';
 import { covers, grantFor } from '../../auth/covers.ts';
 import type { Edge } from '../../edge.ts';
 import { viewOf } from '../clusterView.ts';
-import { isLargeAndUnlimited, plainMessagesOf, type SpaceFacts, spaceAdviceOf } from './advice.ts';
+import { insteadOfTrim, isLargeAndUnlimited, plainMessagesOf, type SpaceFacts, spaceAdviceOf } from './advice.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
 import type { SpaceView } from './spaceView.ts';
@@ -19,6 +19,7 @@ export async function getSpace({ node, access }: Pick<Edge, 'node' | 'access'>, 
     : 0;
   const view: SpaceView = {
     ...spaceAdviceOf({ ...facts, deletedBytes }),
+    instead_of_trim: insteadOfTrim(facts),
     start_index: facts.streams?.localStartIndex ?? 0,
     commit_index: status.commitIndex,
   };

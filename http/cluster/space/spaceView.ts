@@ -61,6 +61,8 @@ export interface SpaceAdvice {
 }
 
 export interface SpaceView extends SpaceAdvice {
+  /** What frees space in a log that has streams but no plain messages, which `trim` needs. */
+  readonly instead_of_trim: LimitStep | null;
   /** The indexes of the first and the last entry. A trim that copies kept streams moves them, even while it frees nothing. */
   readonly start_index: number;
   readonly commit_index: number;

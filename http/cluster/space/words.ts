@@ -28,7 +28,7 @@ export const english = {
   addSpace: (bytes: number) =>
     `To make room without removing anything from the log, free up ${bytes > 0 ? `${megabytesOf(bytes)} on each full disk` : 'other space'}, or move the data folder to a larger disk.`,
   noRoom: (bytes: number) =>
-    `Old messages cannot be removed, because there is no room to copy the kept streams. Add ${bytes > 0 ? `${megabytesOf(bytes)} of ` : ''}free space on each full disk. Retention then goes on by itself, but a refused trim must be repeated.`,
+    `Trimming is blocked, because there is no room to copy the kept streams. Add ${bytes > 0 ? `${megabytesOf(bytes)} of ` : ''}free space on each full disk. Retention then goes on by itself, but a refused trim must be repeated.`,
   keptFillsDisks: (bytes: number) =>
     `Kept data takes ${sizeOf(bytes)}, which is too much for these disks, and retention never removes it.`,
   keptOverLimit: (bytes: number, logBytes: number) =>
@@ -47,9 +47,8 @@ export const english = {
   deleted: (bytes: number, logBytes: number) =>
     `About ${sizeOf(bytes)} of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks until you set a retention limit.`,
 };
-export type SpaceWords = typeof english;
 
-const limitLines = (limit: LimitStep, words: SpaceWords): Line[] => [
+export const limitLines = (limit: LimitStep, words = english): Line[] => [
   { text: words.limit(limit.bytes), command: limit.command },
   { text: words.alsoRemoves(limit.plain_messages, limit.has_unkept_streams) },
 ];

@@ -85,6 +85,7 @@ const space: Operation = {
         needed_bytes: 0,
         kept: null,
         deleted: null,
+        instead_of_trim: null,
         start_index: 1,
         commit_index: 52,
       },

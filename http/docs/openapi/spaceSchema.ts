@@ -57,6 +57,7 @@ export const spaceSchema = object('What to do about disk space. Advice that does
       limit,
     }),
   ),
+  instead_of_trim: orNull({ ...limit, description: 'What frees space in a log without plain messages.' }),
   start_index: whole('The index of the first entry on the disks. It grows while a trim makes progress.'),
   commit_index: whole('The index of the last committed entry.'),
 });

@@ -79,7 +79,7 @@ const acceptsWrites = ({ view, full }: Disks): boolean =>
     nodes: view.nodes.map((node) => ({ ...node, is_up: node.is_up && !full.includes(node.id) })),
   });
 
-/** Resolves once no disk is full, or retention has stopped making progress. */
+/** Resolves once no disk is full, or retention makes no progress. */
 async function waitForRoom(first: Disks, context: CommandContext): Promise<Disks> {
   const { target, signal, progress } = context;
   // Beyond the log's present end, retention would only be copying its own copies.
@@ -92,7 +92,9 @@ async function waitForRoom(first: Disks, context: CommandContext): Promise<Disks
     const start = Math.max(best.start, startOf(disks));
     if (logBytes < best.logBytes || start > best.start) best = { logBytes, start, at: performance.now() };
     const isStuck = performance.now() - best.at > timeoutsWithoutProgress * target.timeoutMs;
-    if (disks.full?.length === 0 || isStuck) return disks;
+    const { keep } = disks.view;
+    const isTooHigh = keep.seconds === 0 && keep.bytes >= first.logBytes && disks.logBytes >= first.logBytes;
+    if (disks.full?.length === 0 || isStuck || (isTooHigh && disks.space?.room?.limit)) return disks;
     progress.tell(() => `making room: the log takes ${sizeOf(disks.logBytes)}`);
   }
 }

@@ -40,7 +40,7 @@ Commands('status shows the members and suggests the next command', async ({ node
   );
   assert.match(err, /If the data folder of 8003 is gone for good: .*distributed-log voters 8001,8002,8004\n/);
   const json = JSON.parse(inJson.out) as Record<string, unknown>;
-  assert.equal(Object.keys(json), ['leader_id', 'nodes', 'advice', 'cluster']);
+  assert.equal(Object.keys(json), ['leader_id', 'nodes', 'advice', 'cluster', 'space']);
 });
 
 Commands(

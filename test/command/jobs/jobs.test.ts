@@ -32,6 +32,19 @@ test('adds a job with its options, says if its id is known, and waits for the re
   assert.is(await printed(user, `jobs mail ${id}`), `The job ${id} is done.\nResult: [-1,null,{}]\n`);
 });
 
+test('--clean deletes finished and cancelled jobs, and spares open ones and dead letters', async (user, log) => {
+  log.queue('mail').work(({ id }) => (id === 'dead' ? Promise.reject(new PermanentFailure('no')) : 1));
+  await user.succeeds('jobs mail --add 1 --id done --wait');
+  await user.exits(1, 'jobs mail --add 1 --id dead --wait');
+  await log.close();
+  for (const job of ['cancelled', 'waiting', 'delayed --after-ms 3600000', 'inLine --sequence s'])
+    await user.succeeds(`jobs mail --add 1 --id ${job}`);
+  await user.succeeds('jobs mail cancelled --cancel');
+  assert.is(await printed(user, 'jobs mail --clean'), 'Deleted 3 finished jobs.\n');
+  const left = (await printed(user, 'jobs mail --list --json')).trim().split('\n');
+  assert.equal(left.map((line) => JSON.parse(line).id).sort(), ['dead', 'delayed', 'inLine', 'waiting']);
+});
+
 test('reads the same value from files of any encoding and line ends, and names a bad file', async (user, log) => {
   log.queue('echo').work(({ value }) => value);
   const text = '{\n  "name": "Zoë"\n}\n';

@@ -143,13 +143,13 @@ tests:
         eval_time: 90s
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, instance: a }
-            exp_annotations: { summary: the disk of a is 95% full }
+            exp_annotations: { summary: 'the disk of a is 95% full; for the command that makes room, run distributed-log status' }
       - { alertname: DiskFull, eval_time: 30s, exp_alerts: [] }
       - alertname: DiskFull
         eval_time: 60s
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, instance: a }
-            exp_annotations: { summary: 'a is refusing writes: its disk has no room for the next segment' }
+            exp_annotations: { summary: 'a is refusing writes: its disk is full; for the command that makes room, run distributed-log status' }
 
   - name: a node has lost its folder
     interval: 5s

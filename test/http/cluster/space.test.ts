@@ -1,0 +1,107 @@
+/** The advice about disk space, for real streams on disks whose sizes are made up. */
+import * as assert from 'uvu/assert';
+import { minRetainedBytesOf } from '../../../actors/protocol/membership/changes.ts';
+import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
+import { estimateDeletedBytes } from '../../../http/cluster/space/deletedBytes.ts';
+import type { SpaceView } from '../../../http/cluster/space/spaceView.ts';
+import { asJson, type HttpWorld, httpSuite } from '../../support/httpWorld.ts';
+
+const Space = httpSuite('advice about disk space');
+
+const owner = { Authorization: 'Bearer the-token-of-the-owner-of-this-log' };
+const segmentBytes = 64 * 1024;
+
+async function post({ url }: HttpWorld, path: string, body: object): Promise<void> {
+  const answer = await fetch(url + path, asJson(body, owner));
+  assert.ok(answer.ok, await answer.text());
+}
+const write = (world: HttpWorld, names: readonly string[], bytes: number, keep = true): Promise<void> =>
+  post(world, '/v1/append', { appends: names.map((stream) => ({ stream, keep, values: ['x'.repeat(bytes)] })) });
+const adviceAt = async ({ url }: HttpWorld): Promise<SpaceView> =>
+  (await fetch(`${url}/cluster/space`, { headers: owner })).json() as Promise<SpaceView>;
+
+function fillDisks({ node }: HttpWorld, log: number, keep = { bytes: 0, seconds: 0 }): void {
+  const space = { log, free: 0, room: { bytes: 0, reserve: 3 * segmentBytes, segmentBytes } };
+  node.statusPatch = { diskFull: true };
+  node.clusterPatch = { keep, nodes: node.cluster().nodes.map((each) => ({ ...each, space })) };
+}
+
+Space('a follower names a limit that fits, and a trim only for plain messages', { nodes: 3 }, async (world) => {
+  await write(world, ['a'], 1);
+  fillDisks(world, 2e6, { bytes: 5e9, seconds: 7 * 86_400 });
+  const { room } = await adviceAt(world);
+  assert.equal([room?.limit?.command, room?.trim], ['keep --days 7 --gb 0.0014', null]);
+  fillDisks(world, 2e6, { bytes: 1.4e6, seconds: 0 });
+  await post(world, '/messages', Array(100).fill('plain'));
+  const { room: later } = await adviceAt(world);
+  assert.equal([later?.limit, later?.limit_fits, later?.trim], [null, true, 'trim 51']);
+});
+
+Space('names no limit that the leader would refuse, or that would free nothing', async (world) => {
+  fillDisks(world, 300_000);
+  assert.ok(Number((await adviceAt(world)).room?.limit?.bytes) >= minRetainedBytesOf(segmentBytes));
+  fillDisks(world, 1000);
+  const { room, kept } = await adviceAt(world);
+  assert.equal([room?.limit, room?.missing_bytes, kept], [null, 4 * segmentBytes, null]);
+  world.node.statusPatch = { blockedTrim: { cause: 'noRoom', streamId: 0, neededBytes: 33_554_432 } };
+  assert.match(await (await fetch(`${world.url}/health`)).text(), /"TRIM_BLOCKED","needed_bytes":33554432,.*Add 34 MB/);
+});
+
+const chat = makeToken('chat', ['read:chat/']);
+Space(
+  'names the largest kept prefixes, but only to those who may read them',
+  { apiToken: owner.Authorization.slice('Bearer '.length), tokens: tokensIn(chat.line), tokenFor: 'all' },
+  async (world) => {
+    await write(world, ["secret's; ledger"], 300_000);
+    await write(world, ['chat/eu/1', 'chat/eu/2'], 100_000);
+    await write(world, ['unkept'], 400_000, false);
+    world.node.clusterPatch = { keep: { bytes: 1.1e6, seconds: 0 } };
+    assert.is((await adviceAt(world)).kept, null);
+    world.node.clusterPatch = { keep: { bytes: 0.9e6, seconds: 0 } };
+    assert.equal(
+      (await adviceAt(world)).kept?.largest.map(({ steps }) => steps.at(-1)?.command),
+      ["streams --truncate 'secret'\\''s; ledger' --before now", 'streams --delete-prefix chat/eu/'],
+    );
+    const namesFor = async (headers: Record<string, string>): Promise<readonly string[]> => {
+      const health = await (await fetch(`${world.url}/health`, { headers })).text();
+      assert.match(health, /"healthy".*KEPT_DATA_TOO_LARGE.*Kept data takes 500 KB/);
+      return ['secret', 'chat'].filter((name) => health.includes(name));
+    };
+    assert.equal(await namesFor({}), []);
+    assert.equal(await namesFor({ Authorization: `Bearer ${chat.token}` }), ['chat']);
+    assert.equal(await namesFor(owner), ['secret', 'chat']);
+  },
+);
+
+Space('finds one large stream among more small ones than it looks at', async (world) => {
+  const namesOf = (part: number) => Array.from({ length: 100 }, (_, i) => `many/${part}-${i}`);
+  await Promise.all(Array.from({ length: 80 }, (_, part) => write(world, namesOf(part), 10)));
+  await write(world, ['one'], 300_000);
+  world.node.clusterPatch = { keep: { bytes: 1e6, seconds: 0 } };
+  const { bytes = 0, largest = [] } = (await adviceAt(world)).kept ?? {};
+  assert.equal(
+    largest.map(({ prefix }) => prefix),
+    ['many/', 'one'],
+  );
+  assert.ok(Math.abs(largest.reduce((sum, each) => sum + each.bytes, 0) / bytes - 1) < 0.15);
+});
+
+const isMostlyDeleted = async ({ node }: HttpWorld): Promise<boolean> => {
+  const logBytes = node.status().logBytes ?? 0;
+  return 2 * (await estimateDeletedBytes(node.streams, logBytes, node.status().lastId > 0)) > logBytes;
+};
+
+Space('takes neither live messages nor their overhead for deleted data', async (world) => {
+  await write(world, ['gone/0'], 1);
+  await post(world, '/v1/delete', { prefix: 'gone/' });
+  for (let i = 0; i < 30; i++) await write(world, ['tiny'.repeat(50)], 1, false);
+  assert.not.ok(await isMostlyDeleted(world));
+  for (let i = 0; i < 30; i++) world.node.fill(['x'.repeat(10_000)]);
+  assert.not.ok(await isMostlyDeleted(world));
+  for (let i = 0; i < 30; i++) await write(world, [`gone/${i}`], 60_000);
+  assert.not.ok(await isMostlyDeleted(world));
+  await post(world, '/v1/delete', { prefix: 'gone/' });
+  assert.ok(await isMostlyDeleted(world));
+});
+
+Space.run();
