@@ -45,6 +45,7 @@ const atBothEnds = [
   'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
+  ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `http/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
     (name) => `http/incidents/${name}.ts`,
   ),
