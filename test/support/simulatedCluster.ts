@@ -53,6 +53,8 @@ export interface ClusterOptions extends WireShape {
   readonly writeMs?: readonly [number, number];
   /** The size of each disk in bytes. Unlimited by default. */
   readonly totalBytes?: number;
+  /** Per-node overrides of `totalBytes`. */
+  readonly diskSizes?: ReadonlyMap<NodeId, number>;
   /** Nodes that are configured with a different voter list from the rest. */
   readonly membership?: ReadonlyMap<NodeId, readonly NodeId[]>;
   /** The rate of each node's monotonic clock. Default: 1. */
@@ -184,7 +186,8 @@ export class SimulatedCluster {
   }
 
   #install(id: NodeId, nodeId: NodeId): void {
-    const { writeMs, totalBytes, memory } = this.#options;
+    const { writeMs, diskSizes, memory } = this.#options;
+    const totalBytes = diskSizes?.get(id) ?? this.#options.totalBytes;
     const random = this.random.fork(`disk ${id}`);
     const disk = new CrashDisk({
       clock: this.clock,

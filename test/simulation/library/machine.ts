@@ -63,6 +63,7 @@ export class AppProcess {
   readonly name: string;
   readonly machine: Machine;
   readonly host: Host;
+  readonly runtime: Runtime;
   readonly log: Log<string>;
   readonly random: SeededRandom;
   /** Whether it has the library of 0.10.0. */
@@ -83,7 +84,7 @@ export class AppProcess {
     journal.lives.set(name, { machine: machine.name, startedAt: journal.now, isOld: this.isOld });
     this.host = new Host(new SimulatedProcess(nodes.cluster.clock));
     const dice = random.fork('library');
-    const runtime: Runtime = {
+    this.runtime = {
       now: this.host.now,
       monotonicNow: this.host.monotonicNow,
       setTimer: this.host.setTimer,
@@ -93,7 +94,7 @@ export class AppProcess {
       openSocket: socketOpener({ createConnection: this.#connect as never }),
     };
     const notice = (text: string): void => journal.tell(`${name} notices: ${text}`);
-    const connect = (oldLibrary?.connectIn ?? connectIn)(runtime, () => name);
+    const connect = (oldLibrary?.connectIn ?? connectIn)(this.runtime, () => name);
     this.log = connect(random.shuffle(nodes.urls), { notice });
   }
 

@@ -1,0 +1,42 @@
+/** Lets a simulated process run the real commands against the simulated nodes. */
+import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
+import { keep } from '../../../scripts/command/cluster/keep.ts';
+import { status } from '../../../scripts/command/cluster/status.ts';
+import { trim } from '../../../scripts/command/cluster/trim.ts';
+import { group } from '../../../scripts/command/groups/group.ts';
+import { jobs } from '../../../scripts/command/jobs/jobs.ts';
+import type { Command, Io } from '../../../scripts/command/shared/command.ts';
+import { streams } from '../../../scripts/command/streams/streams.ts';
+import { timers } from '../../../scripts/command/streams/timers.ts';
+import { run } from '../../command/running.ts';
+import type { Terminal } from '../../support/space/operator.ts';
+import type { World } from './world.ts';
+
+/** The real entry point imports a command when it is needed, which would take real time. */
+const commands: Readonly<Record<string, Command>> = { group, jobs, keep, status, streams, timers, trim };
+
+function main([word = '', ...args]: readonly string[], io: Io): Promise<number> {
+  const command = commands[word];
+  if (!command) throw new Error(`the simulation does not have the command ${word}`);
+  return command.run(args, io);
+}
+
+/** Until `close` is called, `fetch` and Node's runtime of the library belong to this process, so no command opens a real socket. */
+export function openTerminal(world: World): Terminal & { close(): void } {
+  const { nodes } = world;
+  const { runtime } = world.process;
+  const realRuntime = { ...nodeRuntime };
+  const realFetch = fetch;
+  Object.assign(nodeRuntime, runtime);
+  globalThis.fetch = runtime.fetch;
+  return {
+    urls: nodes.urls,
+    run: (words) => run(nodes.urls, words, { main }),
+    sleep: (ms) => world.sleep(ms),
+    tell: (text) => world.tell(text),
+    close: () => {
+      Object.assign(nodeRuntime, realRuntime);
+      globalThis.fetch = realFetch;
+    },
+  };
+}
