@@ -314,7 +314,7 @@ test('shows voters, learners and their progress, and the command that an operato
       'older than 30 s or fall outside the newest 125 GB',
       'begins at id 2,001. It takes up to 2 GB',
       'Trimming is blocked',
-      "About 1.90 GB of the log's 2.00 GB is deleted data",
+      "About 95 % of the log's 2.00 GB is deleted data",
       'distributed-log keep --gb 0.5',
       'the leader is not uploading',
       'The archive begins at id 1, and keeps at least the last 90 days.',

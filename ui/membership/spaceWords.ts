@@ -49,6 +49,6 @@ export const spaceWords = dictionary(
       delete: 'Para borrarlo todo',
     },
     deleted: (bytes, logBytes) =>
-      `Unos ${size(bytes)} de los ${size(logBytes)} del registro son datos borrados, que siguen en los discos hasta que fijes un límite de retención.`,
+      `Cerca del ${Math.floor((100 * bytes) / logBytes)} % de los ${size(logBytes)} del registro son datos borrados, que siguen en los discos hasta que fijes un límite de retención.`,
   },
 );

@@ -5,7 +5,7 @@
  */
 import type { StreamsView } from '../../../actors/facade.ts';
 import { liveBytesOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
-import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import type { Survey } from './survey.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { formatOfLimits } from '../clusterSteps.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
@@ -20,7 +20,7 @@ export interface SpaceFacts {
   >;
   readonly cluster: ClusterView;
   /** Null while this node does not know all streams. */
-  readonly streams: Pick<StreamsView, 'table' | 'commitIndex' | 'localStartIndex'> | null;
+  readonly streams: (Pick<StreamsView, 'table' | 'commitIndex' | 'localStartIndex'> & { survey(): Survey }) | null;
   readonly mayRead: MayRead;
   /** How much of the log is deleted data, if that has been estimated (deletedBytes.ts). */
   readonly deletedBytes?: number;
@@ -80,12 +80,11 @@ function fittingLimitOf({ cluster, streams }: SpaceFacts): number | null {
 }
 
 function limitStepOf(facts: SpaceFacts, bytes: number): LimitStep {
-  const table = facts.streams?.table;
   return {
     command: keepCommand({ ...facts.cluster.keep, bytes }),
     bytes,
     plain_messages: plainMessagesOf(facts),
-    has_unkept_streams: !table || table.streams.totalsOf(rangeBelow('')).bytes > table.keptBytes,
+    has_unkept_streams: facts.streams?.survey().hasUnkeptStreams ?? true,
   };
 }
 
@@ -120,7 +119,7 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
     log_bytes: steadyBytes,
     fills_disks: fillsDisks,
     raise: higher ? keepCommand({ ...keep, bytes: higher }) : null,
-    largest: largestPrefixes(table, mayRead),
+    largest: largestPrefixes(table, streams.survey().prefixes, mayRead),
   };
 }
 

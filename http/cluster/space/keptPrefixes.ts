@@ -21,8 +21,11 @@ const maxPrefixes = 3;
 const minShare = 0.05;
 const lettersFolder = deadLettersOf('');
 
-export function largestPrefixes(table: Table, mayRead: MayRead): readonly KeptPrefix[] {
-  const families = new Map<string, { readonly prefix: string; readonly bytes: number }>();
+export type PrefixSize = Pick<KeptPrefix, 'prefix' | 'bytes'>;
+
+/** The largest come first. A *family* is a queue, the dead letters of a group, or a folder at the top. */
+export function prefixSizesOf(table: Table): readonly PrefixSize[] {
+  const families = new Map<string, PrefixSize>();
   let total = 0;
   for (const [name, bytes] of sizesIn(table)) {
     const queue = queueOf(name);
@@ -33,13 +36,17 @@ export function largestPrefixes(table: Table, mayRead: MayRead): readonly KeptPr
   }
   return [...families.values()]
     .sort((a, b) => b.bytes - a.bytes)
-    .filter(({ bytes }, rank) => rank === 0 || bytes >= minShare * total)
+    .filter(({ bytes }, rank) => rank === 0 || bytes >= minShare * total);
+}
+
+export function largestPrefixes(table: Table, sizes: readonly PrefixSize[], mayRead: MayRead): readonly KeptPrefix[] {
+  return sizes
     .filter(({ prefix }) => mayRead(prefix.endsWith('/') ? `${prefix}*` : prefix))
     .slice(0, maxPrefixes)
     .map(({ prefix, bytes }) => ({ prefix, bytes: Math.round(bytes), steps: removalsOf(table, prefix) }));
 }
 
-/** Rows and timers count too, because every checkpoint holds them. The value of a delayed job is in its timer. */
+/** Rows and timers count too, because every checkpoint holds them. */
 function* sizesIn(table: Table): Iterable<readonly [name: string, bytes: number]> {
   const rows = (table.streams as PackedStreams).byName.pages;
   for (const { value, bytes, factor } of rows.sample(maxPages.streams, sumOfBytes)) {

@@ -9,6 +9,7 @@ import { viewOf } from '../clusterView.ts';
 import { insteadOfTrim, isLargeAndUnlimited, plainMessagesOf, type SpaceFacts, spaceAdviceOf } from './advice.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
+import { surveyOf } from './survey.ts';
 import type { SpaceView } from './spaceView.ts';
 
 export async function getSpace({ node, access }: Pick<Edge, 'node' | 'access'>, ctx: Context): Promise<void> {
@@ -27,8 +28,12 @@ export async function getSpace({ node, access }: Pick<Edge, 'node' | 'access'>, 
 }
 
 export function spaceFactsOf(status: NodeStatus, node: NodeFacade, mayRead: MayRead): SpaceFacts {
-  const streams = node.streams.view();
-  return { status, cluster: viewOf(node.cluster()), streams: isError(streams) ? null : streams, mayRead };
+  const facts = { status, cluster: viewOf(node.cluster()), mayRead };
+  const view = node.streams.view();
+  if (isError(view)) return { ...facts, streams: null };
+  const { table, commitIndex, localStartIndex } = view;
+  const survey = () => surveyOf(table, status.uptimeSeconds);
+  return { ...facts, streams: { table, commitIndex, localStartIndex, survey } };
 }
 
 /** This also works for /health, which needs no token. */

@@ -45,7 +45,7 @@ export const english = {
     delete: 'To delete all of it',
   },
   deleted: (bytes: number, logBytes: number) =>
-    `About ${sizeOf(bytes)} of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks until you set a retention limit.`,
+    `About ${Math.floor((100 * bytes) / logBytes)} % of the log's ${sizeOf(logBytes)} is deleted data, which stays on the disks until you set a retention limit.`,
 };
 
 export const limitLines = (limit: LimitStep, words = english): Line[] => [
