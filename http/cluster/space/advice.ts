@@ -5,13 +5,13 @@
  */
 import type { StreamsView } from '../../../actors/facade.ts';
 import { liveBytesOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
-import type { Survey } from './survey.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { formatOfLimits } from '../clusterSteps.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
 import { largestPrefixes, type MayRead } from './keptPrefixes.ts';
 import { advisedLimitOf, keepCommand, maxLimitOf, minLimitOf, rounded, voterDisksOf } from './sizeLimit.ts';
 import type { DeletedAdvice, KeptAdvice, LimitStep, RoomAdvice, SpaceAdvice } from './spaceView.ts';
+import type { Survey } from './survey.ts';
 
 export interface SpaceFacts {
   readonly status: Pick<

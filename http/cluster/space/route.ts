@@ -9,8 +9,8 @@ import { viewOf } from '../clusterView.ts';
 import { insteadOfTrim, isLargeAndUnlimited, plainMessagesOf, type SpaceFacts, spaceAdviceOf } from './advice.ts';
 import { estimateDeletedBytes } from './deletedBytes.ts';
 import type { MayRead } from './keptPrefixes.ts';
-import { surveyOf } from './survey.ts';
 import type { SpaceView } from './spaceView.ts';
+import { surveyOf } from './survey.ts';
 
 export async function getSpace({ node, access }: Pick<Edge, 'node' | 'access'>, ctx: Context): Promise<void> {
   const status = node.status();

@@ -11,11 +11,13 @@ import type { CommandContext } from '../shared/clientCommand.ts';
 import { clusterNow, type Seen } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { callNode } from '../shared/nodeCall.ts';
-import { askNode } from '../shared/nodes.ts';
+import { askNodes, knowsLeader } from '../shared/nodes.ts';
 import type { Target } from '../shared/target.ts';
 import { visible } from '../shared/visible.ts';
 
 const askAgainMs = 250;
+/** A disk can be full again for a moment while a trim copies kept streams, so one good answer is not enough. */
+const confirmations = 4;
 /** By default this is 30 seconds, in which retention looks at the log three times. */
 const timeoutsWithoutProgress = 3;
 
@@ -32,21 +34,23 @@ export const textOf = (lines: readonly Line[]): string =>
 interface Disks {
   readonly view: ClusterView;
   readonly space: SpaceView | undefined;
-  /** The nodes whose disks are full, or undefined if the node did not answer. */
+  /** The nodes whose disks are full, or undefined if that is unknown. */
   readonly full: readonly number[] | undefined;
   readonly logBytes: number;
 }
 
 async function disksAt(seen: Seen, target: Target): Promise<Disks> {
-  const space = await spaceAt(seen, target);
-  const full = space?.full_nodes ?? (await fullNodesAt(seen));
+  const [space, reported] = await Promise.all([spaceAt(seen, target), fullNodesOf(target)]);
+  const full = reported ?? space?.full_nodes;
   const sizes = seen.view.nodes.map(({ id, log_bytes }) => (full?.includes(id) === false ? 0 : (log_bytes ?? 0)));
   return { view: seen.view, space, full, logBytes: Math.max(0, ...sizes) };
 }
 
-async function fullNodesAt({ url }: Seen): Promise<readonly number[] | undefined> {
-  const { health } = await askNode(url);
-  return health && (health.troubles?.find(({ code }) => code === 'DISK_FULL')?.nodes ?? []);
+/** A node refuses writes until it has heard that its peers have room, so the opinion of each one counts. */
+async function fullNodesOf({ urls }: Target): Promise<readonly number[] | undefined> {
+  const answers = (await askNodes(urls)).filter(knowsLeader);
+  const ids = answers.flatMap(({ health }) => health?.troubles?.find(({ code }) => code === 'DISK_FULL')?.nodes ?? []);
+  return answers.length > 0 ? [...new Set(ids)].sort((a, b) => a - b) : undefined;
 }
 
 /** Tells the user of `keep` what the new limits achieve. It fails if the cluster goes on refusing writes. */
@@ -85,23 +89,26 @@ async function waitForRoom(first: Disks, context: CommandContext): Promise<Disks
   // Beyond the log's present end, retention would only be copying its own copies.
   const startOf = ({ space }: Disks): number => Math.min(space?.start_index ?? 0, first.space?.commit_index ?? 0);
   let best = { logBytes: first.logBytes, start: startOf(first), at: performance.now() };
-  for (;;) {
+  for (let goodAnswers = 0; ; ) {
     await pause(askAgainMs, undefined, { signal });
     const disks = await disksAt(await clusterNow(context), target);
+    goodAnswers = disks.full?.length === 0 ? goodAnswers + 1 : 0;
+    if (goodAnswers === confirmations) return disks;
+    if (goodAnswers > 0) continue;
     const logBytes = Math.min(best.logBytes, disks.logBytes);
     const start = Math.max(best.start, startOf(disks));
     if (logBytes < best.logBytes || start > best.start) best = { logBytes, start, at: performance.now() };
     const isStuck = performance.now() - best.at > timeoutsWithoutProgress * target.timeoutMs;
     const { keep } = disks.view;
     const isTooHigh = keep.seconds === 0 && keep.bytes >= first.logBytes && disks.logBytes >= first.logBytes;
-    if (disks.full?.length === 0 || isStuck || (isTooHigh && disks.space?.room?.limit)) return disks;
+    if (isStuck || (isTooHigh && disks.space?.room?.limit)) return disks;
     progress.tell(() => `making room: the log takes ${sizeOf(disks.logBytes)}`);
   }
 }
 
 function whyFull({ view, space, full, logBytes }: Disks): string {
   const details = { text: 'For the state of all nodes', command: 'status' };
-  if (!full) return textOf([{ text: 'The leader has stopped answering.' }, details]);
+  if (!full) return textOf([{ text: 'The cluster has lost its leader.' }, details]);
   const lines: Line[] = [{ text: `The disk of ${named(full)} is still full, and the log takes ${sizeOf(logBytes)}.` }];
   if (view.archive) lines.push({ text: 'Only archived messages can be removed, so check that the archive keeps up.' });
   if (space?.needed_bytes) return textOf([...lines, { text: english.noRoom(space.needed_bytes) }]);

@@ -18,10 +18,10 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
     );
     count += step.streams;
     from = step.next;
-    context.progress.tell(() => `Deleted ${counted(count, 'finished job')}`);
+    context.progress.tell(() => `Deleted ${counted(count, 'stream')} of finished jobs`);
   }
   context.progress.clear();
-  await context.report({ queue, count }, `Deleted ${counted(count, 'finished job')}.`);
+  await context.report({ queue, deleted: count }, `Deleted ${counted(count, 'stream')} of finished jobs.`);
 }
 
 interface Step {
