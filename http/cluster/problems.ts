@@ -218,8 +218,8 @@ const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
 };
 
 const nearLimits: Kind = (_, { node }) =>
-  limitUses(node.streams).flatMap(({ name, used, limit, remedy }) => {
-    const hint = `The cluster has ${used} ${name}, and refuses new ones at its limit of ${limit}. ${remedy}`;
+  limitUses(node.streams).flatMap(({ name, unit = name, used, limit, remedy }) => {
+    const hint = `The cluster has ${used} ${unit}, and refuses new ones at its limit of ${limit}. ${remedy}`;
     return used / limit < 0.8 ? [] : [{ code: 'LIMIT_NEARLY_REACHED', hint }];
   });
 

@@ -41,7 +41,11 @@ export function streamFamilies(
     samples: limitUses(streams).map((use) => ({ labels: { limit: use.name }, value: of(use) })),
   });
   return [
-    byLimit('limit', 'The most streams, timers or consumer groups that the cluster accepts.', ({ limit }) => limit),
+    byLimit(
+      'limit',
+      'The most streams, timers, consumer groups or bytes of dead letters in one group that the cluster accepts.',
+      ({ limit }) => limit,
+    ),
     byLimit('limit_used_ratio', 'How much of that limit is used.', ({ used, limit }) => used / limit),
     gauge('streams', 'Number of named streams, including deleted ones that still have forks.', table?.size ?? null),
     gauge(

@@ -4,6 +4,7 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import { noStream } from '../../actors/protocol/groups/letters.ts';
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
+import { copyAheadOf, copyOverheadOf } from '../../actors/protocol/streams/space.ts';
 import { rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import type { StreamTable } from '../../actors/protocol/streams/table.ts';
 
@@ -16,6 +17,7 @@ const sumOf = <T>(list: readonly T[], numberOf: (each: T) => number | boolean): 
 function compareTable(table: StreamTable, streams: readonly Stream[]): Comparisons {
   const rows = streams.map(({ row }) => row);
   const live = rows.filter(({ isDeleted }) => !isDeleted);
+  const kept = rows.filter(({ settings }) => settings.keep);
   const totals = {
     streams: live.length,
     withMessages: sumOf(live, ({ count, finish }) => count > (finish?.count ?? 0)),
@@ -36,7 +38,9 @@ function compareTable(table: StreamTable, streams: readonly Stream[]): Compariso
           (settings.ttlSeconds ?? settings.expiresAt) !== null || finish?.count === count,
       ),
     ],
-    keptBytes: [table.keptBytes, sumOf(rows, ({ settings, bytes }) => settings.keep && bytes)],
+    keptBytes: [table.keptBytes, sumOf(kept, ({ bytes }) => bytes)],
+    copyOverhead: [table.copyOverhead, sumOf(kept, copyOverheadOf)],
+    copyAhead: [table.copyAhead, sumOf(kept, (row) => copyAheadOf(row, table.sizes))],
     producers: [table.producerCount, sumOf(live, ({ id }) => table.producersOf(id).size)],
     timers: [table.timers.size, sumOf(timers, ({ stream }) => live.some(({ id }) => id === stream))],
     queuedTimers: [[...table.timers.inTurn()].length, timers.length],

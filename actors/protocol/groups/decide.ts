@@ -106,8 +106,10 @@ function takeLetters(table: StreamTable, { row, letters }: Group, request: Lette
       offset,
       count,
     }));
-  // The oldest letter can always be taken, because only that makes room.
+  // The oldest unfinished letter can always be taken, because only that makes room. After a truncation, finished ones may precede it.
+  let oldest = passed.count + 1;
+  while (letters.isFinished(oldest)) oldest++;
   const held = table.groups.all.reduce((sum, group) => sum + group.letters.taken.size, taken.length);
-  if (held > groupLimits.takenLetters && taken[0] && taken[0].count > passed.count + 1) return 'tooManyLetters';
+  if (held > groupLimits.takenLetters && taken[0] && taken[0].count > oldest) return 'tooManyLetters';
   return { kind: 'letters', time, group: row.id, stream: dead.id, passed, taken };
 }

@@ -20,6 +20,9 @@ export interface TakenLetter extends Point {
 }
 export const noStream = 0;
 
+/** A copy of `dead/GROUP` has this stub in place of each finished letter (R78). */
+export const erasedLetter = Buffer.from('{"erased":true}');
+
 /** Some letters of the stream with this id. All letters up to `passed` are finished. */
 export interface LettersRow {
   readonly group: GroupId;
@@ -52,6 +55,9 @@ export class Letters {
   get row(): Omit<LettersRow, 'group'> {
     return { stream: this.stream, passed: this.passed, taken: [...this.taken.values()] };
   }
+  get finished(): number {
+    return this.passed.count + this.taken.size - this.replaying;
+  }
   countWaitingIn(stream: StreamId): number {
     return this.replaying === 0 ? 0 : (this.waiting.get(stream)?.size ?? 0);
   }
@@ -66,6 +72,12 @@ export class Letters {
     if (!dead || dead.isDeleted) return 0;
     if (dead.cut.count <= this.passed.count) return dead.count - this.passed.count - this.taken.size;
     return dead.count - dead.cut.count - [...this.taken.keys()].filter((count) => count > dead.cut.count).length;
+  }
+  /** The size of `dead/GROUP` without the stubs of finished letters. It lags until the leader has measured the stream (measuring.ts). */
+  unfinishedBytesIn(dead: StreamRow | undefined): number {
+    if (!dead || dead.isDeleted) return 0;
+    const stubs = Math.max(0, this.finished - dead.cut.count);
+    return Math.max(0, dead.bytes - erasedLetter.length * stubs);
   }
   isReplaying({ offset, count }: Point): boolean {
     const letter = this.taken.get(count);

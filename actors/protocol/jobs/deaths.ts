@@ -66,7 +66,8 @@ function* deathAt({ committed, read, limits }: ChorePorts, group: Group, positio
   const [first] = !record ? [] : message.offset === record.first ? [message] : yield* read(record.id, 0, 1);
   if (!record || !first)
     return { position, letter: { message, contents: deadLetterOf(deliveredFieldsOf(message, !!letter), position) } };
-  const hasRoom = (committed.named(deadLettersOf(group.row.name))?.bytes ?? 0) < shareWithAttempts * limits.keptBytes;
+  const usedBytes = group.letters.unfinishedBytesIn(committed.named(deadLettersOf(group.row.name)));
+  const hasRoom = usedBytes < shareWithAttempts * limits.keptBytes;
   const failed = hasRoom ? yield* lastAttemptsIn(read, committed.named(siblingOf(record.name, 'attempts'))) : [];
   const job = jobMemberOf(source, first, attemptsOf(failed.map(({ value }) => value)));
   return {

@@ -278,7 +278,9 @@ function exceeded(
   if (depth > limits.forkDepth) return 'forkTooDeep';
   const row = settings ? undefined : table.named(name);
   const isKept = keeps || (settings ?? row?.settings)?.keep;
-  return isKept && (row?.bytes ?? 0) + bytes > limits.keptBytes ? 'streamFull' : null;
+  if (!isKept || (row?.bytes ?? 0) + bytes <= limits.keptBytes) return null;
+  const owner = table.groups.covering(name).find(({ letters }) => letters.stream === row?.id);
+  return owner && owner.letters.unfinishedBytesIn(row) + bytes <= limits.keptBytes ? null : 'streamFull';
 }
 
 export function refusal(table: StreamTable, request: StreamRequest, reason: RefusalReason): Refusal {

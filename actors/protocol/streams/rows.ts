@@ -74,7 +74,7 @@ export interface StreamRow {
   readonly first: Lamport;
   /** The offset of the last message. Without one of its own, it is the stream's id or, for a fork, the fork point. */
   readonly tail: Lamport;
-  /** The number of the stream's own messages, including truncated ones, and the size of the others. */
+  /** The number of the stream's own messages, including truncated ones, and the size of the others. A finished dead letter counts as its stub (R74). */
   readonly count: number;
   readonly bytes: number;
   /** The offset of the last truncated message, and how many there are (R77). */

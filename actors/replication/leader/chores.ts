@@ -1,16 +1,18 @@
 /**
- * Runs the leader's chores: writing dead letters (R90), and sweeping queues (R93). Each has one batch in flight at a time.
+ * Runs the leader's chores: writing dead letters (R90), measuring them (R74), and sweeping queues (R93). Each has one batch in flight at a time.
  *
  * A chore goes on after a write or a pause only when the leader asks for its next entry. So it ends with the leader's term, and the next
  * leader finds what is left in its table.
  */
 import type { Index, Lamport } from '../../protocol/epoch.ts';
+import { measureLetters } from '../../protocol/groups/measuring.ts';
 import type { GroupId } from '../../protocol/groups/rows.ts';
 import { recordDeaths } from '../../protocol/jobs/deaths.ts';
 import { declareIfPair, isUndeclaredPair } from '../../protocol/jobs/declaring.ts';
 import { needsSweep, Sweep } from '../../protocol/jobs/sweep.ts';
 import type { StreamChunk } from '../../protocol/streams/chunks.ts';
 import type { ChorePorts, Journal } from '../../protocol/streams/journal.ts';
+import { formatOfJobs } from '../../protocol/streams/limits.ts';
 import { hasGapBefore, messagesIn, rangeFor, type StreamMessage } from '../../protocol/streams/reading.ts';
 import type { StreamId } from '../../protocol/streams/rows.ts';
 import { run, type Task, wait } from '../../protocol/task.ts';
@@ -18,19 +20,23 @@ import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 
 type Write = (journal: Journal) => void;
+/** A sweep is named by its queue's group. */
+type ChoreName = 'deaths' | 'measuring' | GroupId;
 
 export class Chores {
   readonly #core: Core;
   readonly #ports: ChorePorts;
-  /** A sweep is named by its queue's group. */
-  readonly #running = new Set<'deaths' | GroupId>();
+  readonly #draft: Journal['table'];
+  #hasQueues = false;
+  readonly #running = new Set<ChoreName>();
   readonly #writes: Write[] = [];
   /** The chores that go on once the log is committed up to an index. */
   #waiting: { readonly index: Index; readonly resume: () => void }[] = [];
 
-  /** Make this once the log format has queues. `draft` is the table at the end of the log. */
+  /** `draft` is the table at the end of the log. */
   constructor(core: Core, draft: Journal['table']) {
     this.#core = core;
+    this.#draft = draft;
     this.#ports = {
       committed: core.streams.table,
       sizes: core.streamSizes,
@@ -39,7 +45,12 @@ export class Chores {
       write: (write) => wait((resume) => this.#write(write, resume)),
       pause: (ms) => wait((resume) => this.#pause(ms, resume)),
     };
-    // From now on, a pair of groups is declared when it is created.
+  }
+
+  /** Call this once the log format has queues. From then on, a pair of groups is declared when it is created. */
+  #declarePairs(): void {
+    const draft = this.#draft;
+    this.#hasQueues = true;
     if (draft.groups.all.some((group) => isUndeclaredPair(draft, group)))
       this.#writes.push((journal) => {
         for (const group of draft.groups.all) declareIfPair(journal, group);
@@ -52,18 +63,20 @@ export class Chores {
 
   /** Returns the next write of a chore, which must go into the next batch. */
   next(): Write | undefined {
+    if (!this.#hasQueues && this.#core.configuration.format >= formatOfJobs) this.#declarePairs();
     const { commit } = this.#core.log;
     const due = this.#waiting.filter(({ index }) => index <= commit);
     if (due.length > 0) this.#waiting = this.#waiting.filter(({ index }) => index > commit);
     for (const { resume } of due) resume();
     for (const group of this.#ports.committed.groups.all) {
       if (group.dying.size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
+      if (group.letters.stream > 0) this.#start('measuring', () => measureLetters(this.#ports));
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
     }
     return this.#writes.shift();
   }
 
-  #start(name: 'deaths' | GroupId, chore: () => Task): void {
+  #start(name: ChoreName, chore: () => Task): void {
     if (this.#running.has(name)) return;
     this.#running.add(name);
     run(chore(), () => this.#running.delete(name));

@@ -7,6 +7,7 @@
  * an entry, and one entry is in flight at a time. A copy leaves out truncated messages, and the contents of finished dead letters (R78).
  */
 import type { Lamport } from '../../protocol/epoch.ts';
+import { erasedLetter } from '../../protocol/groups/letters.ts';
 import type { StreamChunk } from '../../protocol/streams/chunks.ts';
 import type { StreamId, StreamRow } from '../../protocol/streams/rows.ts';
 import { copyBytesOf, tightPartBytesOf } from '../../protocol/streams/space.ts';
@@ -20,7 +21,6 @@ import type { OwnWrite, StreamWriter } from './streamWriter.ts';
 
 const maxWritesInEntry = 1_000;
 const readsAtOnce = 16;
-const erasedLetter = Buffer.from('{"erased":true}');
 const erasure: OwnWrite = { head: ({ now }) => ({ kind: 'delete', id: 0, removed: [], time: now }) };
 
 /** The streams that are due. `bytes` counts them whole, so their copies may be much smaller. */

@@ -216,7 +216,7 @@ export class StreamWriter {
     unswept[this.#sweeps++ % unswept.length]?.sweep();
     if (configuration.tableFrom === 0) return null;
     const { table } = this;
-    if (this.version >= formatOfJobs) this.#chores ??= new Chores(this.#core, table);
+    this.#chores ??= new Chores(this.#core, table);
     // Jobs can be cancelled or discarded only once the chores have marked them or written their letters.
     if (diskFull) return this.removalRoom.allows('leader') ? (this.#nextExpired() ?? this.#nextChore()) : null;
     // Workers could not renew their leases while the disks were full, so they get their time again (R58).

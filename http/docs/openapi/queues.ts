@@ -175,7 +175,7 @@ const claim: Operation = {
     answerOf(200, 'The lease is committed.', 'ClaimedJob'),
     { status: 204, description: 'No job became ready in time.' },
   ],
-  errors: [...ofDeclaring, ...ofJobs, 'GROUP_NOT_FOUND', 'TOO_MANY_TAILS'],
+  errors: [...ofDeclaring, ...ofJobs, 'GROUP_NOT_FOUND', 'TOO_MANY_TAILS', 'STREAM_FULL'],
   examples: [
     example(`${mails}/claim`, { worker: 'w1' }, 200, { ...first, ...ann, ...leased }),
     example(`${mails}/claim`, { worker: 'w2' }, 200, { ...second, ...bob, ...leased }),

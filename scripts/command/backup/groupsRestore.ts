@@ -80,6 +80,10 @@ export class GroupsRestore {
     return this.#held.has(stream);
   }
 
+  async *fitLetters(pieces: AsyncIterable<StreamPiece>): AsyncGenerator<StreamPiece> {
+    for await (const piece of pieces) yield this.#letters.get(piece.settings.stream)?.fit(piece) ?? piece;
+  }
+
   /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
   async check(isVerified: boolean): Promise<void> {
     if (this.#isEmpty) return;

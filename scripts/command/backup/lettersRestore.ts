@@ -4,7 +4,10 @@
  * The backup names letters by their old offsets. So this learns the state of each letter from the file, in order, and later pairs those
  * states with the restored stream. Only open letters can be replayed or discarded, which makes it safe to repeat.
  */
+import { erasedLetter } from '../../../actors/protocol/groups/letters.ts';
 import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+import { bytesOf } from '../../../actors/protocol/streams/steps.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
 import { groupPathOf } from '../../../client/workers/groupCalls.ts';
 import { lettersInWrite } from '../../../http/groups/letters.ts';
@@ -16,6 +19,9 @@ import type { StreamPiece } from './streamsFile.ts';
 const actions = ['discard', 'replay'] as const;
 type Action = (typeof actions)[number];
 
+/** A restore may add this much to a letter (addedTimes.ts). */
+const addedBytes = 40;
+
 export class LettersRestore {
   readonly stream: string;
   readonly #group: string;
@@ -24,6 +30,7 @@ export class LettersRestore {
   readonly #replaying: ReadonlySet<string>;
   /** One for each letter in the file. An open letter needs none. */
   readonly #actions: (Action | undefined)[] = [];
+  #bytes = 0;
 
   constructor({ group, letters }: ListedGroup) {
     this.stream = deadLettersOf(group);
@@ -37,11 +44,20 @@ export class LettersRestore {
   learn({ offsets, values }: StreamPiece): string[] {
     const wanted = offsets.map((offset) => this.#actionFor(offset));
     this.#actions.push(...wanted);
+    this.#bytes += bytesOf(values) + addedBytes * values.length;
     return values.filter((_, i) => wanted[i] === 'replay').flatMap((letter) => objectIn(`${letter}`).stream ?? []);
   }
   #actionFor(offset: string): Action | undefined {
     if (offset <= this.#finishedTo || this.#finished.has(offset)) return 'discard';
     return this.#replaying.has(offset) ? 'replay' : undefined;
+  }
+
+  /** Finished letters count in full until they are marked. If the stream is too large for that, they are erased, as a trim would do. */
+  fit(piece: StreamPiece): StreamPiece {
+    const { settings, offsets, values } = piece;
+    if (!settings.keep || this.#bytes <= streamLimits.keptBytes) return piece;
+    const isFinished = offsets.map((offset) => this.#actionFor(offset) === 'discard');
+    return { ...piece, values: values.map((value, i) => (isFinished[i] ? erasedLetter : value)) };
   }
 
   /** Call this after all streams are restored, because a replayed letter waits in the stream that it came from. */

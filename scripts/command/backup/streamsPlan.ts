@@ -106,7 +106,7 @@ export function piecesToRestore(
   { groups, queues, addedTimes }: StreamsPlan,
   job: RestoreJob,
 ): AsyncGenerator<StreamPiece> {
-  const pieces = piecesIn(streamsPathOf(job.path), job);
+  const pieces = groups.fitLetters(piecesIn(streamsPathOf(job.path), job));
   return groups.notes.addTo(queues.count > 0 ? addedTimes.addTo(pieces) : pieces);
 }
 

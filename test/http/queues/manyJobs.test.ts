@@ -3,8 +3,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
-import { clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
+import { callAt, clusterTests, errorOf, trimAll } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
+import { untilTrue } from '../../support/waiting.ts';
 import { QueueCalls } from './queueCalls.ts';
 
 const Many = suite('many jobs over HTTP');
@@ -160,6 +161,34 @@ test(
       await queue.run('/fail', { error: { message: 'no', stack: 'x'.repeat(3_000) }, permanent: true });
     assert.equal(await queue.ids('state=dead'), ids);
     assert.is(((await queue.status(ids.at(-1))).attempts as unknown[]).length, 1);
+  },
+  { nodes: 1, node: { streamLimits: { ...streamLimits, keptBytes: 20_000 } } },
+);
+
+test(
+  '/health warns before dead letters reach their limit, and discarding or replaying them makes room',
+  async ([node]) => {
+    const queue = new QueueCalls(node, 'private');
+    const health = async () => `${(await callAt(node, '/health')).body}`;
+    const untilRoom = () =>
+      untilTrue('the warning ends', async () => !(await health()).includes('LIMIT_NEARLY_REACHED'));
+    const fillWith = async (id: string) => {
+      await queue.add(id, { value: 'x'.repeat(17_000) });
+      await queue.kill();
+      assert.match(await health(), /LIMIT_NEARLY_REACHED.*dead letters.*--discard/);
+      assert.not.match(await health(), 'private');
+    };
+    await fillWith('discarded');
+    await queue.act('/cancel', { state: 'dead' });
+    await untilRoom();
+    await fillWith('replayed');
+    await queue.act('/retry', { state: 'dead' });
+    await queue.run('/complete');
+    await untilRoom();
+    await fillWith('open');
+    await fillWith('refused');
+    assert.is((await queue.call('POST', '/claim', { worker: 'w' })).status, 403);
+    assert.equal(await queue.counts(), { done: 1, dead: 2 });
   },
   { nodes: 1, node: { streamLimits: { ...streamLimits, keptBytes: 20_000 } } },
 );

@@ -123,6 +123,16 @@ Control('only so many letters can be taken ahead of the oldest, which can always
   assert.equal([answers, world.group.letters.taken.size], [['done', 'tooManyLetters', 'done'], 0]);
 });
 
+Control('truncating the oldest letter makes room for taking others', () => {
+  const world = new World();
+  world.write(append('dead/g', { ifMissing }, '1'));
+  const ahead = Array.from({ length: groupLimits.takenLetters }, (_, i) => i + 2);
+  world.take(null, ahead);
+  const { name, id, tail } = world.row('dead/g');
+  world.write({ head: { kind: 'truncate', name, id, cut: { offset: tail, count: 1 } }, messages: [] });
+  assert.equal([world.take(null, [ahead.length + 2]), world.group.letters.taken.size], ['done', 0]);
+});
+
 Control("letters are taken only from the group's own stream of dead letters", () => {
   const world = new World();
   world.write(append('dead/other', { ifMissing }, '1'));

@@ -32,6 +32,8 @@ export class LifetimeLedger {
     if (head.kind === 'append') this.#writtenAt.set(head.id, head.time);
     const keeps = head.kind === 'change' ? head.settings.keep : head.kind === 'append' && head.keeps;
     if (keeps && !row?.settings.keep) this.counts.madeKept++;
+    // The leader logs the size of dead letters in a truncation that removes nothing.
+    if (head.kind === 'truncate' && isOwn && head.cut.count === row?.cut.count) return;
     if (head.kind === 'truncate') this.counts.truncations++;
     if (head.kind === 'truncate' || (head.kind === 'change' && !keeps)) this.releasedAt.set(head.id, at);
     if (head.kind !== 'delete' || !row) return;
