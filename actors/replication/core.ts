@@ -321,7 +321,7 @@ export class Core {
     const { seconds } = this.configuration.keep;
     if (!newest || seconds === 0 || now < this.#closedAt + closingSeconds(seconds) * 1000) return;
     this.#closedAt = now;
-    const freeBytes = this.space?.free ?? Number.POSITIVE_INFINITY;
+    const freeBytes = (this.space?.free ?? Number.POSITIVE_INFINITY) - this.room.reserve;
     tell(this.scope, 'writer', { type: 'segment.close', after: newest.to, freeBytes });
   }
 

@@ -9,9 +9,15 @@
  */
 import type { StreamSizes } from './limits.ts';
 import type { StreamRow } from './rows.ts';
-import type { StreamTable } from './table.ts';
 
-export type TableSize = Pick<StreamTable, 'size' | 'keptBytes' | 'copyOverhead' | 'copyAhead' | 'checkpointBytes'>;
+/** The sums that the stream table keeps. */
+export interface TableSize {
+  readonly size: number;
+  readonly keptBytes: number;
+  readonly copyOverhead: number;
+  readonly copyAhead: number;
+  readonly checkpointBytes: number;
+}
 
 /** What a copy needs besides the messages themselves. */
 const overheadBytes = { stream: 80, message: 16 };

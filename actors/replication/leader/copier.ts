@@ -43,8 +43,8 @@ export class Copier {
     this.#errand = errand;
   }
 
-  /** Call this first, with the latest start that the other methods may get. */
-  *survey(start: Lamport): Task<Survey> {
+  /** Call this first, with the latest start that the other methods may get. It stops once it has found over `maxBytes`. */
+  *survey(start: Lamport, maxBytes: number): Task<Survey> {
     let bytes = 0;
     let largest = { id: 0, bytes: 0 };
     const everything = rangeBelow('');
@@ -55,6 +55,7 @@ export class Copier {
         if (own > largest.bytes) largest = { id: row.id, bytes: own };
         this.#names ??= { ...everything, low: row.name };
       }
+      if (bytes > maxBytes) break;
       yield* this.#errand.pause();
     }
     return { bytes, largest: largest.id };

@@ -70,8 +70,15 @@ export class TrimStep {
   }
 
   *#run(isOptional: boolean): Task {
-    const due = yield* this.#copier.survey(this.#goal.lamport);
-    const plan = yield* this.#plan(due, isOptional);
+    const { scope, configuration } = this.#core;
+    const segments = yield* wait<readonly SegmentStart[]>((reply) =>
+      tell(scope, 'writer', { type: 'segments.list', after: configuration.start.index, upTo: this.#goal.index, reply }),
+    );
+    const cheapBytes = (segments.at(-1)?.freedBytes ?? 0) / minLogPerKeptByte;
+    const maxBytes = isOptional && !this.#isWorthAnyCopies ? cheapBytes : Number.POSITIVE_INFINITY;
+    const due = yield* this.#copier.survey(this.#goal.lamport, maxBytes);
+    const plan: Plan | BlockedTrim =
+      due.bytes > maxBytes ? { cause: 'smallLog', streamId: due.largest } : yield* this.#plan(due, segments);
     if ('start' in plan) {
       // Estimates can be wrong, and copies must never take the last room.
       this.#floor = due.bytes > 0 ? Math.max(plan.floor, this.#core.room.last) : plan.floor;
@@ -81,21 +88,15 @@ export class TrimStep {
     this.outcome = plan;
   }
 
-  *#plan(due: Survey, isOptional: boolean): Task<Plan | BlockedTrim> {
-    const { room, scope, keys, streams, configuration } = this.#core;
-    const goal = this.#goal;
+  *#plan(due: Survey, segments: readonly SegmentStart[]): Task<Plan | BlockedTrim> {
+    const { room, keys, streams, configuration } = this.#core;
     if (streams.table.size === 0) return this.#atOnce();
-    const segments = yield* wait<readonly SegmentStart[]>((reply) =>
-      tell(scope, 'writer', { type: 'segments.list', after: configuration.start.index, upTo: goal.index, reply }),
-    );
-    if (isOptional && !this.#isWorthwhile(due, segments.at(-1)?.freedBytes ?? 0))
-      return { cause: 'smallLog', streamId: due.largest };
     while (!room.isKnown) yield* this.#errand.pause(patience.everyMs);
 
     const floor = room.bytes > room.reserve ? room.reserve : room.working;
     const budget = shareOfRoom * (room.bytes - floor);
     const keyBytes = this.#keyBytes;
-    const bytes = due.bytes + this.#checkpointBytesFor(goal) + Math.min(keyBytes, bytesPerKey * keys.count);
+    const bytes = due.bytes + this.#checkpointBytesFor(this.#goal) + Math.min(keyBytes, bytesPerKey * keys.count);
     if (bytes <= budget) return { ...this.#atOnce(), floor };
     // First free what needs no new checkpoint of the table.
     const early = segments.filter(({ index }) => index <= configuration.tableFrom);
@@ -117,9 +118,10 @@ export class TrimStep {
     return { start, keyBytes, isTight: true, floor: Number.NEGATIVE_INFINITY };
   }
 
-  #isWorthwhile(due: Survey, freedBytes: number): boolean {
+  /** Whether so much of the log is not kept that retention should get at it, whatever lies in the way. */
+  get #isWorthAnyCopies(): boolean {
     const { room, space, diskFull, streams, log, time, configuration } = this.#core;
-    if (!space || diskFull || due.bytes <= freedBytes / 2) return true;
+    if (!space || diskFull) return true;
     const { table } = streams;
     const { seconds } = configuration.keep;
     const isOld = seconds > 0 && this.#goal.index <= log.configurations.datedBy(time - seconds);
