@@ -60,7 +60,7 @@ function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvi
   return {
     needs_upgrade: format.agreed < formatOfLimits,
     limit: limit !== null && !fits && helps(limit) ? limitStepOf(facts, limit) : null,
-    limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks,
+    limit_fits: fits && helps(keep.bytes) && !kept?.fills_disks && !facts.status.blockedTrim?.neededBytes,
     trim: trimCommandOf(facts),
     missing_bytes: Math.max(0, ...nodes.filter(({ id }) => full.includes(id)).map(missingBytesOf)),
   };
