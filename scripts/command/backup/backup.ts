@@ -9,6 +9,7 @@ import { connect, type Log, LogError, type ReadOptions } from '../../../client/n
 import { sizeOf } from '../../../http/cluster/space/size.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { clusterSeenBy } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
@@ -86,8 +87,13 @@ export async function saveLog(job: BackupJob): Promise<{ count: number; added: n
   return { count: file.count, added: file.count - countBefore, bytes: file.bytes };
 }
 
+/** A new backup begins with the messages that retention removes next. If it loses that race, it starts again, up to this often. */
+const maxRestarts = 10;
+
 /** Adds the messages that the file lacks, and returns the id that follows its last message in the log. */
-async function copyMessages(file: BackupFile, { log, isStale, signal, progress, warn }: BackupJob): Promise<number> {
+async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
+  const { log, isStale, signal, progress, warn } = job;
+  let restartsLeft = file.bytes === 0 ? maxRestarts : 0;
   const options = { linearizable: !isStale, signal };
   // A node knows where its log starts without reading from the archive, which may be down.
   if (file.firstId > 1 && (await idAfter(log, 0, options)) < file.firstId) {
@@ -101,7 +107,11 @@ async function copyMessages(file: BackupFile, { log, isStale, signal, progress, 
     if (!isTrimmed && !file.isConfirmed)
       throw file.refusal(`it ends with message ${file.lastId}, which the log has lost in a rescue or never had`);
     const expectedId = file.trailer?.isStale === false ? file.trailer.nextId : file.lastId + 1;
-    if (isTrimmed && to > expectedId) throw overtaken(file, to);
+    if (isTrimmed && to > expectedId) {
+      if (restartsLeft-- === 0 || !(await hasRetention(job))) throw overtaken(file, to);
+      file.clear();
+      warn(`Retention has removed the oldest messages meanwhile, so the backup starts at id ${to}.\n`);
+    }
     if (!file.isConfirmed) await confirmByBookmark(file, log, options);
     if (!isTrimmed) warn(wordsOfMissing(from, to));
   };
@@ -121,6 +131,11 @@ async function copyMessages(file: BackupFile, { log, isStale, signal, progress, 
   const nextId = await idAfter(log, knownUpTo, options);
   if (nextId > knownUpTo + 1) await checkMissing(knownUpTo + 1, nextId);
   return nextId;
+}
+
+async function hasRetention({ target }: BackupJob): Promise<boolean> {
+  const seen = await clusterSeenBy(await askNodes(target.urls), target);
+  return seen !== undefined && 'view' in seen && seen.view.keep.bytes + seen.view.keep.seconds > 0;
 }
 
 const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): ExitError =>

@@ -152,13 +152,24 @@ export class BackupFile {
     [this.#trailer, this.#trailerBytes] = [undefined, 0];
   }
 
+  /** Removes all messages, so that the file can start at a later one. */
+  clear(): void {
+    this.#checkSoleWriter();
+    this.#waiting = '';
+    this.#count = 0;
+    this.#firstLine = '';
+    this.#firstId = 0;
+    this.#lastId = 0;
+    this.#offset = 0;
+    this.#replaceTrailer(undefined);
+  }
+
   /** Completes the backup and makes it durable. */
   async finish(trailer?: Trailer): Promise<void> {
     if (!this.isConfirmed || this.#torn.length > 0) throw this.#foreign(); // The log ends before the file does.
     await this.flush();
     if (trailer || this.#trailerBytes > 0) {
-      if (fstatSync(this.#handle.fd).size !== this.bytes)
-        throw new ExitError('failed', `Another backup is writing to ${this.path}. Try again when it has finished.`);
+      this.#checkSoleWriter();
       this.#replaceTrailer(trailer);
     }
     await this.#handle.sync();
@@ -169,6 +180,11 @@ export class BackupFile {
   async close(): Promise<void> {
     await this.#handle.close();
     if (this.#removeIfEmpty && this.bytes === 0) await unlink(this.path);
+  }
+
+  #checkSoleWriter(): void {
+    if (fstatSync(this.#handle.fd).size !== this.bytes)
+      throw new ExitError('failed', `Another backup is writing to ${this.path}. Try again when it has finished.`);
   }
 
   /** Ends the file after its last message, with or without a trailer. */

@@ -1,6 +1,6 @@
 /** A temporary file beside a backup, with the same permissions. Its calls are synchronous, because there are several for each stream. */
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, closeSync, fsyncSync, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { appendFileSync, closeSync, fsyncSync, ftruncateSync, openSync, readSync, rmSync, statSync } from 'node:fs';
 import { streamsPathOf } from './streamsFile.ts';
 
 const copyBytes = 1024 * 1024;
@@ -26,6 +26,10 @@ export class ScratchFile {
     const bytes = Buffer.allocUnsafe(length);
     if (readSync(this.#fd, bytes, { position }) < length) throw new Error(`${this.path} was cut short`);
     return bytes;
+  }
+  truncate(size: number): void {
+    ftruncateSync(this.#fd, size);
+    this.size = size;
   }
   sync(): void {
     fsyncSync(this.#fd);

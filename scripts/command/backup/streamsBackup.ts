@@ -234,7 +234,7 @@ class Draft {
     for await (const tasks of this.#tasks(earlier)) {
       const begin = (task: Task) => beginningOf(task, calls, recent, earlier?.offset ?? '').catch(unlessOvertaken);
       for (const beginning of await Promise.all(tasks.map(begin)))
-        if (beginning) await this.#writeStream(beginning, earlier).catch(unlessOvertaken);
+        if (beginning) await this.#writeRemains(beginning, earlier).catch(unlessOvertaken);
       progress.tell(() => `${this.totals.streams} of ${this.#listing.count} streams`);
     }
     if (this.totals.streams < this.#listing.count) return false;
@@ -269,6 +269,19 @@ class Draft {
   async *#saved(): AsyncGenerator<Saved, undefined> {
     for await (const lines of linesOf(this.#index.path, this.#job))
       for (const { text } of lines) yield JSON.parse(text);
+  }
+
+  /** If retention overtakes the reading of a stream, this starts that stream again with the messages that remain. */
+  async #writeRemains(beginning: Beginning, earlier: Draft | undefined): Promise<void> {
+    const { size } = this.file;
+    try {
+      await this.#writeStream(beginning, earlier);
+    } catch (error) {
+      const later = await beginningAfterTrim(beginning, this.#source.calls, error);
+      if (later.page.next <= beginning.page.next) throw error;
+      this.file.truncate(size);
+      await this.#writeRemains(later, earlier);
+    }
   }
 
   async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
@@ -307,15 +320,20 @@ async function beginningOf(
   const messages = (known || !row.forked_from) && recent.find(row, after, row.messages - (known?.messages ?? 0));
   const isTrimmed = known?.isTrimmed ?? false;
   if (messages) return { ...task, page: { messages, next: row.tail, isLast: true }, isTrimmed };
-  if (known) return { ...task, page: await calls.read(row, knownUpTo), isTrimmed };
   try {
-    return { ...task, page: await calls.read(row, row.truncated_to ?? '-1'), isTrimmed };
+    return { ...task, page: await calls.read(row, known ? knownUpTo : (row.truncated_to ?? '-1')), isTrimmed };
   } catch (error) {
-    if (!hasCode(error, 'OFFSET_GONE')) throw error;
-    // What retention has removed is lost anyway. But `first` also skips a truncation that came after the listing.
-    const page = await calls.read(row, 'first');
-    const [now] = await calls.listPage({ prefix: row.stream, limit: 1 });
-    if (now?.id !== row.id || now.truncated_to !== row.truncated_to) throw error;
-    return { ...task, page, isTrimmed: true };
+    return beginningAfterTrim(task, calls, error);
   }
+}
+
+/** Reads the oldest messages that a trim has left. Rethrows the error of the failed read if that had another cause. */
+async function beginningAfterTrim(task: Task, calls: StreamCalls, error: unknown): Promise<Beginning> {
+  if (!hasCode(error, 'OFFSET_GONE')) throw error;
+  const { row } = task;
+  // What retention has removed is lost anyway. But `first` also skips a truncation that came after the listing.
+  const page = await calls.read(row, 'first');
+  const [now] = await calls.listPage({ prefix: row.stream, limit: 1 });
+  if (now?.id !== row.id || now.truncated_to !== row.truncated_to || now.keep !== row.keep) throw error;
+  return { ...task, known: undefined, page, isTrimmed: true };
 }

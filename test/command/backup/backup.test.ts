@@ -37,6 +37,24 @@ Backup('fails when a trim overtakes it, and keeps what it has read', async (worl
   assert.match(`${failure}`, 'ends with message 3, but the log now starts at id 7');
   assert.equal((await world.restored()).messages, [...world.given].slice(0, 3));
 });
+for (const isNew of [true, false])
+  Backup(
+    `when retention overtakes it, ${isNew ? 'starts a new file again' : 'keeps an earlier file'}`,
+    async (world) => {
+      await world.append(1);
+      if (!isNew) await world.backup();
+      await world.append(8);
+      await world.node.change({ keep: { bytes: 1e9, seconds: 0 } });
+      let requests = 0;
+      const failure = await world.backup({
+        linesBeforeBreak: () => 3,
+        beforeRequest: async () => ++requests === 2 && world.node.change({ first_id: 7 }),
+      });
+      assert.is(failure === undefined, isNew);
+      assert.is(world.warnings.includes('the backup starts at id 7'), isNew);
+      assert.equal((await world.restored()).messages, isNew ? [...world.given].slice(6) : [...world.given].slice(0, 3));
+    },
+  );
 Backup('keeps the next id of a log that retention has emptied', async (world) => {
   await world.append(3);
   await world.node.expireAll();

@@ -147,4 +147,28 @@ Streams(
   },
 );
 
+Streams(
+  'backup saves the rest of a stream that is trimmed under it, at the same offset',
+  largeSegments,
+  async (user) => {
+    const file = join(user.folder, 'backup');
+    await user.call('PUT', 'events', json);
+    for (let i = 0; i < 6; i++) await user.call('POST', 'events', json, JSON.stringify('.'.repeat(900_000)));
+    await user.succeeds(['append'], 'tea\ncake\n');
+    await user.call('POST', 'events', json, '"remains"');
+    let pages = 0;
+    const trim = async (path: string): Promise<void> => {
+      if (!path.startsWith('/v1/stream/events') || ++pages !== 2) return;
+      await user.node.change({ first_id: 2 });
+      await user.call('POST', 'events', json, '"too late"');
+    };
+    const { code, err } = await runWith(user, trim, ['backup', file]);
+    assert.equal([code, err], [0, 'Older messages of 1 stream have been trimmed. The backup has the rest.\n']);
+    assert.match(
+      readFileSync(`${file}.streams`, 'utf8'),
+      /^.*\n.*"events".*\n.*"remains"}\n{"streams":1,"messages":1}\n$/,
+    );
+  },
+);
+
 Streams.run();
