@@ -18,6 +18,11 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     about: 'the simulation of the library on fresh seeds',
     script: (minutes, cores) => ['simulate', '--library', `--minutes=${minutes}`, `--jobs=${cores}`],
   },
+  space: {
+    about: 'simulated and real disks that fill, and are freed by following the hints',
+    files: /\/(?:simulation\/space\/|processes\/wayOut\.)/,
+  },
+  turnover: { about: 'an application writes twenty times its disks, while backups are taken', files: /\/turnover\./ },
   sweeps: {
     about: 'every scenario with all its seeds',
     files:

@@ -10,7 +10,7 @@
  * - After remounting, the file system is as it would be after a real power cut: the journal is replayed, and nothing else is
  *   repaired.
  */
-import { mkdir, rm, statfs, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, rm, stat, statfs, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ClusterOptions, type RealCluster, until, withCluster } from '../../../test/support/realCluster.ts';
 import type { SeededRandom } from '../../../test/support/seededRandom.ts';
@@ -111,12 +111,18 @@ export class Disks {
     return torn;
   }
 
-  /** Fills the disk so that another segment does not fit. */
-  async fill(id: number): Promise<void> {
+  /** Fills the disk up to `freeBytes`, by default so that another segment does not fit. */
+  async fill(id: number, freeBytes = leftBytes): Promise<void> {
     this.#full.add(id);
     const { bavail, bsize } = await statfs(this.folder(id));
-    const bytes = Math.max(bsize, bavail * bsize - leftBytes);
+    const bytes = Math.max(bsize, bavail * bsize - freeBytes);
     await this.#room.run('fallocate', '--length', `${bytes}`, join(this.#cluster.node(id).dataDir, ballast));
+  }
+
+  /** Gives back this much of what `fill` has taken. */
+  async free(id: number, bytes: number): Promise<void> {
+    const path = join(this.folder(id), ballast);
+    await truncate(path, (await stat(path)).size - bytes);
   }
 
   async makeRoom(id: number): Promise<void> {
@@ -140,11 +146,11 @@ export class Disks {
 
 /** Runs `use` with a cluster that is not started yet, and whose nodes have their own disks. */
 export const withDisks = (
-  options: ClusterOptions,
+  options: ClusterOptions & { readonly diskMib?: number },
   use: (cluster: RealCluster, disks: Disks) => Promise<void>,
 ): Promise<void> =>
   withCluster(options, async (cluster) => {
-    const disks = await Disks.under(cluster);
+    const disks = await Disks.under(cluster, options.diskMib);
     try {
       await use(cluster, disks);
     } finally {
