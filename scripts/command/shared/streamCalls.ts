@@ -139,9 +139,11 @@ export class StreamCalls {
       );
     const { response, stop } = await this.#explained(opening);
     const offset = offsetText(memory.lamport); // The answer has moved the session to its commit.
-    const [stalled, unsubscribe] = [setTimeout(() => stop.abort(), timeoutMs), onAbort(signal, () => stop.abort())];
+    const unsubscribe = onAbort(signal, () => stop.abort());
+    let stalled: NodeJS.Timeout | undefined;
     try {
-      await onBegun?.();
+      await onBegun?.(); // On a busy log this takes long, which does not mean that the listing has stalled.
+      stalled = setTimeout(() => stop.abort(), timeoutMs);
       for (const body = response.body?.getReader(); ; stalled.refresh()) {
         const piece = await body?.read().catch(() => signal.throwIfAborted());
         if (!piece?.value) return piece ? offset : undefined;
