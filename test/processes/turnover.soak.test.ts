@@ -25,10 +25,10 @@ const Turnover = suite('an application on small disks');
 const OnDisks = allowed(reasonAgainstDisks()) ? Turnover : Turnover.skip;
 const nodeCount = Number(process.env.TURNOVER_NODES ?? 3);
 const mib = 2 ** 20;
-const diskMib = 192;
-const limitMib = 64;
+const diskMib = 160;
+const limitMib = 48;
 const totalBytes = 20 * diskMib * mib;
-/** Finished jobs are kept for five seconds. At this rate, they stay well under half of the limit. */
+/** A backup must be able to read faster than this. */
 const bytesPerSecond = 10 * mib;
 const writers = 4;
 const backupGapMs = 30_000;
@@ -87,10 +87,10 @@ OnDisks('levels off in disk and memory, and every backup restores', () =>
       while (!hasEnded && written < totalBytes) await step();
     };
     const write = async (): Promise<void> => {
-      const kind = random.pick(random.chance(0.01) ? keptKinds : ([...garbageKinds, 'messages', 'events'] as const));
-      const maxBytes = { messages: 900_000, events: 900_000, drafts: 900_000 }[kind as string] ?? 30_000;
+      const kind = random.chance(0.4) ? 'messages' : random.pick(random.chance(0.03) ? keptKinds : garbageKinds);
+      const maxBytes = kind === 'messages' ? 1_000_000 : 20_000;
       const beganAt = performance.now();
-      const bytes = await application.write(kind, Math.round(random.between(100, maxBytes)));
+      const bytes = await application.write(kind, Math.round(random.between(maxBytes / 2, maxBytes)));
       written += bytes;
       await pause(beganAt + (1000 * writers * bytes) / bytesPerSecond - performance.now());
     };
