@@ -88,7 +88,7 @@ Soak('has a part for each of its files', () => {
 
 Soak('refuses an unknown part, and lists the known ones', () => {
   assert.equal(soakOf(['fuzz', '--minutes', '2']), { ok: { parts: ['fuzz'], minutes: 2 } });
-  assert.match(JSON.stringify(soakOf(['fuz'])), 'there is no part fuz; accepted: seeds, library, sweeps');
+  assert.match(JSON.stringify(soakOf(['fuz'])), 'there is no part fuz; accepted: seeds, library, space');
 });
 
 Soak('finds the failing seeds in an output', () => {

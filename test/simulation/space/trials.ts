@@ -60,7 +60,8 @@ async function fill(world: World): Promise<void> {
 async function recover(world: World, terminal: Terminal): Promise<void> {
   const { plan, application } = world;
   world.tellSizes('the operator begins');
-  const mayGiveUp = world.liveBytes > harmlessShare * world.smallestDisk;
+  // Timers and rows weigh more than messages, because the reserve must hold whole checkpoints.
+  const mayGiveUp = world.liveBytes + world.checkpointBytes / 2 > harmlessShare * world.smallestDisk;
   const receipts = mayGiveUp ? application.receipts : undefined;
   let isRecovering = true;
   const keepTrying = async (): Promise<void> => {

@@ -72,8 +72,11 @@ export class World {
 
   /** The size of a log without any garbage. */
   get liveBytes(): number {
-    const views = this.#facades.map(({ streams }) => streams.view());
-    return Math.max(0, ...views.map((view) => (view.kind === 'view' ? liveBytesOf(view.table) : 0)));
+    return Math.max(0, ...this.#tables.map(liveBytesOf));
+  }
+
+  get checkpointBytes(): number {
+    return Math.max(0, ...this.#tables.map((table) => table.checkpointBytes));
   }
 
   get fullDisks(): number {
@@ -84,6 +87,11 @@ export class World {
   get segments(): string {
     const names = this.cluster.nodes.flatMap((id) => this.cluster.disk(id).names);
     return names.filter((name) => name.startsWith('segment')).join();
+  }
+
+  get #tables() {
+    const views = this.#facades.map(({ streams }) => streams.view());
+    return views.flatMap((view) => (view.kind === 'view' ? [view.table] : []));
   }
 
   get #facades() {

@@ -14,7 +14,6 @@ import {
   withRunningCluster,
 } from '../support/realCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { heavy } from '../support/seeds.ts';
 import { Application, checkKept, garbageKinds, keptKinds } from '../support/space/application.ts';
 import { followHints, type Terminal } from '../support/space/operator.ts';
 import { terminalAt } from '../support/space/realTerminal.ts';
@@ -43,7 +42,7 @@ async function restart(cluster: RealCluster, id: number, release?: string): Prom
 }
 
 for (const nodes of [1, 3])
-  (nodes === 1 ? OnDisks : heavy(OnDisks))(`the hints free a cluster of ${nodes} despite a power cut`, () =>
+  OnDisks(`the hints free a cluster of ${nodes} despite a power cut`, () =>
     withDisks({ nodes, diskMib: 192, env: longTimeouts }, async (cluster, disks) => {
       cluster.start();
       await cluster.ready();
@@ -75,7 +74,7 @@ for (const nodes of [1, 3])
 
 for (const nodes of [1, 3])
   for (const ledgerItems of [0, 300])
-    heavy(OnDisks)(
+    OnDisks(
       `${nodes} folders that 0.10.0 has filled, with ${ledgerItems} kept messages, need no more room than the hints say`,
       () =>
         withDisks({ nodes, diskMib: 512, release: '0.10.0', env: longTimeouts }, async (cluster, disks) => {
@@ -104,7 +103,7 @@ for (const nodes of [1, 3])
         }),
     );
 
-heavy(WayOut)('nodes of 0.10.0 read the streams that a new leader has copied in part, and trim them again', () =>
+WayOut('nodes of 0.10.0 read the streams that a new leader has copied in part, and trim them again', () =>
   withRunningCluster({ release: '0.10.0', env: longTimeouts }, (cluster) =>
     withClient(cluster.nodes, async (log) => {
       const application = new Application(log);
