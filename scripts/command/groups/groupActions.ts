@@ -1,5 +1,6 @@
 /** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
 
+import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
 import { parseOffset } from '../../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../../actors/protocol/streams/limits.ts';
 import { objectIn } from '../../../client/connection/failure.ts';
@@ -14,6 +15,7 @@ import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts'
 
 export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;
 type Action = (typeof actions)[number];
+const slowReadBytesPerMs = 2_000;
 
 export function planAction(name: string, action: Action, given: Arguments): (context: CommandContext) => Promise<void> {
   const stream = given.text('stream');
@@ -25,7 +27,8 @@ export function planAction(name: string, action: Action, given: Arguments): (con
   if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
   if (action === 'retry' && stream === undefined) return (context) => retryAll(name, context);
 
-  return async ({ log, signal, report }) => {
+  return async (context) => {
+    const { log, signal, report } = context;
     const [group, options] = [log.group(name), { ...choice, signal }];
     const say = (json: object, words: string) => report({ group: name, ...choice, ...json }, words);
     if (action === 'retry') {
@@ -37,7 +40,8 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       const what = stream === undefined ? `The group ${name}` : `In the group ${name}, ${stream}`;
       return say({ paused: action === 'pause' }, `${what} is ${action}d.`);
     }
-    const letters = await group[action](options);
+    const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });
+    context.progress.clear();
     if (letters === 0 && letter !== undefined)
       throw new ExitError(
         'failed',
@@ -45,6 +49,15 @@ export function planAction(name: string, action: Action, given: Arguments): (con
       );
     return say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
   };
+}
+
+/** A node reads the letters that it takes, and a gigabyte of them needs longer than the usual timeout. */
+async function timeForLetters(group: string, context: CommandContext): Promise<number> {
+  const prefix = deadLettersOf(group);
+  const [dead] = await new StreamCalls(context).listPage({ prefix, limit: 1 }).catch(() => []); // The token may not allow this.
+  const bytes = dead?.stream === prefix ? dead.bytes : 0;
+  context.progress.tell(() => `reading ${Math.ceil(bytes / 1e6)} MB of dead letters`);
+  return context.target.timeoutMs + Math.floor(bytes / slowReadBytesPerMs);
 }
 
 async function retryAll(group: string, context: CommandContext): Promise<void> {
