@@ -38,7 +38,8 @@ export class Attempts {
   /** The error for a call that has run out of time. */
   get late(): LogError {
     const failures = [...this.#failures];
-    const [, last] = failures.at(-1) ?? [];
+    // A node that is down must not hide why the others have refused.
+    const [, last] = failures.findLast(([, { code }]) => code === 'DISK_FULL') ?? failures.at(-1) ?? [];
     if (last === undefined) return this.#ended('TIMEOUT', 'no node answered in time');
     const reasons = failures.map(([url, { message }]) => `${url}: ${message}`).join('; ');
     return this.#ended(last.code, `timed out. ${reasons}`, last);

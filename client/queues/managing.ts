@@ -114,6 +114,8 @@ function withCount(error: LogError, count: number, action: string): LogError {
   return new LogError(error.code, error.message + (count > 0 ? done : ''), {
     ...error,
     cause: error.cause,
+    // The node's hint is about a single request, and its key.
+    ...(error.outcome === 'unknown' && { hint: 'Repeat the call for the remaining jobs.' }),
     outcome: count > 0 ? 'unknown' : error.outcome,
     count,
   });

@@ -1,6 +1,7 @@
 /** Finds the prefixes that hold most of the kept data, and the commands that remove it. The work is bounded for any table. */
 import type { StreamsView } from '../../../actors/facade.ts';
 import { deadLettersOf } from '../../../actors/protocol/groups/rows.ts';
+import { storedStates } from '../../../actors/protocol/jobs/marks.ts';
 import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/protocol/jobs/names.ts';
 import { isActive, queueNamed } from '../../../actors/protocol/jobs/state.ts';
 import type { PackedMap } from '../../../actors/protocol/packedMap.ts';
@@ -104,8 +105,10 @@ function removalsOfJobs(table: Table, queue: string): readonly Removal[] {
       clean,
       { kind: 'delete', command: `streams --delete-prefix ${prefixOf(queue)}` },
     ];
+  // It is not worth cancelling a few jobs beside many that are finished.
+  const few = storedStates.reduce((sum, state) => sum + table.jobs.countOf(queue, state), 0) / 20;
   const cancellations = (['delayed', 'waiting', 'retrying', 'running'] as const)
-    .filter((state) => table.jobs.countOf(queue, state) > 0)
+    .filter((state) => table.jobs.countOf(queue, state) > few)
     .map((state): Removal => ({ kind: 'cancel', command: `jobs ${queue} --cancel --state ${state}` }));
   return [{ kind: 'see', command: `jobs ${queue}` }, ...cancellations, clean];
 }

@@ -103,7 +103,7 @@ function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
   if (!stalled) return [];
   const advice = {
     paused: 'The group or its streams are paused.',
-    leased: 'Its workers hold leases, but acknowledge nothing. Check whether they hang.',
+    leased: 'Its workers hold leases, but acknowledge nothing. Check whether they hang, or the disks are full.',
     unclaimed: 'No worker is claiming its messages. Start one.',
     backing_off: `Its messages have failed. To see why: distributed-log groups ${group}`,
   }[stalled.cause];
