@@ -113,4 +113,15 @@ Room('retention stops between two steps when its limit is removed', () => {
   assert.is(world.cluster.node(3).facade.idsAfter(0).first, 1);
 });
 
+Room('a single node takes writes between the parts of a checkpoint', async () => {
+  const world = new World(1, { voters: [3], streamSizes: { partBytes: 1 } });
+  await world.until(Promise.all(Array.from({ length: 100 }, (_, i) => world.write(3, [create(`${i}`)]))));
+  const lastIndex = () => statusAt(world).lastIndex;
+  assert.is(world.scenario.ordered(3, { keep: { bytes: 0, seconds: 10 } }).kind, 'done');
+  const before = lastIndex();
+  assert.ok(world.cluster.runUntil(() => lastIndex() > before + 20, 60_000));
+  assert.is(world.scenario.written(3).kind, 'done');
+  assert.ok(lastIndex() < before + 50);
+});
+
 Room.run();

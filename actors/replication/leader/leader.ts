@@ -90,6 +90,7 @@ export class Leader {
   readonly #nextDue: Wake;
   /** The leader's own stream writes take turns with those of clients, so that many due timers do not hold clients up. */
   #wasOwnTurn = false;
+  #wasChangesTurn = false;
   readonly #uncommitted = new Uncommitted();
   #durable: Index = 0;
   #forming: Forming | null = null;
@@ -171,7 +172,7 @@ export class Leader {
       this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
     if (this.#submissions.hasStreamWrites && !hasTable) this.changes.checkpointer.want();
     const mayForm = this.established && !isHeld();
-    const change = mayForm ? this.changes.next() : null;
+    const change = mayForm ? this.#nextChange(hasTable) : null;
     const entry = change ?? (mayForm ? this.#ownWrites(hasTable) : null);
     if (entry)
       return this.#form({
@@ -193,6 +194,15 @@ export class Leader {
       // The claims were to share a batch with these writes, which have all turned out to be duplicates or been refused.
       else if (this.#dueClaims(decidesStreams)) return this.flush();
     }
+  }
+
+  /** A node without peers commits at once, so a long checkpoint or copy would leave no turn to other writes. */
+  #nextChange(hasTable: boolean): InternalEntry | null {
+    const yields = this.#wasChangesTurn && (this.#submissions.hasWrites(hasTable) || this.streams.isDue);
+    const entry = yields ? null : this.changes.next();
+    this.#wasChangesTurn = entry?.type === 'streams';
+    if (yields) this.#nextDue.by(this.#core.clock.now());
+    return entry;
   }
 
   #ownWrites(hasTable: boolean): InternalEntry | null {

@@ -47,7 +47,9 @@ export function planForMany(queue: string, action: Action, named: readonly strin
       const advice = `To ${action} the rest, run the same command again.`;
       if (signal.aborted) throw new ExitError('interrupted', advice);
       if (error instanceof ExitError) throw new ExitError('partly', `${error.message}\n${advice}`);
-      throw error instanceof LogError ? new ExitError('partly', `${wordsOf(error)}\n${advice}`) : error;
+      if (!(error instanceof LogError)) throw error;
+      // The hint for an unknown outcome is about a single request, and its key.
+      throw new ExitError('partly', `${isUnsure ? error.message : wordsOf(error)}\n${advice}`);
     }
     await report(true);
     if (hasFilter || count >= ids.length) return;
