@@ -1,7 +1,9 @@
 /** The leader writes a dead letter a moment after the last failure (R90). Calls wait for that, so that clients do not see the gap. */
-import type { StreamsFacade } from '../../actors/facade.ts';
+import type { NodeFacade, StreamsFacade } from '../../actors/facade.ts';
+import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
+import { HttpError } from '../answer/errors.ts';
 
 /** On a full disk, the leader's chores can take any time. */
 const maxWaitMs = 1_000;
@@ -38,4 +40,21 @@ export function waitForLetters(
     left = left.filter((stream) => now?.has(stream));
     return left.length === 0;
   });
+}
+
+/** A call on all dead letters waits for those of the deaths so far, for as long as the leader keeps writing them. */
+export async function waitForAllLetters(streams: StreamsFacade, { row, dying }: Group): Promise<void> {
+  let left = [...dying];
+  for (let before = Number.POSITIVE_INFINITY; left.length > 0 && left.length < before; ) {
+    before = left.length;
+    await waitForLetters(streams, row.id, left, maxWaitMs);
+    left = left.filter((stream) => dying.has(stream));
+  }
+}
+
+/** Such a call is incomplete if full disks keep the leader from writing some letters. */
+export function unwrittenLettersError(node: NodeFacade, { dying }: Group): HttpError | undefined {
+  if (dying.size === 0 || node.writeRefusal()?.code !== 'DISK_FULL') return undefined;
+  const detail = `${dying.size} more dead letters are waiting for room, so repeat this call once there is some`;
+  return new HttpError('DISK_FULL', detail, undefined, { outcome: 'unknown' });
 }

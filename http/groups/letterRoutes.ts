@@ -24,7 +24,7 @@ import { pieceBytes, readWith } from '../streams/reader.ts';
 import { viewFor } from '../streams/views.ts';
 import { choiceIn } from './bodies.ts';
 import { denialToLook, errorFor, groupFailureOf, groupFor } from './calls.ts';
-import { waitForLetters } from './deaths.ts';
+import { unwrittenLettersError, waitForAllLetters, waitForLetters } from './deaths.ts';
 import { lettersInWrite, OpenLetters, orphansOf, requestsFor } from './letters.ts';
 
 export const maxListedLetters = 1_000;
@@ -88,7 +88,10 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
   const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs, linearizable: true });
   if (group instanceof HttpError) return refuse(ctx, group);
   const streams = streamsWithArchiveWait(edge);
-  await waitForLetters(streams, group.row.id, group.dying, call.timeoutMs);
+  const isAll = choice.stream === null && choice.letters === null;
+  await (isAll
+    ? waitForAllLetters(streams, group)
+    : waitForLetters(streams, group.row.id, group.dying, call.timeoutMs));
   const view = streams.view();
   if (isError(view)) return refuse(ctx, refusalOf(view));
   const queue = replays && keepsJobs(group) ? await activeQueue(edge, name, view, call.timeoutMs) : undefined;
@@ -112,6 +115,8 @@ export async function postLetters(edge: WriteNeeds, ctx: LiveExchange, name: str
       count += taken;
     }
   }
+  const unwritten = isAll && unwrittenLettersError(edge.node, group);
+  if (unwritten) return fail(unwritten);
   sendJson(ctx, 200, { letters: count });
 }
 

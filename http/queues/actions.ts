@@ -13,6 +13,7 @@ import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import { denialToUse, errorFor } from '../groups/calls.ts';
+import { unwrittenLettersError, waitForAllLetters } from '../groups/deaths.ts';
 import { Fields } from '../request/fields.ts';
 import { type Call, callOf, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -72,7 +73,10 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
   for (let { cursor } = wanted, isFirstTry = true; ; isFirstTry = false) {
     // A later step needs only the jobs that were there when the call began.
     const view = await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 });
-    const queue = view instanceof HttpError ? view : await activeQueue(edge, name, view, timeoutMs);
+    if (view instanceof HttpError) return refuse(ctx, view, true);
+    const known = queueNamed(view.table, name);
+    if (known && !cursor && filter.state === 'dead') await waitForAllLetters(streams, known);
+    const queue = await activeQueue(edge, name, view, timeoutMs);
     if (queue instanceof HttpError) return refuse(ctx, queue, true);
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const rest = beginStep(queue.view.table, queue.group);
@@ -89,6 +93,8 @@ export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, 
     };
     const reply = await writeStep(edge, ctx, queue.group, step, call);
     if (reply instanceof HttpError) return refuse(ctx, reply, call.key !== undefined || reply.outcome === 'not_done');
+    const unwritten = !next && filter.state === 'dead' && unwrittenLettersError(edge.node, queue.group);
+    if (unwritten) return refuse(ctx, unwritten);
     if (next) await rest();
     if (reply !== null) return send(ctx, 200, jsonType, `${reply}\n`);
   }

@@ -5,6 +5,7 @@
  */
 
 import { deadLetterOf, deliveredFieldsOf, maxLetterBytes } from '../groups/deadLetters.ts';
+import { expectedBytesOf } from '../groups/delivery.ts';
 import { withoutBackoff } from '../groups/failures.ts';
 import type { Group } from '../groups/group.ts';
 import { buried } from '../groups/leases.ts';
@@ -40,10 +41,16 @@ export function* recordDeaths(ports: ChorePorts): Task {
   const lists = groups.map((group) => ({ group, streams: group.dying.values() }));
   const readings: Task<Death>[] = [];
   const rounds = Math.max(...groups.map(({ dying }) => dying.size));
-  for (let round = 0; round < rounds && readings.length < jobsInStep(sizes); round++)
+  // Whatever is read beyond one batch must be read again for the next.
+  let expectedBytes = 0;
+  const hasRoom = (): boolean => readings.length < jobsInStep(sizes) && expectedBytes < sizes.partBytes;
+  for (let round = 0; round < rounds && hasRoom(); round++)
     for (const { group, streams } of lists) {
       const { value: stream } = streams.next();
-      if (stream !== undefined) readings.push(deathAt(ports, group, group.positionIn(stream)));
+      if (stream === undefined) continue;
+      const row = committed.get(stream);
+      expectedBytes += row ? expectedBytesOf(row, 1) : 0;
+      readings.push(deathAt(ports, group, group.positionIn(stream)));
     }
   const deaths: Death[] = [];
   for (let bytes = 0; deaths.length < readings.length && bytes < sizes.partBytes; )
