@@ -15,7 +15,7 @@ export const maxThrownBytes = 4096;
 const jobStart = Buffer.from('{"value":');
 const doneStart = Buffer.from('{"state":"done"');
 
-function beginsWith(message: Buffer, start: Buffer): boolean {
+export function beginsWith(message: Buffer, start: Buffer): boolean {
   for (let i = 0; i < start.length; i++) if (message[i] !== start[i]) return false;
   return true;
 }

@@ -1,9 +1,11 @@
 /** Tells the writes that full disks still accept from those that bring new data (R38). */
-import { outcomeStateOf } from '../jobs/messages.ts';
+import { beginsWith, outcomeStateOf } from '../jobs/messages.ts';
 import type { AppendRequest, StreamRequest } from './requests.ts';
 import type { Step } from './steps.ts';
 
 const maxCancellationBytes = 64;
+/** The library cancels a workflow instance with this event, also before it deletes one. */
+const workflowCancellation = Buffer.from('{"type":"xstate.cancel"');
 
 /** A *removal* gets rid of kept data, or changes a setting that decides how long such data stays. */
 export const isRemoval = (steps: readonly Step<StreamRequest>[]): boolean => steps.every(removes);
@@ -37,6 +39,7 @@ function onlyCancels({ timers = [], finish }: AppendRequest, messages: readonly 
   if (timers.some(({ value }) => value !== null)) return false;
   const [message] = messages;
   if (!message) return finish !== undefined || timers.length > 0;
+  if (beginsWith(message, workflowCancellation)) return true;
   const isOutcome = finish !== undefined && messages.length === 1 && message.length <= maxCancellationBytes;
   return isOutcome && outcomeStateOf(message) === 'cancelled';
 }
