@@ -71,9 +71,10 @@ export class ClusterRoom {
   get last(): number {
     return lastRoomOf(this.segmentBytes);
   }
-  /** Whether the disks could fill up before retention has looked twice more. */
+  /** Whether the disk of any voter could fill up before retention has looked twice more. */
   get isShort(): boolean {
-    return this.bytes < this.reserve + 2 * this.segmentBytes + (this.own?.log ?? 0) / 8;
+    const wanted = this.reserve + 2 * this.segmentBytes + (this.own?.log ?? 0) / 8;
+    return this.#node.configuration.ids.some((id) => this.#reports.has(id) && this.#roomAt(id) < wanted);
   }
 
   /** The free space to add, so that a step of this size fits, and so do all later ones. The log can use only whole segments. */

@@ -4,11 +4,9 @@
  * The free space is measured only now and then. In between, the gauge subtracts the segments that the log has created since.
  */
 import type { Room } from '../protocol/formats/frames.ts';
-import { reserveOf, type TableSize } from '../protocol/streams/space.ts';
+import { reserveOf, roomToResumeOf, type TableSize } from '../protocol/streams/space.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 
-/** A full disk accepts data again with this share of a segment above its reserve, so that its state does not change with every write. */
-const hysteresis = 1 / 8;
 /** With fewer segments than this above twice the reserve, the free space is measured often. */
 const lowSegments = 8;
 
@@ -43,8 +41,7 @@ export class RoomGauge {
 
   isFull(wasFull: boolean): boolean {
     if (this.isLow) this.#updateReserve();
-    const margin = wasFull ? hysteresis * this.#segments.segmentBytes : 0;
-    return this.#reserve > 0 && this.#bytes < this.#reserve + margin;
+    return this.#bytes < (wasFull ? roomToResumeOf(this.#reserve, this.#segments.segmentBytes) : this.#reserve);
   }
 
   get #bytes(): number {

@@ -102,6 +102,17 @@ Room('a tiny old stream does not hold retention up, however much recent data is 
   assert.is(await world.texts(1, 'old'), 'tiny');
 });
 
+Room('retention copies kept streams early if only one disk is full', () => {
+  const world = aWorld(100);
+  const isFull = () => world.cluster.node(1).facade.status().diskFull;
+  keep(world, 6, 'kept');
+  world.fill(600);
+  world.cluster.disk(1).faults.freeBytes = 2 * segmentBytes;
+  assert.ok(world.cluster.runUntil(isFull, 5000));
+  limit(world, 2);
+  assert.ok(world.cluster.runUntil(() => !isFull(), 30_000));
+});
+
 Room('retention stops between two steps when its limit is removed', () => {
   const world = aWorld(16);
   keep(world, 6, 'kept');

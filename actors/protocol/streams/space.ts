@@ -67,3 +67,7 @@ export function reserveOf(table: TableSize, segmentBytes: number): number {
   const spare = table.checkpointBytes + Math.min(table.keptBytes + table.copyOverhead, segmentBytes);
   return workingRoomOf(table, segmentBytes) + inFlight + spare + removalBytes * table.size;
 }
+
+/** A full disk accepts data again with this much room. The next step of a trim should not make it full again. */
+export const roomToResumeOf = (reserve: number, segmentBytes: number): number =>
+  reserve + Math.min(reserve / 3, 1.5 * segmentBytes);

@@ -21,7 +21,7 @@ import type { StreamWriter } from './streamWriter.ts';
 const shareOfRoom = 1 / 4;
 const bytesPerKey = 100;
 /** The nodes need a moment to delete the previous step's files, and to report their room. */
-const patience = { looks: 30, everyMs: 100 };
+const patience = { looks: 30, everyMs: 100, beforeReserveMs: 500 };
 /** Rather than let the disks fill up, retention copies kept streams in a log that is only this many times their size. */
 const minLogPerLiveByte = 1.25;
 
@@ -109,6 +109,8 @@ export class TrimStep {
     const { room } = this.#core;
     const bytes = (yield* this.#copier.measure(start.lamport)) + this.#checkpointBytesFor(start);
     const needed = bytes + due.bytes > 0 ? bytes + room.last : 0;
+    // Without this, quick steps would use up the reserve, and so make the disks full.
+    if (!this.#core.diskFull && room.bytes < room.reserve + bytes) yield* this.#errand.pause(patience.beforeReserveMs);
     for (let looks = 0; room.bytes < needed; looks++) {
       if (looks >= patience.looks && room.isKnown)
         return { cause: 'noRoom', streamId: due.largest, neededBytes: room.missingFor(needed) };

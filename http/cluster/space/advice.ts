@@ -4,7 +4,7 @@
  * Every node knows the stream table and the disks of its peers, so any of them can give this advice.
  */
 import type { StreamsView } from '../../../actors/facade.ts';
-import { liveBytesOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
+import { liveBytesOf, roomToResumeOf, steadyLogBytesOf } from '../../../actors/protocol/streams/space.ts';
 import type { NodeStatus } from '../../../actors/status.ts';
 import { formatOfLimits } from '../clusterSteps.ts';
 import type { ClusterView, MemberView } from '../clusterView.ts';
@@ -69,7 +69,8 @@ function roomAdviceOf(facts: SpaceFacts, full: readonly number[], kept: KeptAdvi
 /** The log grows by whole segments. */
 function missingBytesOf({ room }: MemberView): number {
   if (!room) return 0;
-  return (1 + Math.ceil(Math.max(0, room.reserve_bytes - room.bytes) / room.segment_bytes)) * room.segment_bytes;
+  const missing = roomToResumeOf(room.reserve_bytes, room.segment_bytes) - room.bytes;
+  return (1 + Math.ceil(Math.max(0, missing) / room.segment_bytes)) * room.segment_bytes;
 }
 
 /** The usual limit for these disks, or a higher one if the kept data needs that and it still fits. */
@@ -116,7 +117,8 @@ function keptAdviceOf({ cluster, streams, mayRead }: SpaceFacts, isShort: boolea
     .find((limit) => limit <= maxLimit);
   return {
     bytes,
-    log_bytes: steadyBytes,
+    // Retention stops waiting before the disks are full.
+    log_bytes: Math.ceil(Math.min(steadyBytes, Math.max(bytes, maxLimit))),
     fills_disks: fillsDisks,
     raise: higher ? keepCommand({ ...keep, bytes: higher }) : null,
     largest: largestPrefixes(table, streams.survey().prefixes, mayRead),

@@ -42,7 +42,7 @@ Space('names no limit that the leader would refuse, or that would free nothing',
   assert.ok(Number((await adviceAt(world)).room?.limit?.bytes) >= minRetainedBytesOf(segmentBytes));
   fillDisks(world, 1000);
   const { room, kept } = await adviceAt(world);
-  assert.equal([room?.limit, room?.missing_bytes, kept], [null, 4 * segmentBytes, null]);
+  assert.equal([room?.limit, room?.missing_bytes, kept], [null, 5 * segmentBytes, null]);
   world.node.statusPatch = { blockedTrim: { cause: 'noRoom', streamId: 0, neededBytes: 33_554_432 } };
   assert.match(await (await fetch(`${world.url}/health`)).text(), /"TRIM_BLOCKED","needed_bytes":33554432,.*Add 34 MB/);
 });
