@@ -53,7 +53,7 @@ export async function waitForAllLetters(streams: StreamsFacade, { row, dying }: 
 }
 
 /** Such a call is incomplete if full disks keep the leader from writing some letters. */
-export function unwrittenLettersError(node: NodeFacade, { dying }: Group): HttpError | undefined {
+export function unwrittenLettersError(node: NodeFacade, { dying }: Pick<Group, 'dying'>): HttpError | undefined {
   if (dying.size === 0 || node.writeRefusal()?.code !== 'DISK_FULL') return undefined;
   const detail = `${dying.size} more dead letters are waiting for room, so repeat this call once there is some`;
   return new HttpError('DISK_FULL', detail, undefined, { outcome: 'unknown' });

@@ -113,6 +113,15 @@ Room('retention copies kept streams early if only one disk is full', () => {
   assert.ok(world.cluster.runUntil(() => !isFull(), 30_000));
 });
 
+Room('retention notices a few large messages behind many small ones', () => {
+  const world = aWorld(100);
+  for (let i = 0; i < 10; i++) world.scenario.written(3, {}, 1000);
+  limit(world, 3);
+  world.cluster.run(1000);
+  world.fill(500);
+  assert.ok(world.cluster.runUntil(() => world.view(3).startIndex > 1, 1000));
+});
+
 Room('retention stops between two steps when its limit is removed', () => {
   const world = aWorld(16);
   keep(world, 6, 'kept');

@@ -15,7 +15,7 @@ import type { InternalEntry } from './internalEntry.ts';
 
 const checkEveryMs = 10_000;
 const checkAfterGrowthMs = 250;
-/** With a size limit, the leader checks early once the log has grown by 1/16 of the retained entries. */
+/** With a size limit, the leader checks early once the log has grown by 1/16 of that limit. */
 const checksPerRetainedSize = 16;
 /** The number of checkpoints within the retention period. It sets how exact the age limit is. */
 const checkpointsPerPeriod = 64;
@@ -28,8 +28,8 @@ export class Retention {
   readonly #core: Core;
   readonly #ledSince: number;
   #lookedAt: number;
-  /** The commit index at which the log has grown enough for an early check. */
-  #grownAt: Index = 0;
+  /** The log has grown enough for an early check once this node has written this many bytes. */
+  #grownAt = 0;
   #target: { readonly index: Index } | null = null;
   /** The target comes from the limits of this revision. */
   #revision: Index;
@@ -45,9 +45,9 @@ export class Retention {
   }
 
   isDue(now: number): boolean {
-    const { log, configuration, diskFull } = this.#core;
+    const { room, configuration, diskFull } = this.#core;
     const hasChanged = configuration.revision !== this.#revision || diskFull !== this.#wasDiskFull;
-    const isUrgent = configuration.keep.bytes > 0 && (log.commit >= this.#grownAt || hasChanged);
+    const isUrgent = configuration.keep.bytes > 0 && (room.writtenBytes >= this.#grownAt || hasChanged);
     return now >= this.#lookedAt + (isUrgent ? checkAfterGrowthMs : checkEveryMs);
   }
 
@@ -91,8 +91,8 @@ export class Retention {
 
   /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
   measured(first: Index): void {
-    const { log, start, diskFull } = this.#core;
-    this.#grownAt = log.commit + Math.max(1, (log.commit - first) / checksPerRetainedSize);
+    const { room, configuration, start, diskFull } = this.#core;
+    this.#grownAt = room.writtenBytes + configuration.keep.bytes / checksPerRetainedSize;
     // On full disks, a trim copies whatever it must. Once the log holds only its copies, another round would free nothing.
     if (!diskFull || start.index <= this.changedAt) this.want(first);
   }
