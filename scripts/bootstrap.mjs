@@ -41,7 +41,7 @@ import { checkNode } from './nodeVersion.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const scripts = {
-  cluster: 'scripts/cluster/main.js',
+  cluster: 'server/cluster/main.js',
   serve: 'scripts/serve.js',
   test: 'scripts/test/main.js',
   soak: 'scripts/test/soak.js',
@@ -67,6 +67,8 @@ const sourceFolders = [
   'http',
   'client',
   'ui',
+  'server',
+  'command',
   'scripts',
   'examples',
   'testing',

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The entry point of the `distributed-log` command. It checks the prerequisites, then runs scripts/command/main.ts. A checkout is
+ * The entry point of the `distributed-log` command. It checks the prerequisites, then runs command/main.ts. A checkout is
  * built first, as with `npm start`. An installed package has neither sources nor bootstrap.mjs.
  */
 import { existsSync } from 'node:fs';
@@ -14,7 +14,7 @@ async function run() {
     process.argv.splice(2, args.length, 'build');
     await import(bootstrap.href);
   }
-  const built = new URL('../dist/scripts/command/main.js', import.meta.url);
+  const built = new URL('../dist/command/main.js', import.meta.url);
   if (!existsSync(built)) {
     process.stderr.write(
       'distributed-log was installed without its build, as npm does from git with --ignore-scripts.\n' +

@@ -1,7 +1,9 @@
 /**
  * Enforces the architecture by reading the sources: which layer may import which, and which globals actors must not use.
  *
- *   protocol <- actors <- transport, storage, http <- scripts -> client
+ *   protocol <- actors <- transport, storage, http <- server <- command <- scripts
+ *
+ * The last three also use the client.
  *
  * Import cycles are forbidden too.
  */
@@ -57,6 +59,8 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
+const belowServer = ['actors/', 'transport/', 'storage/', 'http/', 'client/', 'node:'];
+const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
   { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
@@ -92,17 +96,17 @@ const rules: readonly Rule[] = [
   { of: 'ui/', may: ['ui/', 'client/', ...shown, ...atBothEnds, ...drawing] },
   // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
-  { of: 'scripts/experiment/', may: ['scripts/', 'client/', 'http/live/protocol.ts', 'node:', 'ws'] },
-  { of: 'testing/', may: ['testing/', 'client/', 'scripts/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
-  { of: 'scripts/test/', may: ['scripts/test/', 'scripts/arguments.ts', 'node:', 'uvu/run'] },
+  { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
+  { of: 'testing/', may: ['testing/', 'client/', 'server/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
+  { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
   { of: 'scripts/build/', may: ['node:', 'esbuild'] },
-  { of: 'scripts/example/', may: ['scripts/', 'client/', 'node:', 'esbuild'] },
+  { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },
   // The demo shows a cluster in a browser.
-  { of: 'scripts/demo/', may: ['scripts/', 'client/', 'node:', 'playwright-core'] },
-  {
-    of: 'scripts/',
-    may: ['scripts/', 'actors/', 'transport/', 'storage/', 'http/', 'client/', 'node:', 'bunyan', 'zx'],
-  },
+  { of: 'scripts/demo/', may: [...fromOutside, 'node:', 'playwright-core'] },
+  { of: 'scripts/', may: ['scripts/', 'server/', 'command/', ...belowServer, 'zx'] },
+  // The command starts a node from its bundle, which has a documented path.
+  { of: 'command/', may: ['command/', 'server/', 'scripts/serve.ts', ...belowServer] },
+  { of: 'server/', may: ['server/', ...belowServer, 'bunyan'] },
 ];
 
 function resolved(file: string, name: string): string {
@@ -201,7 +205,19 @@ function sourcesIn(folder: string): string[] {
     return /\.(?:tsx?|mjs|js)$/.test(entry.name) ? [path] : [];
   });
 }
-const folders = ['actors', 'transport', 'storage', 'http', 'client', 'ui', 'scripts', 'testing', 'tools'];
+const folders = [
+  'actors',
+  'transport',
+  'storage',
+  'http',
+  'client',
+  'ui',
+  'server',
+  'command',
+  'scripts',
+  'testing',
+  'tools',
+];
 const sources = folders.flatMap(sourcesIn).map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }));
 
 const Arrows = suite('imports');
@@ -253,7 +269,7 @@ Arrows('that break the layering are reported with both file names', () => {
     ['scripts/experiment/load.ts', "import { x } from '../../actors/node.ts';", ['actors/node.ts']],
     ['scripts/experiment/pictures/chart.ts', "import { x } from 'echarts/core';", []],
     ['scripts/demo/stage.ts', "import { chromium } from 'playwright-core';", []],
-    ['scripts/cluster/main.ts', "import { chromium } from 'playwright-core';", ['playwright-core']],
+    ['server/cluster/main.ts', "import { chromium } from 'playwright-core';", ['playwright-core']],
     ['ui/page.js', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
     ['ui/network/page.tsx', "import type { x } from '../../actors/observation.ts';\nimport { h } from 'preact';", []],
     ['ui/feed.ts', "import { x } from 'ws';", ['ws']],

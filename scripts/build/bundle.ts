@@ -55,6 +55,6 @@ const bundle = (entry: string, outfile: string) =>
   });
 
 await Promise.all([
-  bundle(built('node/main.js'), built('serve.js')),
+  bundle(built('../server/main.js'), built('serve.js')),
   bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js')),
 ]);

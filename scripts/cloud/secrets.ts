@@ -6,7 +6,7 @@ import type { Secrets } from './run.ts';
 import { Stop, type World } from './world.ts';
 
 const made = (): string => randomBytes(32).toString('hex');
-/** The tokens that a node accepts (scripts/node/config.ts). Shorter ones could be guessed. */
+/** The tokens that a node accepts (server/config.ts). Shorter ones could be guessed. */
 const tokenPattern = /^[\x21-\x7e]{16,512}$/;
 
 function checked(token: string, from: string): string {

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { $ } from 'zx';
-import { textIn } from '../node/textFile.ts';
+import { textIn } from '../../server/textFile.ts';
 import type { Command } from './step.ts';
 
 /** Relative to the compiled file in dist/scripts/cloud. */

@@ -9,12 +9,12 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { optionsOrExit } from '../arguments.ts';
+import { optionsOrExit } from '../../server/program/arguments.ts';
+import { isMain } from '../../server/program/isMain.ts';
 import { type AtEnd, withCleanup } from '../experiment/cleanup.ts';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
 import { LeaderWatch } from '../experiment/watch.ts';
-import { isMain } from '../main.ts';
 import { parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { cut, encode, filmArguments, lengthMs, loopArguments, type Picture } from './film.ts';
 import { loopOf, type Marks } from './pace.ts';

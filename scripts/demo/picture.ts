@@ -8,9 +8,9 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { connect, PermanentFailure, RetryLater } from '../../client/node.ts';
-import { pause, pollUntil } from '../cluster/waiting.ts';
+import { pause, pollUntil } from '../../server/cluster/waiting.ts';
+import { isMain } from '../../server/program/isMain.ts';
 import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
-import { isMain } from '../main.ts';
 import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';
 

@@ -7,9 +7,9 @@
  *   until the write is acknowledged, or until long after it was asked to stop. Other clients go on to their next message.
  * - Every attempt is a sample, so a later success does not hide a refusal or an unknown outcome.
  */
-import { ClosedLoop, type LoopClient } from '../closedLoop.ts';
-import type { NodeClient } from '../cluster/nodeClient.ts';
-import { pause } from '../cluster/waiting.ts';
+import { ClosedLoop, type LoopClient } from '../../command/shared/closedLoop.ts';
+import type { NodeClient } from '../../server/cluster/nodeClient.ts';
+import { pause } from '../../server/cluster/waiting.ts';
 import { type Cluster, nodeOf } from './cluster.ts';
 import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';

@@ -6,8 +6,8 @@
  */
 import { WebSocket } from 'ws';
 import type { Hello, Tick, Want } from '../../http/live/protocol.ts';
-import type { Health, NodeClient } from '../cluster/nodeClient.ts';
-import { pause } from '../cluster/waiting.ts';
+import type { Health, NodeClient } from '../../server/cluster/nodeClient.ts';
+import { pause } from '../../server/cluster/waiting.ts';
 import { type Cluster, leaderNamed, leaderOfAll, majorityOf } from './cluster.ts';
 import type { LeaderSpell, StoryMark } from './results.ts';
 import { ms } from './statistics.ts';

@@ -5,9 +5,9 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { optionsOrExit } from '../arguments.ts';
+import { optionsOrExit } from '../../server/program/arguments.ts';
+import { isMain } from '../../server/program/isMain.ts';
 import { Stop } from '../cloud/world.ts';
-import { isMain } from '../main.ts';
 import { type Engine, engines, help, type ImageOptions, optionsOf } from './options.ts';
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';
 import { pathOf, runSteps, script } from './step.ts';

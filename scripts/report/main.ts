@@ -11,13 +11,13 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { optionsOrExit, parse } from '../arguments.ts';
+import { optionsOrExit, parse } from '../../server/program/arguments.ts';
+import { isMain } from '../../server/program/isMain.ts';
 import { Unusable } from '../experiment/cluster.ts';
 import { newestRuns } from '../experiment/files.ts';
 import { publish } from '../experiment/publish.ts';
 import { experimentNames, labels, type Summary } from '../experiment/results.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
-import { isMain } from '../main.ts';
 import { type AllAsked, askedIn, type Texts } from './asked.ts';
 import { campaignFile, campaignIn, campaignPage, toldIn } from './campaign.ts';
 import { DataFault, definition, figureNamed, RunMissing, type Sources, written } from './data.ts';

@@ -7,7 +7,6 @@
  * In each pair of nodes the higher id dials, so each pair has one link, on its own port.
  */
 
-import { type Parsed, parse } from '../arguments.ts';
 import {
   type ClusterOptions,
   clusterArguments,
@@ -18,7 +17,8 @@ import {
   planOf,
   readCluster,
   refusePeerPortsAt,
-} from '../cluster/plan.ts';
+} from '../../server/cluster/plan.ts';
+import { type Parsed, parse } from '../../server/program/arguments.ts';
 import { commitLatencies } from './commitLatency.ts';
 import { type Link, publishedLinks, type Region, regions, rttMs } from './regions.ts';
 

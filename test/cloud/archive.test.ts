@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { YAML } from 'zx';
 import { differencesOf, fixesOf, shellLine } from '../../scripts/cloud/step.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
-import { readConfig } from '../../scripts/node/config.ts';
+import { readConfig } from '../../server/config.ts';
 import {
   digest,
   errors,

@@ -12,7 +12,7 @@ import { YAML } from 'zx';
 import { cloudInitOf } from '../../scripts/cloud/cloudInit.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import { lastWordsOf } from '../../scripts/cloud/nodeWords.ts';
-import { readConfig } from '../../scripts/node/config.ts';
+import { readConfig } from '../../server/config.ts';
 import { needs } from '../support/needs.ts';
 
 const gcp = fileURLToPath(new URL('../../../gcp/', import.meta.url));

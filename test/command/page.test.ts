@@ -4,8 +4,8 @@ import { PassThrough } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runCommand } from '../../scripts/command/main.ts';
-import { exitCodes } from '../../scripts/command/shared/exitError.ts';
+import { runCommand } from '../../command/main.ts';
+import { exitCodes } from '../../command/shared/exitError.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../../docs/command.md', import.meta.url)), 'utf8');
 const firstCells = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, cell = '']) => cell);

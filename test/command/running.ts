@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { runCommand } from '../../scripts/command/main.ts';
+import { runCommand } from '../../command/main.ts';
 import { until } from '../support/waiting.ts';
 
 export interface Ran {

@@ -1,10 +1,10 @@
 /** Input files in various encodings. test/docs/savedFiles.slow.test.ts runs docs/append.mjs on the same ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LineSplitter } from '../../scripts/command/shared/lines.ts';
-import { piecesOf } from '../../scripts/command/shared/pieces.ts';
-import { jsonTexts, plainTexts, type TextReader } from '../../scripts/command/shared/texts.ts';
-import { visible } from '../../scripts/command/shared/visible.ts';
+import { LineSplitter } from '../../command/shared/lines.ts';
+import { piecesOf } from '../../command/shared/pieces.ts';
+import { jsonTexts, plainTexts, type TextReader } from '../../command/shared/texts.ts';
+import { visible } from '../../command/shared/visible.ts';
 
 function textsIn(file: Buffer, readerOf: (name: string) => TextReader, pieceBytes = file.length): string[] {
   const cutter = new LineSplitter('x.txt');

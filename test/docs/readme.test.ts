@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../http/answer/errors.ts';
-import { argumentsOf, help } from '../../scripts/cluster/plan.ts';
+import { argumentsOf, help } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
 /** The compiled test is one folder deeper than its source. */
@@ -131,7 +131,7 @@ Pages('name only scripts that package.json has', () => {
 });
 
 Pages('send no POST without a length, which some load balancers refuse', () => {
-  for (const page of [...pages, 'scripts/cluster/cluster.ts']) {
+  for (const page of [...pages, 'server/cluster/cluster.ts']) {
     for (const [command] of textOf(page).matchAll(/\bcurl .*(?:--request|-X) ?POST.*/g))
       assert.match(command, /--data|--json|content-length/i, page);
   }
@@ -212,7 +212,7 @@ function sources(folder: string): string[] {
     return entry.name.endsWith('.ts') ? [path.split(sep).join('/')] : [];
   });
 }
-const code = ['actors', 'transport', 'storage', 'http', 'scripts', 'client'].flatMap(sources);
+const code = ['actors', 'transport', 'storage', 'http', 'server', 'command', 'scripts', 'client'].flatMap(sources);
 const howItWorks = textOf('docs/how-it-works.md');
 /** A rule's row: `| R10a | what | where |`. */
 const ruleRows = protocolPages
@@ -329,7 +329,7 @@ Answers('show errors as the error table defines them', () => {
 
 Answers('show what npm start prints', () => {
   const [, start = ''] = /^\$ npm start\n([\s\S]*?)^```$/m.exec(readme) ?? [];
-  const cluster = textOf('scripts/cluster/cluster.ts');
+  const cluster = textOf('server/cluster/cluster.ts');
   assert.match(start, /^distributed-log: 3 nodes on this machine$/m);
   assert.is(
     [...start.matchAll(/^ {2}(\d+) {2}http:\/\/127\.0\.0\.1:\1 {2}peers on \d+ {2}pid \d+ {2}data in data\/\1$/gm)]

@@ -137,8 +137,10 @@ run('holds what a node needs in production, and nothing else', async () => {
   assert.equal(readdirSync(join(folder, 'app/dist')).sort(), [
     'actors',
     'client',
+    'command',
     'http',
     'scripts',
+    'server',
     'storage',
     'transport',
     'ui',

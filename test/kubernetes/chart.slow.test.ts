@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parse, parseAllDocuments } from 'yaml';
-import { type Config, faultLines, readConfig } from '../../scripts/node/config.ts';
+import { type Config, faultLines, readConfig } from '../../server/config.ts';
 import { needs } from '../support/needs.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));

@@ -26,7 +26,9 @@ function packed(): ReadonlySet<string> {
 }
 
 /** Files that are started by path: the entry points, the cluster's child processes, and those used by units and images. */
-const begun = ['command/main', 'node/main', 'node/serve', 'serve', 'health'].map((name) => `dist/scripts/${name}.js`);
+const begun = ['command/main', 'server/main', 'server/serve', 'scripts/serve', 'scripts/health'].map(
+  (name) => `dist/${name}.js`,
+);
 
 async function reachedByCode(): Promise<{ readonly code: readonly string[]; readonly packages: readonly string[] }> {
   const { metafile } = await build({
@@ -56,7 +58,7 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
 
 function reachedByTypes(): readonly string[] {
   const reached = new Set(
-    ['scripts/node/serve', 'client/index', 'client/xstate', 'testing/index'].map((name) => `dist/${name}.d.ts`),
+    ['server/serve', 'client/index', 'client/xstate', 'testing/index'].map((name) => `dist/${name}.d.ts`),
   );
   for (const file of reached) {
     for (const [, name = ''] of textOf(file).matchAll(/(?:\bfrom |\bimport\()'(\.[^']+)\.ts'/g)) {

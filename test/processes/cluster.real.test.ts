@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { prepareFolder } from '../../scripts/cluster/folder.ts';
-import { defaultOptions, planOf } from '../../scripts/cluster/plan.ts';
+import { prepareFolder } from '../../server/cluster/folder.ts';
+import { defaultOptions, planOf } from '../../server/cluster/plan.ts';
 import { aCluster, freePort, run, clusterScript as script } from '../support/clusterScript.ts';
 import { call, until, untilTrue, withCluster } from '../support/realCluster.ts';
 

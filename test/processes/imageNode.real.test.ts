@@ -23,7 +23,7 @@ const files = [
     'transport/webSocketFrames',
     'storage/fileDisk',
     'client/messages/appendFrom',
-    'scripts/node/logger',
+    'server/logger',
   ],
 ].map((name) => `test/${name}.`); // The tier follows the dot.
 

@@ -1,5 +1,5 @@
 /** Bundles the node and the library of a built checkout, each into one file. The node's includes its dependencies and their licences. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
@@ -42,11 +42,17 @@ function licences(folders: readonly string[]): string {
   return [...owners].map(([text, names]) => `${[...names].join('\n')}\n\n${text}\n`).join('\n');
 }
 
+/** Up to 0.10.0, the node's entry point lay in scripts/. */
+function mainOf(checkout: string): string {
+  const folder = existsSync(join(checkout, 'server')) ? 'server' : 'scripts/node';
+  return join(checkout, 'dist', folder, 'main.js');
+}
+
 /** Writes VERSION.mjs into this folder and returns its path. */
 export async function bundleNode(checkout: string, folder: string): Promise<string> {
   const { version } = manifestOf(checkout);
   const { metafile, outputFiles } = await build({
-    entryPoints: [join(checkout, 'dist', 'scripts', 'node', 'main.js')],
+    entryPoints: [mainOf(checkout)],
     absWorkingDir: checkout,
     bundle: true,
     minify: true,

@@ -4,11 +4,11 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Subprocess } from '../../scripts/cluster/nodeProcess.ts';
-import { pollUntil } from '../../scripts/cluster/waiting.ts';
+import { Subprocess } from '../../server/cluster/nodeProcess.ts';
+import { pollUntil } from '../../server/cluster/waiting.ts';
 import { holdPort } from './ports.ts';
 
-export const clusterScript = fileURLToPath(new URL('../../scripts/cluster/main.js', import.meta.url));
+export const clusterScript = fileURLToPath(new URL('../../server/cluster/main.js', import.meta.url));
 
 export interface ScriptProcess {
   readonly child: ChildProcess;

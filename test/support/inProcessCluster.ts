@@ -6,9 +6,9 @@
  */
 import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
-import { createLogger } from '../../scripts/node/logger.ts';
-import { readConfig, serve } from '../../scripts/node/serve.ts';
-import { textIn } from '../../scripts/node/textFile.ts';
+import { createLogger } from '../../server/logger.ts';
+import { readConfig, serve } from '../../server/serve.ts';
+import { textIn } from '../../server/textFile.ts';
 import { TestClock } from '../../testing/testClock.ts';
 import { type ClusterOptions, type NodeEnd, type RealCluster, RealNode, withCluster } from './realCluster.ts';
 

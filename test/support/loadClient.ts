@@ -4,7 +4,7 @@
  *   const load = startLoad({ targets, connections: 64 });  …  const operations = await load.stop();
  */
 import { Agent } from 'node:http';
-import { ClosedLoop, type LoopClient } from '../../scripts/closedLoop.ts';
+import { ClosedLoop, type LoopClient } from '../../command/shared/closedLoop.ts';
 import type { Append, Outcome } from '../history/history.ts';
 import { call, failureOf, type HttpAnswer, type HttpCall } from './httpCall.ts';
 import { pause } from './waiting.ts';

@@ -17,7 +17,7 @@ export const unbundled = 'unbundled';
 /** The script of the given release, or of the current build if none is given. */
 export function nodeScript(release?: string): string {
   if (release === undefined) return built('serve.js');
-  return release === unbundled ? built('node/main.js') : `${folder}${release}.mjs`;
+  return release === unbundled ? built('../server/main.js') : `${folder}${release}.mjs`;
 }
 
 /** The library of a kept release, from 0.8.0 on. That of 0.8.0 lacks much of what the type has, such as workflows and timers. */

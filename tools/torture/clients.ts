@@ -8,7 +8,7 @@
  *   most `triesMax` times. Sometimes it is repeated even after that, and the responses must agree.
  */
 import { Agent } from 'node:http';
-import { runClient } from '../../scripts/closedLoop.ts';
+import { runClient } from '../../command/shared/closedLoop.ts';
 import type { Append, Outcome } from '../../test/history/history.ts';
 import { failureOf } from '../../test/support/httpCall.ts';
 import { now, type Target } from '../../test/support/loadClient.ts';

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { assign, createMachine } from 'xstate';
 import type { Log, LogError, Logic, Replica } from '../../../client/node.ts';
 import { fromMachine } from '../../../client/xstate.ts';
-import { openFolder } from '../../../scripts/rescue/folder.ts';
+import { openFolder } from '../../../command/rescue/folder.ts';
 import type { TestNode } from '../../../testing/cluster.ts';
 import { callAt, trimAll } from '../../support/nodeCalls.ts';
 import { slow } from '../../support/seeds.ts';

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ObjectStore, StoreOutcome } from '../../../actors/ports.ts';
-import { withRetries } from '../../../scripts/command/archive/archiveSource.ts';
+import { withRetries } from '../../../command/archive/archiveSource.ts';
 import { lockFolder } from '../../../storage/folderLock.ts';
 import { anArchive, type Objects, Site } from '../../actors/restore/world.ts';
 import { append } from '../../support/streamWorld.ts';

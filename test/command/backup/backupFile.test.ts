@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Message } from '../../../client/types.ts';
-import { BackupFile } from '../../../scripts/command/backup/backupFile.ts';
-import { lineOf } from '../../../scripts/command/backup/record.ts';
+import { BackupFile } from '../../../command/backup/backupFile.ts';
+import { lineOf } from '../../../command/backup/record.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'dlog-backup-'));
 const path = join(folder, 'log.ndjson');

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import * as assert from 'uvu/assert';
 import { connect, LogError } from '../../../client/node.ts';
-import { saveLog } from '../../../scripts/command/backup/backup.ts';
-import type { RestoreJob } from '../../../scripts/command/backup/jobs.ts';
-import { restoreLog } from '../../../scripts/command/backup/restore.ts';
-import { ExitError } from '../../../scripts/command/shared/exitError.ts';
-import { Progress } from '../../../scripts/command/shared/progress.ts';
+import { saveLog } from '../../../command/backup/backup.ts';
+import type { RestoreJob } from '../../../command/backup/jobs.ts';
+import { restoreLog } from '../../../command/backup/restore.ts';
+import { ExitError } from '../../../command/shared/exitError.ts';
+import { Progress } from '../../../command/shared/progress.ts';
 import { worldSuite } from '../../support/worldSuite.ts';
 import { LocalNode, rescued, withLocalNode } from '../localNode.ts';
 

@@ -3,9 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { erasedLetter } from '../../../actors/protocol/groups/letters.ts';
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
+import { LettersRestore } from '../../../command/backup/lettersRestore.ts';
+import type { StreamPiece } from '../../../command/backup/streamsFile.ts';
 import type { ListedGroup } from '../../../http/groups/progress.ts';
-import { LettersRestore } from '../../../scripts/command/backup/lettersRestore.ts';
-import type { StreamPiece } from '../../../scripts/command/backup/streamsFile.ts';
 
 const Letters = suite('restoring dead letters');
 

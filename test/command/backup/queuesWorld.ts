@@ -1,7 +1,7 @@
 /** A queue with jobs in every state, and the checks that a restored one must pass. */
 import * as assert from 'uvu/assert';
 import * as today from '../../../client/node.ts';
-import type { Command, Io } from '../../../scripts/command/shared/command.ts';
+import type { Command, Io } from '../../../command/shared/command.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { run } from '../running.ts';
 import type { User } from '../user.ts';

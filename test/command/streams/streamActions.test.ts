@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, PermanentFailure } from '../../../client/node.ts';
-import { NameSet } from '../../../scripts/command/backup/nameSet.ts';
+import { NameSet } from '../../../command/backup/nameSet.ts';
 import { until } from '../../support/waiting.ts';
 import { behindProxy } from '../proxy.ts';
 import { run } from '../running.ts';

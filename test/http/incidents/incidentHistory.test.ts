@@ -11,7 +11,7 @@ import { IncidentHistory, type KeptPast } from '../../../http/incidents/incident
 import { historyResponder, pastIn } from '../../../http/incidents/recalled.ts';
 import { aged, type KeptSlice, shownOf } from '../../../http/incidents/slices.ts';
 import { waitsOf } from '../../../http/incidents/tally.ts';
-import { HistoryInFolder } from '../../../scripts/node/historyFile.ts';
+import { HistoryInFolder } from '../../../server/historyFile.ts';
 import { aLog } from '../../support/actorWorld.ts';
 
 const Kept = suite('incident history');

@@ -1,11 +1,11 @@
 /** Every place that takes a time reads it in the same way. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { settingsOf } from '../../../command/backup/streamsFile.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { momentIn } from '../../../http/incidents/span.ts';
 import { parseTime, restoreZonePlus } from '../../../http/request/times.ts';
 import { createRequestOf } from '../../../http/streams/headers.ts';
-import { settingsOf } from '../../../scripts/command/backup/streamsFile.ts';
 
 const Times = suite('times');
 

@@ -14,14 +14,19 @@ const entryPoints: Readonly<Record<string, string>> = {
   'testing/index.ts': 'distributed-log/testing',
 };
 
-const isHelper = (path: string): boolean => /^(?:test|scripts)\//.test(path) || path === 'testing/cluster.ts';
+const isHelper = (path: string): boolean =>
+  /^(?:test|scripts|server|command)\//.test(path) || path === 'testing/cluster.ts';
+
+/** Up to 0.10.0, these helpers lay in scripts/. */
+const todaysPathOf = (path: string): string =>
+  path.replace(/^scripts(?=\/cluster\/)/, 'server').replace(/^scripts(?=\/rescue\/)/, 'command');
 
 /** Imports of the files in `kept` stay as they are. */
 export function withMappedImports(path: string, source: string, kept: ReadonlySet<string>): string {
   const mapped = source.replace(/(?<=^(?:import .*|\}) from ')\.[^']*(?=';$)/gm, (specifier) => {
     const target = posix.join(posix.dirname(path), specifier);
     if (kept.has(target)) return specifier;
-    if (isHelper(target)) return `${helperPackage}/${target.replace(/\.ts$/, '.js')}`;
+    if (isHelper(target)) return `${helperPackage}/${todaysPathOf(target).replace(/\.ts$/, '.js')}`;
     return entryPoints[target] ?? `${internalPrefix}${target}`;
   });
   return mapped.replace(" from 'uvu';", ` from '${helperPackage}/test/releases/programs/uvu.js';`);

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { environmentOf, restartCommand, startCommand } from '../../../scripts/cluster/plan.ts';
-import { readConfig } from '../../../scripts/node/config.ts';
 import { seededRandom } from '../../../scripts/wan/chance.ts';
 import { type WanOptions, wanArgumentsOf, wanHelp, wanPlanOf } from '../../../scripts/wan/plan.ts';
+import { environmentOf, restartCommand, startCommand } from '../../../server/cluster/plan.ts';
+import { readConfig } from '../../../server/config.ts';
 
 const Arguments = suite('wan arguments');
 const Planning = suite('wan plan');

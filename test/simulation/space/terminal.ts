@@ -1,13 +1,13 @@
 /** Lets a simulated process run the real commands against the simulated nodes. */
 import { nodeRuntime } from '../../../client/runtime/nodeRuntime.ts';
-import { keep } from '../../../scripts/command/cluster/keep.ts';
-import { status } from '../../../scripts/command/cluster/status.ts';
-import { trim } from '../../../scripts/command/cluster/trim.ts';
-import { group } from '../../../scripts/command/groups/group.ts';
-import { jobs } from '../../../scripts/command/jobs/jobs.ts';
-import type { Command, Io } from '../../../scripts/command/shared/command.ts';
-import { streams } from '../../../scripts/command/streams/streams.ts';
-import { timers } from '../../../scripts/command/streams/timers.ts';
+import { keep } from '../../../command/cluster/keep.ts';
+import { status } from '../../../command/cluster/status.ts';
+import { trim } from '../../../command/cluster/trim.ts';
+import { group } from '../../../command/groups/group.ts';
+import { jobs } from '../../../command/jobs/jobs.ts';
+import type { Command, Io } from '../../../command/shared/command.ts';
+import { streams } from '../../../command/streams/streams.ts';
+import { timers } from '../../../command/streams/timers.ts';
 import { run } from '../../command/running.ts';
 import type { Terminal } from '../../support/space/operator.ts';
 import type { World } from './world.ts';

@@ -1,7 +1,7 @@
 /** An operator who knows nothing about the log, and frees full disks by running the commands that `/health` names. */
 import * as assert from 'uvu/assert';
-import { exitCodes } from '../../../scripts/command/shared/exitError.ts';
-import { askNodes, knowsLeader } from '../../../scripts/command/shared/nodes.ts';
+import { exitCodes } from '../../../command/shared/exitError.ts';
+import { askNodes, knowsLeader } from '../../../command/shared/nodes.ts';
 import type { Ran } from '../../command/running.ts';
 import type { Receipts } from './application.ts';
 

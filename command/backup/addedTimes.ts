@@ -1,0 +1,106 @@
+/**
+ * Preserves when each job was added. That is the time of its record's first message, and restored messages get new times.
+ *
+ * So a backup saves that time, and a restore puts it into the job's message as `added_at`, which the nodes prefer. A job's copies and dead
+ * letters are matched with its record by their contents, so they all get the same field.
+ */
+import { createHash } from 'node:crypto';
+import { membersOf } from '../../actors/protocol/formats/json.ts';
+import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { placeOf } from '../../actors/protocol/jobs/names.ts';
+import { timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { pieceBytes, type StreamPiece } from './streamsFile.ts';
+
+/** A copy in a sequence contains its job's id, so the sequence's name is not needed to tell it from others. */
+function keyOf(stream: string, job: string): string {
+  const scope = objectIn(job).sequence === undefined ? stream : placeOf(stream)?.queue;
+  return createHash('sha256').update(`${scope}\n${job}`).digest().toString('latin1', 0, 12);
+}
+
+const withTime = (job: string, timeMs: number): string =>
+  `${job.trimEnd().slice(0, -1)},"added_at":"${new Date(timeMs).toISOString()}"}`;
+
+/** A job is left as it is if the field might make it too large for a write, or for its timer. */
+function takesTime(job: string): boolean {
+  const { value, added_at, at, after_ms } = objectIn(job);
+  if (value === undefined || added_at !== undefined) return false;
+  const bytes = Buffer.byteLength(job);
+  const isInTimer = (at ?? after_ms) !== undefined && bytes <= timerLimits.valueBytes;
+  return Buffer.byteLength(withTime(job, 0)) <= (isInTimer ? timerLimits.valueBytes : pieceBytes);
+}
+
+function jobInLetter(letter: string): { readonly stream: string; readonly job: string } | undefined {
+  const { stream } = objectIn(letter);
+  const job = typeof stream === 'string' ? membersOf(letter)?.get('value') : undefined;
+  return job === undefined ? undefined : { stream, job };
+}
+
+export class AddedTimes {
+  readonly #queues: ReadonlySet<string>;
+  readonly #letterStreams: ReadonlySet<string>;
+  readonly #keysOfDead = new Set<string>();
+  /** Only the jobs that also occur outside their records need to stay in memory. */
+  readonly #timesByKey = new Map<string, number>();
+
+  constructor(queues: readonly string[]) {
+    this.#queues = new Set(queues);
+    this.#letterStreams = new Set(queues.map(deadLettersOf));
+  }
+
+  /** Call this for each piece of the file. It is sorted by name, so dead letters come before records. */
+  learn(piece: StreamPiece): void {
+    const { stream } = piece.settings;
+    if (this.#letterStreams.has(stream))
+      for (const dead of piece.values.flatMap((letter) => jobInLetter(`${letter}`) ?? []))
+        this.#keysOfDead.add(keyOf(dead.stream, dead.job));
+    const added = this.#addedIn(piece);
+    if (!added) return;
+    const key = keyOf(stream, added.job);
+    if (!piece.isLast || this.#keysOfDead.has(key) || objectIn(added.job).sequence !== undefined)
+      this.#timesByKey.set(key, added.timeMs);
+  }
+
+  async *addTo(pieces: AsyncIterable<StreamPiece>): AsyncGenerator<StreamPiece> {
+    for await (const piece of pieces) {
+      const { stream } = piece.settings;
+      const added = this.#addedIn(piece);
+      if (added) yield changed(piece, (text) => (text === added.job ? withTime(text, added.timeMs) : text));
+      else if (this.#letterStreams.has(stream)) yield changed(piece, (text) => this.#letterWithTime(text));
+      else if (this.#mayHaveCopies(stream)) yield changed(piece, (text) => this.#copyWithTime(stream, text));
+      else yield piece;
+    }
+  }
+
+  #addedIn({ settings, values: [first], time }: StreamPiece): { job: string; timeMs: number } | undefined {
+    if (!time || !this.#mayHaveCopies(settings.stream)) return undefined;
+    const job = `${first}`;
+    return takesTime(job) ? { job, timeMs: time.getTime() } : undefined;
+  }
+
+  #mayHaveCopies(stream: string): boolean {
+    const place = placeOf(stream);
+    return place !== undefined && this.#queues.has(place.queue) && (!place.folder || place.folder === 'sequences');
+  }
+
+  #copyWithTime(stream: string, job: string): string {
+    const timeMs = this.#timesByKey.get(keyOf(stream, job));
+    return timeMs === undefined ? job : withTime(job, timeMs);
+  }
+
+  #letterWithTime(letter: string): string {
+    const dead = jobInLetter(letter);
+    if (!dead) return letter;
+    return letter.replace(`"value":${dead.job}`, () => `"value":${this.#copyWithTime(dead.stream, dead.job)}`);
+  }
+}
+
+/** A message that stays the same keeps its bytes, which need not be UTF-8. */
+function changed(piece: StreamPiece, change: (text: string) => string): StreamPiece {
+  const values = piece.values.map((value) => {
+    const before = `${value}`;
+    const after = change(before);
+    return after === before ? value : Buffer.from(after);
+  });
+  return { ...piece, values, timers: piece.timers.map((timer) => ({ ...timer, value: change(timer.value) })) };
+}

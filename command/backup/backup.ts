@@ -1,0 +1,182 @@
+/**
+ * `distributed-log backup`: saves the log to a file, or extends an earlier backup.
+ *
+ * It succeeds only if the file holds every message of the log, from one log and with none left out in between, and if a
+ * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
+ */
+import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
+import { connect, type Log, LogError, type ReadOptions } from '../../client/node.ts';
+import { sizeOf } from '../../http/cluster/space/size.ts';
+import { called } from '../shared/called.ts';
+import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { clusterSeenBy } from '../shared/clusterCalls.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { fileError } from '../shared/inputs.ts';
+import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
+import { askNodes, hasLeader } from '../shared/nodes.ts';
+import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
+import { BackupFile } from './backupFile.ts';
+import type { BackupJob } from './jobs.ts';
+import { checkStreamsFile, saveStreams } from './streamsBackup.ts';
+import { streamsPathOf, wordsOfTotals } from './streamsFile.ts';
+
+export const backup = clientCommand({
+  word: 'backup',
+  summary: 'save all messages to a file, or add the new ones to an earlier backup',
+  usage: 'FILE [--stale]',
+  help: `The first run saves all messages, and later runs add the new ones. Named streams and consumer groups are saved to
+FILE.streams, which every run writes anew. restore reads both files.
+
+  --stale               work without a majority by reading the most up-to-date node; the newest messages may be missing
+  --json                print JSON: {"count":1000,"new":10,"bytes":130000}`,
+  flags: ['stale'],
+  values: [],
+  files: [1, 1],
+  plan: (given) => async (context) => {
+    const [path = ''] = given.files;
+    const isStale = given.has('stale');
+    const { isJson, out, signal } = context;
+    const log = isStale ? await connectToFullestNode(context) : context.log;
+    try {
+      const job = { ...context, log, path, isStale };
+      await checkStreamsFile(job);
+      const { count, added, bytes } = await saveLog(job);
+      if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
+      const saved = await saveStreams(job);
+      const streams = saved?.totals;
+      if (isJson)
+        await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
+      else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);
+      if (saved?.unsavedGroups.length) throw withoutGroups(saved.unsavedGroups);
+    } catch (error) {
+      if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(context);
+      throw withResumeHint(fileError(path, error), signal);
+    } finally {
+      if (log !== context.log) await log.close();
+    }
+  },
+});
+
+const withoutGroups = (names: readonly string[]): ExitError =>
+  new ExitError(
+    'partly',
+    `The messages and streams are saved, but not these consumer groups: ${names.join(', ')}\n` +
+      'Nodes before 0.10.0 cannot list their positions. Restart all nodes with the new release, then run backup again.',
+  );
+
+export async function saveLog(job: BackupJob): Promise<{ count: number; added: number; bytes: number }> {
+  const { log, path, isStale, warn } = job;
+  const file = await BackupFile.open(path);
+  const countBefore = file.count;
+  try {
+    const nextId = await copyMessages(file, job);
+    // The other nodes may have committed any number of further messages, so a restore skips ids as a rescue does.
+    if (isStale) await file.finish({ nextId: leapFrom(nextId), isStale });
+    else await file.finish(nextId > file.lastId + 1 ? { nextId, isStale } : undefined);
+  } finally {
+    // A failed run also keeps what it has read, because the log may no longer have it.
+    await file.flush().finally(() => file.close());
+    if (file.isConfirmed && file.count > 0 && file.bytes > 0)
+      await saveBookmark(file, log.bookmark).catch((error: Error) => warn(`Warning: ${error.message}\n`));
+  }
+  if (isStale)
+    warn(
+      `No majority confirmed this backup: acknowledged messages after id ${file.lastId} may be missing.\n` +
+        `A cluster restored from it continues at id ${file.trailer?.nextId}, so that their ids are not reused.\n`,
+    );
+  return { count: file.count, added: file.count - countBefore, bytes: file.bytes };
+}
+
+/** A new backup begins with the messages that retention removes next. If it loses that race, it starts again, up to this often. */
+const maxRestarts = 10;
+
+/** Adds the messages that the file lacks, and returns the id that follows its last message in the log. */
+async function copyMessages(file: BackupFile, job: BackupJob): Promise<number> {
+  const { log, isStale, signal, progress, warn } = job;
+  let restartsLeft = file.bytes === 0 ? maxRestarts : 0;
+  const options = { linearizable: !isStale, signal };
+  // A node knows where its log starts without reading from the archive, which may be down.
+  if (file.firstId > 1 && (await idAfter(log, 0, options)) < file.firstId) {
+    const oldest = await firstIn(log, options);
+    if (oldest !== undefined && oldest.id < file.firstId)
+      throw file.refusal(`it starts at message ${file.firstId}, and the log has earlier ones`);
+  }
+  const checkMissing = async (from: number, to: number): Promise<void> => {
+    if (file.count === 0) return;
+    const isTrimmed = await wereTrimmed(log, from, to, options);
+    if (!isTrimmed && !file.isConfirmed)
+      throw file.refusal(`it ends with message ${file.lastId}, which the log has lost in a rescue or never had`);
+    const expectedId = file.trailer?.isStale === false ? file.trailer.nextId : file.lastId + 1;
+    if (isTrimmed && to > expectedId) {
+      if (restartsLeft-- === 0 || !(await hasRetention(job))) throw overtaken(file, to);
+      file.clear();
+      warn(`Retention has removed the oldest messages meanwhile, so the backup starts at id ${to}.\n`);
+    }
+    if (!file.isConfirmed) await confirmByBookmark(file, log, options);
+    if (!isTrimmed) warn(wordsOfMissing(from, to));
+  };
+  // The read starts with the file's last message, which shows whether this is the same log.
+  let knownUpTo = Math.max(0, file.lastId - 1);
+  const missed = (from: number, to: number): Promise<void> => {
+    knownUpTo = to - 1;
+    return checkMissing(from, to);
+  };
+  for await (const message of readAcrossGaps(log.read.bind(log), { ...options, after: knownUpTo }, missed)) {
+    await file.add(message);
+    knownUpTo = message.id;
+    progress.tell(() => `${file.count} messages`);
+  }
+  if (!file.isConfirmed && isStale) throw file.refusal('it has messages that this node does not have');
+  // A list does not show a gap that follows its last message.
+  const nextId = await idAfter(log, knownUpTo, options);
+  if (nextId > knownUpTo + 1) await checkMissing(knownUpTo + 1, nextId);
+  return nextId;
+}
+
+async function hasRetention({ target }: BackupJob): Promise<boolean> {
+  const seen = await clusterSeenBy(await askNodes(target.urls), target);
+  return seen !== undefined && 'view' in seen && seen.view.keep.bytes + seen.view.keep.seconds > 0;
+}
+
+const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): ExitError =>
+  new ExitError(
+    'failed',
+    `${path} ends with message ${lastId}, but the log now starts at id ${startId}: any messages in between were trimmed before they could be saved.\n` +
+      `Keep the file, which holds messages ${firstId} to ${lastId}, and back up to a new one.`,
+  );
+
+async function confirmByBookmark(file: BackupFile, log: Log<string>, options: ReadOptions): Promise<void> {
+  const bookmark = await loadBookmark(file);
+  if (bookmark === undefined)
+    throw file.refusal(
+      `its last message was trimmed from the log, and without ${bookmarkPathOf(file)} nothing shows that this is the same log`,
+    );
+  try {
+    await firstIn(log.session(bookmark), options);
+  } catch (error) {
+    throw error instanceof LogError && error.code === 'LOG_REPLACED' ? file.refusal('it is from another log') : error;
+  }
+  file.confirm();
+}
+
+/** Returns a client for the one node that has committed the most messages. Throws if no node can be read. */
+async function connectToFullestNode({
+  target: { urls, timeoutMs, auth },
+  signal,
+}: CommandContext): Promise<Log<string>> {
+  const logs = urls.map((url) => connect([url], { timeoutMs, ...(auth && { auth }) }));
+  const answers = await Promise.allSettled(logs.map((log) => lastIdIn(log, { signal })));
+  const lastIds = answers.map((answer) => (answer.status === 'fulfilled' ? answer.value : -1));
+  const newestId = Math.max(...lastIds);
+  if (newestId >= 0) return logs[lastIds.indexOf(newestId)] as Log<string>;
+  signal.throwIfAborted();
+  const errors = answers.map((answer) => (answer as PromiseRejectedResult).reason as LogError);
+  const refusal = errors.find(({ code }) => code === 'TOKEN_REQUIRED' || code === 'RIGHT_MISSING');
+  throw refusal ? new ExitError('failed', wordsOf(refusal)) : errors[0];
+}
+
+async function suggestStale({ target, warn }: CommandContext): Promise<void> {
+  const nodes = await askNodes(target.urls);
+  if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
+  warn(`A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`);
+}

@@ -1,0 +1,196 @@
+/**
+ * The part of `restore` that brings back consumer groups.
+ *
+ *   create and pause all groups --> write and verify the streams, set positions --> mark letters --> resume all groups in one write
+ *
+ * So no worker gets a message before every position is set, and the cluster shows how far an earlier run has come. While it has no
+ * stream, the restore starts from the beginning. If it has streams and all groups are paused, the restore continues. If it has streams and
+ * a group is running or a queue is ready, it is in use: the restore then pauses nothing and writes to no stream, but only checks that
+ * nothing is missing.
+ */
+import { type GroupSummary, LogError } from '../../client/node.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import type { ListedGroup } from '../../http/groups/progress.ts';
+import { positionsInWrite } from '../../http/groups/restoration.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { hasCode, isMissing, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import type { RestoreJob } from './jobs.ts';
+import { LettersRestore } from './lettersRestore.ts';
+import { LossNotes } from './lossNotes.ts';
+import type { QueuesRestore } from './queuesRestore.ts';
+import type { SavedPosition } from './savedGroups.ts';
+import type { StreamPiece } from './streamsFile.ts';
+
+/** A position in a restored stream. */
+export interface Placement {
+  readonly stream: string;
+  /** The new offset of the last acknowledged message, or of the stream's beginning. */
+  readonly offset: string;
+  readonly position: SavedPosition;
+  /** Whether it is right for the stream to be gone by now. */
+  mayHaveExpired(): boolean;
+}
+
+const restorePath = '/v1/restore';
+/** A group keeps the limits that a request leaves out, so those that the backup does not have must be removed. */
+const noLimits = { limit: {}, tenant_limit: {} };
+
+export class GroupsRestore {
+  readonly notes = new LossNotes();
+  readonly #groups: readonly ListedGroup[];
+  /** By the name of their stream. */
+  readonly #letters = new Map<string, LettersRestore>();
+  readonly #held = new Set<string>();
+  readonly #queues: QueuesRestore;
+  readonly #calls: StreamCalls;
+  readonly #job: RestoreJob;
+  /** The groups that the backup lacks, but that connected workers have created for its queues. They are paused and resumed too. */
+  #adopted: readonly GroupSummary[] = [];
+  #stage: 'new' | 'paused' | 'inUse' = 'new';
+
+  constructor(groups: readonly ListedGroup[], queues: QueuesRestore, calls: StreamCalls, job: RestoreJob) {
+    this.#groups = groups;
+    this.#queues = queues;
+    this.#calls = calls;
+    this.#job = job;
+    for (const letters of groups.map((group) => new LettersRestore(group))) this.#letters.set(letters.stream, letters);
+  }
+
+  get count(): number {
+    return this.#groups.length;
+  }
+  /** If so, workers would get whatever is written to the streams. */
+  get isInUse(): boolean {
+    return this.#stage === 'inUse';
+  }
+  get #isEmpty(): boolean {
+    return this.count + this.#queues.count === 0;
+  }
+
+  /** Call this for each piece of the file, in order. */
+  learn(piece: StreamPiece): void {
+    const { stream } = piece.settings;
+    for (const origin of this.#letters.get(stream)?.learn(piece) ?? []) this.#held.add(origin);
+    if (piece.finish?.limits && piece.positions.some(({ paused }) => paused)) this.#held.add(stream);
+    this.notes.learn(piece);
+  }
+  /** Whether a pause or a waiting replay keeps this finished stream from being cleaned up. Ask only after the whole file is learned. */
+  holds(stream: string): boolean {
+    return this.#held.has(stream);
+  }
+
+  async *fitLetters(pieces: AsyncIterable<StreamPiece>): AsyncGenerator<StreamPiece> {
+    for await (const piece of pieces) yield this.#letters.get(piece.settings.stream)?.fit(piece) ?? piece;
+  }
+
+  /** Finds out whether the cluster can take the groups, and how far an earlier run has come. It changes nothing. */
+  async check(isVerified: boolean): Promise<void> {
+    if (this.#isEmpty) return;
+    await withUpgradeHint(this.#calls.requireFormat7(), 'restoring consumer groups');
+    const hasStreams = (await this.#calls.listPage({ limit: 1 })).length > 0;
+    const existing = await this.#existing();
+    let isRunning = this.#queues.isAnyReady;
+    for (const { group, streams } of this.#groups) {
+      const found = existing.get(group);
+      existing.delete(group);
+      if (found && found.streams !== streams)
+        throw new ExitError(
+          'failed',
+          `The group ${group} reads ${found.streams} in the cluster, but ${streams} in the backup. Stop its workers and delete it, or restore into a new cluster.`,
+        );
+      if (!found && hasStreams)
+        throw new ExitError('failed', `the cluster has streams, but not the group ${group}: the cluster is not new`);
+      if (found && !found.paused) isRunning = true;
+    }
+    if (hasStreams) this.#stage = isRunning && !isVerified ? 'inUse' : 'paused';
+    if (!this.isInUse) this.#adopted = [...existing.values()].filter((group) => this.#queues.owns(group));
+    for (const { group } of this.#adopted) existing.delete(group);
+    if (existing.size > 0)
+      this.#job.warn(
+        `These groups are not in the backup, and get all restored messages: ${[...existing.keys()].join(', ')}\n`,
+      );
+    if (this.isInUse)
+      this.#job.warn('Groups are already running in this cluster, so its streams are only compared with the backup.\n');
+  }
+
+  /** Call this before the first stream is written. A group that a worker has created gets the settings of the backup. */
+  async createPaused(): Promise<void> {
+    for (const { group } of this.#adopted) await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
+    if (this.#stage !== 'new') return;
+    for (const { group, paused, letters, queue, ...settings } of this.#groups) {
+      try {
+        await this.#calls.send('PUT', groupPathOf(group), { ...noLimits, ...settings });
+        await this.#calls.send('POST', `${groupPathOf(group)}/pause`, {});
+      } catch (error) {
+        if (!(error instanceof LogError)) throw error;
+        throw new LogError(error.code, `The group ${group} cannot be restored: ${error.message}`);
+      }
+    }
+  }
+
+  async place(placements: readonly Placement[]): Promise<void> {
+    for (let from = 0; from < placements.length; from += positionsInWrite)
+      await this.#placeAtOnce(placements.slice(from, from + positionsInWrite));
+  }
+
+  /** One missing stream fails the whole write, so this halves the list until it has found that stream. */
+  async #placeAtOnce(placements: readonly Placement[]): Promise<void> {
+    const positions = placements.map(({ stream, offset, position: { lost, ...state } }) => ({
+      stream,
+      offset,
+      ...state,
+    }));
+    try {
+      await this.#calls.send('POST', restorePath, { positions });
+    } catch (error) {
+      if (hasCode(error, 'GROUP_RUNNING')) await this.requirePaused();
+      if (!isMissing(error) || !placements.some((each) => each.mayHaveExpired())) throw error;
+      if (placements.length === 1) return;
+      const half = Math.ceil(placements.length / 2);
+      await this.#placeAtOnce(placements.slice(0, half));
+      await this.#placeAtOnce(placements.slice(half));
+    }
+  }
+
+  /** Call this after all positions are set. */
+  async markLetters(): Promise<void> {
+    for (const letters of this.#letters.values()) await letters.apply(this.#calls);
+  }
+
+  /** A queue cannot become ready while its helper group is paused, so a pause of that group is not restored. */
+  async resumeHelpers(): Promise<void> {
+    const helpers = [...this.#groups, ...this.#adopted].filter((group) => this.#queues.isHelper(group));
+    if (helpers.length > 0) await this.#calls.send('POST', restorePath, { resume: helpers.map(({ group }) => group) });
+  }
+
+  /** From here on, workers get messages. */
+  async resume(): Promise<void> {
+    if (this.#isEmpty) return;
+    const resume = [...this.#groups.filter(({ paused }) => !paused), ...this.#adopted].map(({ group }) => group);
+    await this.#calls.send('POST', restorePath, { resume });
+    const { lost } = this.notes;
+    if (lost > 0)
+      this.#job.warn(
+        `The groups had not handled ${counted(lost, 'message')} that the log no longer had. Their dead letters now say so.\n`,
+      );
+  }
+
+  async requirePaused(): Promise<void> {
+    if (this.#isEmpty) return;
+    const existing = await this.#existing();
+    const names = [...this.#groups, ...this.#adopted]
+      .map(({ group }) => group)
+      .filter((group) => !existing.get(group)?.paused);
+    if (names.length === 0) return;
+    throw new ExitError(
+      'failed',
+      `These groups were resumed or deleted before the restore was complete: ${names.join(', ')}\n` +
+        'Their workers may have got finished messages. Restore into a new cluster, and let the restore resume the groups.',
+    );
+  }
+
+  async #existing(): Promise<Map<string, GroupSummary>> {
+    return new Map((await this.#calls.listGroups()).map((summary) => [summary.group, summary]));
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Restores the dead letters of one group. They come back with the stream `dead/GROUP`, in which all of them are open at first.
+ *
+ * The backup names letters by their old offsets. So this learns the state of each letter from the file, in order, and later pairs those
+ * states with the restored stream. Only open letters can be replayed or discarded, which makes it safe to repeat.
+ */
+import { erasedLetter } from '../../actors/protocol/groups/letters.ts';
+import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { streamLimits } from '../../actors/protocol/streams/limits.ts';
+import { bytesOf } from '../../actors/protocol/streams/steps.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { lettersInWrite } from '../../http/groups/letters.ts';
+import type { ListedGroup } from '../../http/groups/progress.ts';
+import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
+import type { StreamPiece } from './streamsFile.ts';
+
+/** The call that gives an open letter its old state. Discards go first, because they can make room for replays (`LETTER_LIMIT`). */
+const actions = ['discard', 'replay'] as const;
+type Action = (typeof actions)[number];
+
+/** A restore may add this much to a letter (addedTimes.ts). */
+const addedBytes = 40;
+
+export class LettersRestore {
+  readonly stream: string;
+  readonly #group: string;
+  readonly #finishedTo: string;
+  readonly #finished: ReadonlySet<string>;
+  readonly #replaying: ReadonlySet<string>;
+  /** One for each letter in the file. An open letter needs none. */
+  readonly #actions: (Action | undefined)[] = [];
+  #bytes = 0;
+
+  constructor({ group, letters }: ListedGroup) {
+    this.stream = deadLettersOf(group);
+    this.#group = group;
+    this.#finishedTo = letters.finished_to;
+    this.#finished = new Set(letters.finished);
+    this.#replaying = new Set(letters.replaying);
+  }
+
+  /** Takes the next letters in the file. Returns the streams in which those wait that are being replayed. */
+  learn({ offsets, values }: StreamPiece): string[] {
+    const wanted = offsets.map((offset) => this.#actionFor(offset));
+    this.#actions.push(...wanted);
+    this.#bytes += bytesOf(values) + addedBytes * values.length;
+    return values.filter((_, i) => wanted[i] === 'replay').flatMap((letter) => objectIn(`${letter}`).stream ?? []);
+  }
+  #actionFor(offset: string): Action | undefined {
+    if (offset <= this.#finishedTo || this.#finished.has(offset)) return 'discard';
+    return this.#replaying.has(offset) ? 'replay' : undefined;
+  }
+
+  /** Finished letters count in full until they are marked. If the stream is too large for that, they are erased, as a trim would do. */
+  fit(piece: StreamPiece): StreamPiece {
+    const { settings, offsets, values } = piece;
+    if (!settings.keep || this.#bytes <= streamLimits.keptBytes) return piece;
+    const isFinished = offsets.map((offset) => this.#actionFor(offset) === 'discard');
+    return { ...piece, values: values.map((value, i) => (isFinished[i] ? erasedLetter : value)) };
+  }
+
+  /** Call this after all streams are restored, because a replayed letter waits in the stream that it came from. */
+  async apply(calls: StreamCalls): Promise<void> {
+    if (!this.#actions.some((action) => action !== undefined)) return;
+    const [row] = await calls.listPage({ prefix: this.stream, limit: 1 });
+    if (row?.stream !== this.stream) return; // The stream has expired.
+    let passed = 0;
+    for await (const page of calls.pages(row)) {
+      for (let from = 0; from < page.length; from += lettersInWrite)
+        await this.#take(page.slice(from, from + lettersInWrite), passed + from, calls);
+      passed += page.length;
+    }
+  }
+
+  async #take(messages: readonly RawMessage[], firstIndex: number, calls: StreamCalls): Promise<void> {
+    for (const action of actions) {
+      const letters = messages.filter((_, i) => this.#actions[firstIndex + i] === action).map(({ offset }) => offset);
+      if (letters.length > 0) await calls.send('POST', `${groupPathOf(this.#group)}/${action}`, { letters });
+    }
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * `distributed-log restore`: writes a backup into a new cluster, each message once, in order and under its old id.
+ *
+ * Each write has an idempotency key made from its first id, so an interrupted restore can be run again. It succeeds only after
+ * it has read the whole log back and found it equal to the file.
+ */
+
+import { createHash, type Hash } from 'node:crypto';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
+import { LogError, type Message } from '../../client/node.ts';
+import { called } from '../shared/called.ts';
+import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { changeCluster, clusterNow } from '../shared/clusterCalls.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { isPipe, linesOf, nameOf } from '../shared/inputs.ts';
+import { idAfter, lastIdIn, readAcrossGaps } from '../shared/missing.ts';
+import { Pieces } from '../shared/pieces.ts';
+import type { RestoreJob } from './jobs.ts';
+import { BackupParser } from './record.ts';
+import { wordsOfTotals } from './streamsFile.ts';
+import { planStreams } from './streamsPlan.ts';
+import { restoreStreams } from './streamsRestore.ts';
+
+/** The first log format that can skip ids. */
+const formatOfGaps = 3;
+
+export const restore = clientCommand({
+  word: 'restore',
+  summary: 'load a backup into a new cluster',
+  usage: 'FILE',
+  help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
+upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
+Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
+streams get new offsets. The groups are paused until all is restored, and then continue where they were.
+
+  --json                print JSON: {"count":1000}`,
+  flags: [],
+  values: [],
+  files: [1, 1],
+  plan:
+    ({ files: [path = '-'] }) =>
+    async (context) => {
+      const { isJson, out, warn } = context;
+      const job = { ...context, path };
+      const plan = await planStreams(job);
+      const count = await restoreLog(job);
+      const streams = plan && (await restoreStreams(plan, job));
+      if (isPipe(path))
+        warn(
+          `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
+        );
+      const words = `${count} messages restored\n${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
+      await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
+    },
+});
+
+/** Returns the number of messages in the backup. */
+export async function restoreLog(job: RestoreJob): Promise<number> {
+  const { log, path, signal, progress, warn } = job;
+  const total = await checkFile(job);
+  const options = { linearizable: true, signal };
+  const there = await lastIdIn(log, options);
+  if (there > 0) warn(`The cluster already has messages up to id ${there}\n`);
+  const firstFreeId = await idAfter(log, there, options);
+  const existing = messagesIn(job);
+  const parser = new BackupParser(nameOf(path));
+  const digest = createHash('sha256');
+  let [count, nextId] = [0, firstFreeId];
+  try {
+    for await (const piece of piecesIn(parser, job)) {
+      const { firstId, texts } = piece;
+      if (firstId < firstFreeId) await compare(piece, existing);
+      else {
+        if (nextId === firstFreeId) await checkNothingElse(existing, there);
+        if (firstId > nextId) await skipTo(firstId, job);
+        await write(piece, job);
+        nextId = firstId + texts.length;
+      }
+      for (const [i, text] of texts.entries()) addTo(digest, firstId + i, text);
+      count += texts.length;
+      progress.tell(() => `${count}${total === undefined ? '' : ` of ${total}`} messages`);
+    }
+    const { lastId, trailer } = parser;
+    if (there > lastId)
+      throw new ExitError('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
+    if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
+    await verify(parser, digest, job);
+    if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
+    return count;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
+    if (nextId === firstFreeId && (error.outcome ?? 'not_done') === 'not_done') throw error;
+    throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
+  } finally {
+    await existing.return(undefined);
+  }
+}
+
+/** Parses the whole file before anything is written, unless it can be read only once. Returns the number of messages. */
+async function checkFile(job: RestoreJob): Promise<number | undefined> {
+  if (isPipe(job.path)) return undefined;
+  let count = 0;
+  for await (const { texts } of piecesIn(new BackupParser(nameOf(job.path)), job)) count += texts.length;
+  return count;
+}
+
+/** Messages with consecutive ids that go into one write. */
+interface Piece {
+  readonly firstId: number;
+  readonly texts: readonly string[];
+}
+
+async function* piecesIn(parser: BackupParser, job: RestoreJob): AsyncGenerator<Piece> {
+  const pieces = new Pieces();
+  let nextId = 1;
+  for await (const lines of linesOf(job.path, job)) {
+    for (const line of lines) {
+      const message = parser.parse(line);
+      if (message === undefined) continue;
+      const beforeGap = message.id > nextId ? pieces.end() : undefined;
+      const texts = pieces.add(message.content) ?? beforeGap ?? [];
+      if (texts.length > 0) yield { firstId: nextId - texts.length, texts };
+      nextId = message.id + 1;
+    }
+  }
+  const texts = pieces.end();
+  if (texts.length > 0) yield { firstId: nextId - texts.length, texts };
+}
+
+type Messages = AsyncGenerator<Message<string>, undefined>;
+
+const messagesIn = ({ log, signal }: RestoreJob): Messages =>
+  readAcrossGaps(log.read.bind(log), { linearizable: true, signal });
+
+const notNew = (id: number): ExitError =>
+  new ExitError('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);
+
+/** Checks that an earlier run of this restore has written the piece. */
+async function compare({ firstId, texts }: Piece, existing: Messages): Promise<void> {
+  for (const [i, text] of texts.entries()) {
+    const { value: found } = await existing.next();
+    if (found?.id !== firstId + i || found.text !== text) throw notNew(Math.min(firstId + i, found?.id ?? Infinity));
+  }
+}
+
+/** A message after `lastId` may be a late write of an interrupted run, which its idempotency key will find again. */
+async function checkNothingElse(existing: Messages, lastId: number): Promise<void> {
+  const { value: found } = await existing.next();
+  if (found !== undefined && found.id <= lastId) throw notNew(found.id);
+  await existing.return(undefined);
+}
+
+/** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
+async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
+  for (;;) {
+    const { url, view } = await clusterNow(context);
+    const { format, revision } = view;
+    if (format.known < formatOfGaps)
+      throw new ExitError(
+        'failed',
+        `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`,
+      );
+    const isUpgraded = format.agreed >= formatOfGaps;
+    const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
+    const result = await changeCluster({ url, revision, change }, context);
+    if (result.kind === 'refused') throw new ExitError('failed', result.words);
+    if (isUpgraded) return;
+  }
+}
+
+async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {
+  const [found] = await log.appendBatch(texts, { key: `restore:${firstId}`, signal });
+  if (found?.id !== firstId)
+    throw new ExitError('failed', `message ${firstId} got id ${found?.id}: another client is writing to this cluster`);
+}
+
+const addTo = (digest: Hash, id: number, text: string): Hash => digest.update(`${id} ${text.length} ${text}`);
+
+/** Reads the log back. It compares digests because standard input cannot be read a second time. */
+async function verify({ lastId, trailer }: BackupParser, expected: Hash, job: RestoreJob): Promise<void> {
+  const { log, signal, progress } = job;
+  const digest = createHash('sha256');
+  for await (const { id, text } of messagesIn(job)) {
+    addTo(digest, id, text);
+    progress.tell(() => `verifying message ${id}`);
+  }
+  const skipsIds = !trailer || (await idAfter(log, lastId, { linearizable: true, signal })) >= trailer.nextId;
+  if (!skipsIds || !digest.digest().equals(expected.digest()))
+    throw new ExitError(
+      'failed',
+      'The restored log differs from the backup: it was written to or trimmed meanwhile. Restore into a new cluster that nothing else uses.',
+    );
+}

@@ -1,0 +1,26 @@
+/** Looks up the streams of the cluster that a restore writes to. */
+import type { ListedStream } from '../../client/node.ts';
+import { type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+
+/** Names in ascending order, as a backup has them, need one request for each page. */
+export class RowFinder {
+  readonly #calls: StreamCalls;
+  #rows = new Map<string, ListedStream>();
+  /** The page has the names after `#after`, up to `#last`. An empty one has no last name, and shows that no stream follows. */
+  #after: string | undefined;
+  #last: string | undefined;
+
+  constructor(calls: StreamCalls) {
+    this.#calls = calls;
+  }
+
+  async find(name: string): Promise<ListedStream | undefined> {
+    if (this.#after === undefined || name <= this.#after) await this.#load([...name].slice(0, -1).join(''));
+    while (this.#last !== undefined && name > this.#last) await this.#load(this.#last);
+    return this.#rows.get(name);
+  }
+  async #load(after: string): Promise<void> {
+    const rows = await withUpgradeHint(this.#calls.listPage({ after }));
+    [this.#rows, this.#after, this.#last] = [new Map(rows.map((row) => [row.stream, row])), after, rows.at(-1)?.stream];
+  }
+}

@@ -1,0 +1,217 @@
+/**
+ * Restores one stream in several writes.
+ *
+ * What the stream already has is compared instead of written, and every append expects the tail that the previous one left. Its timers
+ * are set right after its messages, because they keep it from expiring.
+ */
+import { randomUUID } from 'node:crypto';
+import { isJson } from '../../actors/protocol/streams/envelopes.ts';
+import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import type { Call } from '../../client/connection/nodes.ts';
+import type { ListedStream } from '../../client/node.ts';
+import { pathOf } from '../../client/streams/calls.ts';
+import {
+  isMissing,
+  isSchedule,
+  type RawMessage,
+  type SavedTimer,
+  type StreamCalls,
+  type StreamSettings,
+  withUpgradeHint,
+} from '../shared/streamCalls.ts';
+import { haveSameLimits, type KeepLimits } from './savedFinish.ts';
+import { type StreamPiece, timersJson } from './streamsFile.ts';
+import { hasTimeRunOut, limitsAtOnce, mayBeCleanedUp, notNew, type StreamsPlan, wantedOf } from './streamsPlan.ts';
+import { cronsIn, isRunIn, timersInWrite, timersSetIn } from './timerCounts.ts';
+
+/** This message is written and truncated at once, so that readers of a truncated stream still learn that its beginning is gone. */
+const placeholder = Buffer.from('0');
+
+/** A larger message may not fit into a write together with a finish, once it is in base64. */
+const maxFinishingBytes = 3_000_000;
+
+const base64Of = (values: readonly Buffer[]): string[] => values.map((value) => value.toString('base64'));
+
+/** The JSON of an append with these fields, messages and timers. */
+export function appendJson(
+  fields: object,
+  contentType: string,
+  values: readonly Buffer[],
+  timers: readonly SavedTimer[],
+): string {
+  const members = [JSON.stringify(fields).slice(1, -1)];
+  if (values.length > 0)
+    members.push(isJson(contentType) ? `"values":[${values}]` : `"base64":${JSON.stringify(base64Of(values))}`);
+  if (timers.length > 0) members.push(`"timers":${timersJson(timers)}`);
+  return `{${members}}`;
+}
+
+export async function* messagesOf(row: ListedStream, calls: StreamCalls): AsyncGenerator<RawMessage, undefined> {
+  for await (const messages of calls.pages(row)) yield* messages;
+}
+
+export class StreamWriter {
+  readonly #settings: StreamSettings;
+  readonly #plan: StreamsPlan;
+  /** The messages that an earlier run has written, and that have not been compared yet. */
+  readonly #written: AsyncGenerator<RawMessage, undefined> | undefined;
+  /** The stream as an earlier run has left it. */
+  readonly #row: ListedStream | undefined;
+  /** Empty until the first piece is written. */
+  #tail = '';
+  #finishedTo: string | undefined;
+  #count = 0;
+
+  constructor(settings: StreamSettings, row: ListedStream | undefined, plan: StreamsPlan) {
+    this.#settings = wantedOf(settings, plan);
+    this.#plan = plan;
+    this.#written = row && messagesOf(row, plan.calls);
+    this.#row = row;
+    this.#finishedTo = row?.finished_to;
+  }
+
+  async write(piece: StreamPiece): Promise<void> {
+    const { values, finish } = piece;
+    const isUnwritten = !this.#row && !this.#tail;
+    if (this.#settings.expires_at && isUnwritten && hasTimeRunOut(this.#settings, this.#plan)) return;
+    try {
+      this.#tail ||= await this.#prepare(finish !== undefined);
+      if (finish) await this.#addFinished(values.slice(0, finish.count));
+      await this.#add(values.slice(finish?.count ?? 0));
+      if (piece.isLast) await this.#end(piece);
+    } catch (error) {
+      const mayBeGone = mayBeCleanedUp(piece, this.#plan) || hasTimeRunOut(this.#settings, this.#plan);
+      if (!isMissing(error) || !mayBeGone) throw error;
+    }
+  }
+
+  async #add(values: readonly Buffer[]): Promise<void> {
+    this.#count += values.length;
+    const missing = await this.#withoutWritten(values);
+    if (missing.length > 0) this.#tail = await this.#append(missing, this.#tail);
+  }
+
+  /** Writes messages that lie before the finish. Each write finishes the stream, so that no group ever gets them. */
+  async #addFinished(values: readonly Buffer[]): Promise<void> {
+    if (values.some(({ length }) => length > maxFinishingBytes)) await this.#add(values);
+    else {
+      this.#count += values.length;
+      const missing = await this.#withoutWritten(values);
+      if (missing.length > 0) this.#tail = await this.#finish(missing, this.#tail);
+    }
+    const hasLaterMessages = (this.#row?.messages ?? 0) > this.#count;
+    if (this.#finishedTo !== this.#tail && !hasLaterMessages) await this.#finish([], this.#tail);
+  }
+
+  /** The limits go with the first timers. Before those, the stream could be cleaned up, and after them one may have fired. */
+  async #end(piece: StreamPiece): Promise<void> {
+    const { timers } = piece;
+    const { stream, closed } = this.#settings;
+    const row = this.#row;
+    const timersSet =
+      row && !this.#needsTruncation ? timersSetIn(row, this.#count + (await this.#runsOf(timers, row))) : 0;
+    if (timersSet > timers.length) throw notNew(stream);
+    if (timers.length === 0 && (await this.#written?.next())?.value) throw notNew(stream);
+    const step = cronsIn(timers) > 0 ? scheduleLimits.cronsInWrite : timersInWrite;
+    const limits = limitsAtOnce(piece, this.#plan);
+    const setsLimits = limits !== undefined && timersSet === 0 && !haveSameLimits(limits, row?.finish);
+    if (setsLimits) await this.#finish([], this.#tail, limits, timers.slice(0, step));
+    for (let from = setsLimits ? step : timersSet; from < timers.length; from += step)
+      await this.#plan.calls.changeTimers(stream, timersJson(timers.slice(from, from + step)));
+    if (closed) await this.#send({ path: pathOf(stream), method: 'POST', headers: { 'Stream-Closed': 'true' } });
+  }
+
+  /** Resolves with the stream's new tail. */
+  async #finish(
+    values: readonly Buffer[],
+    expected: string,
+    finish: KeepLimits = {},
+    timers: readonly SavedTimer[] = [],
+  ): Promise<string> {
+    const { stream, content_type } = this.#settings;
+    const append = appendJson({ stream, expected, finish }, content_type, values, timers);
+    const [tail = ''] = await this.#plan.calls.appendAll([append]);
+    this.#finishedTo = tail;
+    return tail;
+  }
+
+  /** Does what is left to do before the first message. Resolves with the stream's tail. */
+  async #prepare(isFinished: boolean): Promise<string> {
+    const { stream, tenant, priority } = this.#settings;
+    const tail = this.#row?.tail ?? (await this.#create());
+    if (tenant !== this.#row?.tenant || priority !== this.#row?.priority)
+      await this.#plan.calls.send('PATCH', pathOf(stream), { tenant, priority });
+    return this.#truncatedIfWanted(tail, isFinished);
+  }
+
+  /** Counts the messages that these timers' schedules have appended since an earlier run set them. */
+  async #runsOf(timers: readonly SavedTimer[], row: ListedStream): Promise<number> {
+    if (!timers.some(isSchedule)) return 0;
+    let runs = 0;
+    for await (const message of this.#written ?? []) if (isRunIn(row, message)) runs++;
+    return runs;
+  }
+
+  get #needsTruncation(): boolean {
+    return this.#settings.truncated === true && !this.#row?.truncated_to;
+  }
+  /** Resolves with the stream's new tail. */
+  async #truncatedIfWanted(tail: string, isFinished: boolean): Promise<string> {
+    if (!this.#needsTruncation) return tail;
+    const { stream } = this.#settings;
+    const missing = await this.#withoutWritten([placeholder]);
+    if ((await this.#written?.next())?.value) throw notNew(stream);
+    let newTail = tail;
+    if (missing.length > 0) newTail = await (isFinished ? this.#finish(missing, tail) : this.#append(missing, tail));
+    await withUpgradeHint(this.#plan.calls.truncate(stream, 'now'), 'truncation');
+    return newTail;
+  }
+
+  async #withoutWritten(values: readonly Buffer[]): Promise<readonly Buffer[]> {
+    for (const [i, value] of values.entries()) {
+      const found = (await this.#written?.next())?.value;
+      if (found === undefined) return values.slice(i);
+      if (!found.value.equals(value)) throw notNew(this.#settings.stream);
+    }
+    return [];
+  }
+
+  /** Resolves with the stream's new tail. */
+  #send(call: Call): Promise<string> {
+    return this.#plan.calls.write(
+      call,
+      ({ headers }, text) => headers.get('Stream-Next-Offset') ?? objectIn(text).offsets?.[0],
+    );
+  }
+
+  #create(): Promise<string> {
+    const { stream, content_type, keep, ttl_seconds, expires_at } = this.#settings;
+    const headers = {
+      'Content-Type': content_type,
+      'Stream-Keep': `${keep}`,
+      ...(ttl_seconds !== undefined && { 'Stream-TTL': `${ttl_seconds}` }),
+      ...(expires_at !== undefined && { 'Stream-Expires-At': expires_at }),
+    };
+    return this.#send({ path: pathOf(stream), method: 'PUT', headers });
+  }
+
+  /** A single message is sent as the body itself, because the largest ones do not fit into a write with anything around them. */
+  #append(values: readonly Buffer[], expected: string): Promise<string> {
+    const { stream, content_type } = this.#settings;
+    const post = (
+      path: string,
+      body: string | Uint8Array<ArrayBuffer>,
+      headers: Record<string, string>,
+    ): Promise<string> =>
+      this.#send({ path, method: 'POST', body, headers: { ...headers, 'Idempotency-Key': randomUUID() } });
+    const direct = { 'Content-Type': content_type, 'Stream-Expected-Offset': expected };
+    const [first = ''] = values;
+    // A JSON stream takes an array for a list of messages.
+    const isList = values.length > 1 || (isJson(content_type) && first.toString().startsWith('['));
+    if (!isList) return post(pathOf(stream), Buffer.from(first), direct);
+    if (isJson(content_type)) return post(pathOf(stream), `[${values.join()}]`, direct);
+    const appends = [{ stream, expected, base64: base64Of(values) }];
+    return post('/v1/append', JSON.stringify({ appends }), { 'Content-Type': 'application/json' });
+  }
+}

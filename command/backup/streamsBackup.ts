@@ -1,0 +1,339 @@
+/**
+ * The part of `backup` that writes `FILE.streams`.
+ *
+ * All streams are saved up to one offset, the commit when they were listed, so a write to several streams is whole or absent. The
+ * same listing has the consumer groups and their positions, so an acknowledgement is in the backup exactly if its results are.
+ * A stream that is deleted or truncated before it has been read cannot be left out: the file would show a state that the log never
+ * had. The backup then moves on to a later offset. That draft copies what the previous one has, and reads only the messages since.
+ * It fetches them just before and just after it lists the streams, so that later deletions no longer matter.
+ *
+ * The file is written under another name and then renamed: after any failure, the previous one is still there. Whatever grows with
+ * the number of streams is in temporary files too.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import type { ListedStream } from '../../client/node.ts';
+import { syncNames } from '../../storage/fileSystem.ts';
+import { clusterSeenBy } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { fileError, linesOf } from '../shared/inputs.ts';
+import { firstIn } from '../shared/missing.ts';
+import { askNodes } from '../shared/nodes.ts';
+import {
+  hasCode,
+  isMissing,
+  lacksStreams,
+  offsetsPerRequest,
+  type Page,
+  parallelStreams,
+  StreamCalls,
+} from '../shared/streamCalls.ts';
+import type { BackupJob } from './jobs.ts';
+import { RecentMessages } from './recentMessages.ts';
+import { ScratchFile } from './scratchFile.ts';
+import {
+  type Header,
+  headerOf,
+  jsonLine,
+  messageLines,
+  settingsOf,
+  streamsPathOf,
+  type Totals,
+  timerLines,
+  unsavedGroupsIn,
+} from './streamsFile.ts';
+import { downloadListing, type Entry, entriesIn, type Listing } from './streamsListing.ts';
+
+interface Source {
+  readonly offset: string;
+  readonly calls: StreamCalls;
+  readonly rescue: Header['rescue'];
+  readonly groups: readonly string[];
+}
+
+export interface SavedStreams {
+  readonly totals: Totals & { readonly bytes: number };
+  /** The groups that the file lacks, because the node was too old to list their positions. */
+  readonly unsavedGroups: readonly string[];
+}
+
+const maxDrafts = 10;
+
+const logIdOf = ({ log }: BackupJob): string | null => /^(.+)@/.exec(log.bookmark)?.[1] ?? null;
+
+/** Refuses to replace the streams of another log, as a scheduled backup would after a cluster has lost all its data. */
+export async function checkStreamsFile(job: BackupJob): Promise<void> {
+  const { log, isStale, signal } = job;
+  const path = streamsPathOf(job.path);
+  if (!existsSync(path)) return;
+  const header = await headerOf(path, job);
+  await firstIn(log, { linearizable: !isStale, signal }); // The answer names the log.
+  if (header?.log_id === logIdOf(job)) return;
+  throw irreplaceable(path, header ? 'it is from another log' : 'it is not a backup of streams');
+}
+
+const irreplaceable = (path: string, why: string): ExitError =>
+  new ExitError('failed', `${path} cannot be replaced: ${why}. It was left unchanged; back up to a new file.`);
+
+/** Returns undefined, and writes nothing, if the log has neither streams nor groups, and there is no earlier file. */
+export async function saveStreams(job: BackupJob): Promise<SavedStreams | undefined> {
+  const path = streamsPathOf(job.path);
+  const source = await findStreams(job);
+  const previous = existsSync(path) ? await headerOf(path, job) : undefined;
+  if (previous && (source === undefined || source.offset < previous.up_to))
+    throw irreplaceable(path, 'it is newer than what these nodes have');
+  if (previous && previous.rescue !== source?.rescue)
+    throw irreplaceable(path, 'it is from before a rescue, and may have messages that the log has lost');
+  if (source === undefined) return undefined;
+  if (!previous && source.groups.length === 0 && (await source.calls.listPage({ limit: 1 })).length === 0)
+    return undefined;
+  try {
+    const { trimmed, offset, totals, header } = await replaceFile(path, previous, source, job);
+    if (trimmed > 0)
+      job.warn(`Older messages of ${counted(trimmed, 'stream')} have been trimmed. The backup has the rest.\n`);
+    if (job.isStale) job.warn(`Writes to streams after the offset ${offset} may be missing.\n`);
+    return {
+      totals: { ...totals, groups: header.saved_groups?.length, bytes: statSync(path).size },
+      unsavedGroups: unsavedGroupsIn(header),
+    };
+  } catch (error) {
+    throw fileError(path, error);
+  }
+}
+
+/** Writes drafts until one is complete, and renames that one to `path`. */
+async function replaceFile(path: string, replaced: Header | undefined, source: Source, job: BackupJob): Promise<Draft> {
+  const drafts: Draft[] = [];
+  const recentFile = new ScratchFile(job.path);
+  const recent = new RecentMessages(recentFile, source.calls);
+  try {
+    for (let count = 0; count < maxDrafts; count++) {
+      const [previous] = drafts;
+      const catchUp = previous && (() => recent.catchUp(previous.offset));
+      await catchUp?.();
+      const listing = await downloadListing(source.calls, job, catchUp);
+      try {
+        if (!previous && listing.count > parallelStreams)
+          await recent.catchUp(
+            offsetText(Math.max(0, Number.parseInt(listing.offset, 10) - listing.count * offsetsPerRequest)),
+          );
+        const draft = new Draft(source, listing, job);
+        drafts.unshift(draft);
+        if (replaced?.saved_groups && unsavedGroupsIn(draft.header).length > 0)
+          throw irreplaceable(path, 'it holds consumer groups, but the node that answered is too old to list them');
+        if (!(await draft.write(previous, recent))) continue;
+        await rename(draft.file.path, path);
+        syncNames(dirname(path));
+        return draft;
+      } finally {
+        listing.file.remove();
+        for (const earlier of drafts.splice(1)) earlier.remove();
+      }
+    }
+  } finally {
+    drafts[0]?.remove();
+    recentFile.remove();
+  }
+  throw new ExitError(
+    'failed',
+    `Streams were deleted or truncated before they could be saved, ${maxDrafts} times in a row. ${path} was left unchanged; run backup again.`,
+  );
+}
+
+/** Chooses the nodes to read from. Returns undefined if the cluster is too old to have streams. */
+async function findStreams(job: BackupJob): Promise<Source | undefined> {
+  const { target, isStale } = job;
+  const nodes = await askNodes(target.urls);
+  // Below this format a listing waits for the leader, or for an empty log to be upgraded.
+  const seen = await clusterSeenBy(nodes, target);
+  if (seen && ('view' in seen ? seen.view.format.agreed < formatOfStreams : seen.isTooOld)) return undefined;
+  const view = seen && 'view' in seen ? seen.view : undefined;
+  const listAt = async (urls: readonly string[]): Promise<Source> => {
+    const calls = new StreamCalls(
+      { ...job, target: { ...target, urls } },
+      { isStale, touches: false, logId: logIdOf(job) },
+    );
+    const groups = (await calls.listGroups()).map(({ group }) => group);
+    // The answer has moved the session to its commit.
+    return { calls, rescue: view?.rescue?.next_id, groups, offset: offsetText(calls.source.memory.lamport) };
+  };
+  const running = nodes.flatMap(({ url, health }) => (health ? [url] : []));
+  const urls = running.length > 0 ? running : target.urls;
+  // Without a majority, everything is read from the one node that has committed the most.
+  const answers = await Promise.allSettled(isStale ? urls.map((url) => listAt([url])) : [listAt(urls)]);
+  const sources = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  const errors = answers.flatMap((answer) => (answer.status === 'rejected' ? [answer.reason] : []));
+  if (sources.length > 0) return sources.reduce((best, one) => (one.offset > best.offset ? one : best));
+  if (view === undefined && errors.every(lacksStreams)) return undefined;
+  throw errors[0];
+}
+
+/** A stream's messages in a draft, which lie between the bytes `start` and `end`. */
+interface Saved extends Pick<ListedStream, 'stream' | 'id' | 'truncated_to' | 'messages'> {
+  readonly start: number;
+  readonly end: number;
+  readonly count: number;
+  readonly isTrimmed: boolean;
+}
+/** A stream, with what the earlier draft has of it. */
+interface Task extends Entry {
+  readonly known: Saved | undefined;
+}
+interface Beginning extends Task {
+  readonly page: Page;
+  readonly isTrimmed: boolean;
+}
+
+function unlessOvertaken(error: unknown): undefined {
+  if (!isMissing(error) && !hasCode(error, 'OFFSET_GONE')) throw error;
+}
+
+function headerFor(source: Source, { offset, groups }: Listing, { isStale }: BackupJob): Header {
+  const names = groups?.map(({ group }) => group) ?? source.groups;
+  return {
+    log_id: source.calls.logId,
+    up_to: offset,
+    rescue: source.rescue,
+    ...(isStale && { stale: true }),
+    ...(names.length > 0 && { groups: names, saved_groups: groups }),
+  };
+}
+
+/** One attempt to write the file. */
+class Draft {
+  readonly file: ScratchFile;
+  readonly offset: string;
+  readonly header: Header;
+  totals: Totals = { streams: 0, messages: 0 };
+  trimmed = 0;
+  /** A line for each `Saved`, by name. */
+  readonly #index: ScratchFile;
+  readonly #source: Source;
+  readonly #listing: Listing;
+  readonly #job: BackupJob;
+
+  constructor(source: Source, listing: Listing, job: BackupJob) {
+    this.file = new ScratchFile(job.path);
+    this.offset = listing.offset;
+    this.header = headerFor(source, listing, job);
+    this.#index = new ScratchFile(job.path);
+    this.#source = source;
+    this.#listing = listing;
+    this.#job = job;
+  }
+
+  /** Returns false if messages were gone before they could be read. The draft then has all other streams, but no trailer. */
+  async write(earlier: Draft | undefined, recent: RecentMessages): Promise<boolean> {
+    const { calls } = this.#source;
+    const { progress } = this.#job;
+    this.file.append(jsonLine(this.header));
+    for await (const tasks of this.#tasks(earlier)) {
+      const begin = (task: Task) => beginningOf(task, calls, recent, earlier?.offset ?? '').catch(unlessOvertaken);
+      for (const beginning of await Promise.all(tasks.map(begin)))
+        if (beginning) await this.#writeRemains(beginning, earlier).catch(unlessOvertaken);
+      progress.tell(() => `${this.totals.streams} of ${this.#listing.count} streams`);
+    }
+    if (this.totals.streams < this.#listing.count) return false;
+    this.file.append(jsonLine(this.totals));
+    this.file.sync();
+    return true;
+  }
+
+  remove(): void {
+    this.file.remove();
+    this.#index.remove();
+  }
+
+  /** Yields the streams to read at once. The listing and the earlier draft are both sorted by name, so this merges them. */
+  async *#tasks(earlier: Draft | undefined): AsyncGenerator<readonly Task[]> {
+    const index = earlier ? earlier.#saved() : undefined;
+    let tasks: Task[] = [];
+    try {
+      let saved = (await index?.next())?.value;
+      for await (const { row, timers } of entriesIn(this.#listing.file, this.#job)) {
+        while (saved && saved.stream < row.stream) saved = (await index?.next())?.value;
+        const known = saved?.id === row.id && saved.truncated_to === row.truncated_to ? saved : undefined;
+        if (tasks.push({ row, timers, known }) < parallelStreams) continue;
+        yield tasks;
+        tasks = [];
+      }
+      yield tasks;
+    } finally {
+      await index?.return(undefined);
+    }
+  }
+  async *#saved(): AsyncGenerator<Saved, undefined> {
+    for await (const lines of linesOf(this.#index.path, this.#job))
+      for (const { text } of lines) yield JSON.parse(text);
+  }
+
+  /** If retention overtakes the reading of a stream, this starts that stream again with the messages that remain. */
+  async #writeRemains(beginning: Beginning, earlier: Draft | undefined): Promise<void> {
+    const { size } = this.file;
+    try {
+      await this.#writeStream(beginning, earlier);
+    } catch (error) {
+      const later = await beginningAfterTrim(beginning, this.#source.calls, error);
+      if (later.page.next <= beginning.page.next) throw error;
+      this.file.truncate(size);
+      await this.#writeRemains(later, earlier);
+    }
+  }
+
+  async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
+    const { file, totals } = this;
+    const { finished_to, finish, positions } = row;
+    file.append(jsonLine({ ...settingsOf(row), finished_to, finish, positions }));
+    const start = file.size;
+    if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
+    let count = known?.count ?? 0;
+    for await (const messages of this.#source.calls.pages(row, page)) {
+      const wanted = messages.filter((message) => message.offset <= this.offset);
+      file.append(messageLines(row, wanted, count === 0));
+      count += wanted.length;
+      if (wanted.length < messages.length) break;
+    }
+    const { stream, id, truncated_to, messages } = row;
+    const saved = { stream, id, truncated_to, messages, start, end: file.size, count, isTrimmed };
+    this.#index.append(`${JSON.stringify(saved)}\n`);
+    if (timers.length > 0) file.append(timerLines(timers));
+    const allTimers = (totals.timers ?? 0) + timers.length;
+    this.totals = { streams: totals.streams + 1, messages: totals.messages + count, timers: allTimers || undefined };
+    this.trimmed += Number(isTrimmed);
+  }
+}
+
+/** Reads the oldest messages that a stream still has and the earlier draft lacks. That draft ends at `knownUpTo`. */
+async function beginningOf(
+  task: Task,
+  calls: StreamCalls,
+  recent: RecentMessages,
+  knownUpTo: string,
+): Promise<Beginning> {
+  const { row, known } = task;
+  const after = known ? knownUpTo : (row.truncated_to ?? offsetText(row.id));
+  // A fork also has messages that were written under another name.
+  const messages = (known || !row.forked_from) && recent.find(row, after, row.messages - (known?.messages ?? 0));
+  const isTrimmed = known?.isTrimmed ?? false;
+  if (messages) return { ...task, page: { messages, next: row.tail, isLast: true }, isTrimmed };
+  try {
+    return { ...task, page: await calls.read(row, known ? knownUpTo : (row.truncated_to ?? '-1')), isTrimmed };
+  } catch (error) {
+    return beginningAfterTrim(task, calls, error);
+  }
+}
+
+/** Reads the oldest messages that a trim has left. Rethrows the error of the failed read if that had another cause. */
+async function beginningAfterTrim(task: Task, calls: StreamCalls, error: unknown): Promise<Beginning> {
+  if (!hasCode(error, 'OFFSET_GONE')) throw error;
+  const { row } = task;
+  // What retention has removed is lost anyway. But `first` also skips a truncation that came after the listing.
+  const page = await calls.read(row, 'first');
+  const [now] = await calls.listPage({ prefix: row.stream, limit: 1 });
+  if (now?.id !== row.id || now.truncated_to !== row.truncated_to || now.keep !== row.keep) throw error;
+  return { ...task, known: undefined, page, isTrimmed: true };
+}

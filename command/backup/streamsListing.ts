@@ -1,0 +1,92 @@
+/** The listing that a backup works from: all streams, timers and groups at one commit. It can take a gigabyte, so it stays on disk. */
+
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { type ListedStream, LogError } from '../../client/node.ts';
+import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
+import { linesOf, type Reading } from '../shared/inputs.ts';
+import { InputFault } from '../shared/lines.ts';
+import { storedIn } from '../shared/storedLines.ts';
+import { byDueTime, listedAtOnce, type SavedTimer, type StreamCalls } from '../shared/streamCalls.ts';
+import type { BackupJob } from './jobs.ts';
+import { areGroups } from './savedGroups.ts';
+import { ScratchFile } from './scratchFile.ts';
+
+export interface Listing {
+  readonly file: ScratchFile;
+  readonly offset: string;
+  readonly count: number;
+  /** Undefined if the node is too old to list them. */
+  readonly groups: readonly ListedGroup[] | undefined;
+}
+export interface Entry {
+  readonly row: ListedStream & { readonly positions?: readonly ListedPosition[] };
+  /** The next to fire comes first. */
+  readonly timers: SavedTimer[];
+}
+
+const maxDownloads = 3;
+
+/** `onBegun` runs as soon as the node has chosen the listing's commit. */
+export async function downloadListing(
+  calls: StreamCalls,
+  job: BackupJob,
+  onBegun?: () => Promise<void>,
+): Promise<Listing> {
+  for (let downloads = 1; downloads <= maxDownloads; downloads++) {
+    const file = new ScratchFile(job.path);
+    let count: number | undefined;
+    try {
+      const offset = await calls.downloadAll((bytes) => file.append(bytes), onBegun);
+      count = offset === undefined ? undefined : await countIfWhole(file, offset, calls, job);
+      if (offset !== undefined && count !== undefined)
+        return { file, offset, count, groups: await groupsIn(file, job) };
+    } finally {
+      if (count === undefined) file.remove();
+    }
+  }
+  throw new LogError('UNREACHABLE', `the list of streams was cut off ${maxDownloads} times in a row`);
+}
+
+/** A proxy can end a broken answer as if it were complete. Only new streams may follow the last line of a whole one. */
+async function countIfWhole(file: ScratchFile, offset: string, calls: StreamCalls, reading: Reading) {
+  let [count, after] = [0, ''];
+  try {
+    for await (const { row, timers } of entriesIn(file, reading)) {
+      if (timers.length !== (row.timers ?? 0)) return undefined;
+      [count, after] = [count + 1, row.stream];
+    }
+  } catch (error) {
+    if (error instanceof InputFault) return undefined;
+    throw error;
+  }
+  let shortPages = 0;
+  for await (const rows of calls.list({ after })) {
+    if (rows.some(({ id }) => offsetText(id) <= offset)) return undefined;
+    // While new streams keep coming, no page is empty. One short page may have been cut off too, so a second must confirm it.
+    if (rows.length < listedAtOnce && ++shortPages === 2) break;
+  }
+  return count;
+}
+
+async function groupsIn({ path }: ScratchFile, reading: Reading): Promise<ListedGroup[] | undefined> {
+  for await (const [line] of linesOf(path, reading)) if (line) return objectIn(line.text).groups;
+  return undefined;
+}
+
+export async function* entriesIn({ path }: ScratchFile, reading: Reading): AsyncGenerator<Entry, undefined> {
+  let entry: Entry | undefined;
+  const ended = ({ row, timers }: Entry): Entry => ({ row, timers: timers.sort(byDueTime) });
+  for await (const lines of linesOf(path, reading))
+    for (const { number, text } of lines) {
+      const fields = objectIn(text);
+      if (number === 1 && areGroups(fields.groups)) continue;
+      if (typeof fields.stream !== 'string') throw new InputFault(path, number, 'this is not a line of a listing');
+      if ('timer' in fields) entry?.timers.push({ ...fields, value: storedIn(text) });
+      else {
+        if (entry) yield ended(entry);
+        entry = { row: fields, timers: [] };
+      }
+    }
+  if (entry) yield ended(entry);
+}

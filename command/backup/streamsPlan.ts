@@ -1,0 +1,138 @@
+/** The first pass of a restore over `FILE.streams`, and what the later ones need to know from it. */
+import { existsSync } from 'node:fs';
+import { hasRouting } from '../../actors/protocol/streams/rows.ts';
+import type { ListedStream } from '../../client/node.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { isPipe } from '../shared/inputs.ts';
+import { isSchedule, StreamCalls, type StreamSettings, withUpgradeHint } from '../shared/streamCalls.ts';
+import { AddedTimes } from './addedTimes.ts';
+import { Checkpoint } from './checkpoint.ts';
+import { GroupsRestore } from './groupsRestore.ts';
+import type { RestoreJob } from './jobs.ts';
+import { NameSet } from './nameSet.ts';
+import { QueuesRestore } from './queuesRestore.ts';
+import { RowFinder } from './rowFinder.ts';
+import type { KeepLimits } from './savedFinish.ts';
+import {
+  headerOf,
+  jsonLine,
+  piecesIn,
+  type StreamPiece,
+  settingsOf,
+  streamsPathOf,
+  type Totals,
+  unsavedGroupsIn,
+  wordsOfUnsavedGroups,
+} from './streamsFile.ts';
+
+export interface StreamsPlan {
+  readonly calls: StreamCalls;
+  readonly names: NameSet;
+  readonly groups: GroupsRestore;
+  readonly queues: QueuesRestore;
+  readonly addedTimes: AddedTimes;
+  readonly checkpoint: Checkpoint;
+  /** What the checkpoint of an earlier run says. */
+  readonly verified: Totals | undefined;
+  /** The streams that are restored without their expiry time. */
+  readonly overdue: ReadonlySet<string>;
+  readonly isStale: boolean;
+  readonly beganAt: number;
+}
+
+export const notNew = (name: string): ExitError =>
+  new ExitError('failed', `the stream ${name} in the cluster does not come from this backup: the cluster is not new`);
+export const haveSameSettings = (one: StreamSettings, other: StreamSettings): boolean =>
+  jsonLine(settingsOf(one)) === jsonLine(settingsOf(other));
+
+/** Checks the file and the cluster before anything is written. Returns undefined if the backup has neither streams nor groups. */
+export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefined> {
+  const path = streamsPathOf(job.path);
+  if (isPipe(job.path) || !existsSync(path)) return undefined;
+  const header = await headerOf(path, job);
+  if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
+  const [calls, names, overdue] = [new StreamCalls(job), new NameSet(), new Set<string>()];
+  const queues = new QueuesRestore(header.saved_groups ?? [], calls, job);
+  const groups = new GroupsRestore(header.saved_groups ?? [], queues, calls, job);
+  const addedTimes = new AddedTimes([...queues.saved.keys()]);
+  const checkpoint = new Checkpoint(header, calls);
+  const verified = await checkpoint.read();
+  const isStale = header.stale === true;
+  const plan = { calls, names, groups, queues, addedTimes, checkpoint, verified, overdue, isStale };
+  const finder = new RowFinder(calls);
+  let needsFormat7 = false;
+  let hasFinishes = false;
+  for await (const piece of piecesIn(path, job, names)) {
+    const { settings, isLast, timers, positions } = piece;
+    groups.learn(piece);
+    queues.learn(settings.stream);
+    addedTimes.learn(piece);
+    hasFinishes ||= piece.finish !== undefined;
+    if (!isLast || verified) continue;
+    needsFormat7 ||= hasRouting(settings) || timers.some(isSchedule);
+    const { stream, expires_at } = settings;
+    const row = await finder.find(stream);
+    // Only its timers or a pause have kept such a stream alive. Created with that time, it would expire before they are set.
+    const isPinned = timers.length > 0 || positions.some(({ paused }) => paused);
+    if (isPinned && Date.parse(expires_at ?? '') <= Date.now() && !row?.expires_at) {
+      overdue.add(stream);
+      job.warn(`${stream} is past its expiry time but has timers or is paused, so it is restored without that time.\n`);
+    }
+    if (row && !haveSameSettings(completed(row, settings), wantedOf(settings, plan))) throw notNew(stream);
+    job.progress.tell(() => `checking stream ${names.size}`);
+  }
+  for (const stream of groups.notes.streams) names.add(stream);
+  const unsaved = unsavedGroupsIn(header);
+  if (unsaved.length > 0) job.warn(wordsOfUnsavedGroups(unsaved));
+  if (names.size === 0 && groups.count === 0) return undefined;
+  if (!verified) await checkNothingElse(plan);
+  await queues.check();
+  await groups.check(verified !== undefined);
+  if (needsFormat7) await withUpgradeHint(calls.requireFormat7(), 'schedules, tenants and priorities');
+  else if (hasFinishes) await withUpgradeHint(calls.requireFormat7(), 'finished streams');
+  return { ...plan, beganAt: Date.now() };
+}
+
+/** Adds the settings that a stream gets after its creation, because an earlier run may have stopped before that. */
+const completed = (row: ListedStream, { closed, truncated, tenant, priority }: StreamSettings): StreamSettings => ({
+  ...row,
+  closed: row.closed || closed,
+  truncated,
+  tenant: row.tenant ?? tenant,
+  priority: row.priority ?? priority,
+});
+
+export function piecesToRestore(
+  { groups, queues, addedTimes }: StreamsPlan,
+  job: RestoreJob,
+): AsyncGenerator<StreamPiece> {
+  const pieces = groups.fitLetters(piecesIn(streamsPathOf(job.path), job));
+  return groups.notes.addTo(queues.count > 0 ? addedTimes.addTo(pieces) : pieces);
+}
+
+export const wantedOf = (settings: StreamSettings, { overdue }: Pick<StreamsPlan, 'overdue'>): StreamSettings =>
+  overdue.has(settings.stream) ? { ...settings, expires_at: undefined } : settings;
+
+export async function checkNothingElse({ calls, names }: Pick<StreamsPlan, 'calls' | 'names'>): Promise<void> {
+  for await (const rows of calls.list()) for (const { stream } of rows) if (!names.has(stream)) throw notNew(stream);
+}
+
+/** Whether the stream's time can have run out by now. */
+export const hasTimeRunOut = ({ expires_at, ttl_seconds }: StreamSettings, { beganAt }: StreamsPlan): boolean =>
+  Date.now() >= (expires_at ? Date.parse(expires_at) : beganAt + (ttl_seconds ?? Number.POSITIVE_INFINITY) * 1000);
+
+/**
+ * The limits that a finished stream gets when it is written. If a group holds it, they must wait until its pause or replay is back,
+ * because the nodes might clean it up before that. Timers protect it from the start, and a closed stream takes no later append.
+ */
+export function limitsAtOnce(
+  { settings, finish, timers }: StreamPiece,
+  { groups }: StreamsPlan,
+): KeepLimits | undefined {
+  const mustWait = groups.holds(settings.stream) && timers.length === 0 && !settings.closed;
+  return mustWait ? undefined : finish?.limits;
+}
+
+/** Whether the nodes may delete this finished stream at any moment, also while a repeated restore compares it. */
+export const mayBeCleanedUp = (piece: StreamPiece, plan: StreamsPlan): boolean =>
+  piece.timers.length === 0 && limitsAtOnce(piece, plan) !== undefined;

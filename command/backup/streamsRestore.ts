@@ -1,0 +1,63 @@
+/**
+ * The part of `restore` that reads `FILE.streams`.
+ *
+ * The file is read three times: to check (streamsPlan.ts), to write (streamsWrite.ts) and to verify (streamsVerify.ts). Only a hash of
+ * each name stays in memory. Consumer groups are paused meanwhile (groupsRestore.ts), and queues are suspended (queuesRestore.ts).
+ *
+ * An interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
+ */
+import { maxStreamsInWrite } from '../../actors/protocol/streams/limits.ts';
+import { LogError } from '../../client/node.ts';
+import { resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import type { RestoreJob } from './jobs.ts';
+import type { Totals } from './streamsFile.ts';
+import type { StreamsPlan } from './streamsPlan.ts';
+import { type LateLimits, verifyAndPlace } from './streamsVerify.ts';
+import { writeStreams } from './streamsWrite.ts';
+
+export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
+  const { signal, warn } = job;
+  const { groups, queues, checkpoint } = plan;
+  try {
+    const totals = plan.verified ?? (await writeAndVerify(plan, job));
+    const hasCheckpoint = queues.count > 0 && !groups.isInUse;
+    if (hasCheckpoint && !plan.verified) await checkpoint.write(totals);
+    await queues.release();
+    await groups.resumeHelpers();
+    await queues.untilReady();
+    await groups.resume();
+    if (hasCheckpoint) await checkpoint.remove();
+    const expired = plan.names.size - totals.streams;
+    if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
+    if (plan.isStale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
+    warn(
+      'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +
+        'Not restored: producers, Stream-Seq, the times of messages, and the order between messages of different streams.\n',
+    );
+    return { ...totals, groups: groups.count || undefined };
+  } catch (error) {
+    if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
+    throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
+  }
+}
+
+async function writeAndVerify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
+  const { groups, queues } = plan;
+  if (!groups.isInUse) {
+    await groups.createPaused();
+    await queues.suspend();
+    await writeStreams(plan, job);
+  }
+  const { totals, lateLimits } = await verifyAndPlace(plan, job);
+  await groups.markLetters();
+  await setLimits(lateLimits, plan);
+  if (!groups.isInUse) await groups.requirePaused();
+  return totals;
+}
+
+async function setLimits(appends: readonly LateLimits[], { calls }: StreamsPlan): Promise<void> {
+  for (let from = 0; from < appends.length; from += maxStreamsInWrite)
+    await calls.appendAll(appends.slice(from, from + maxStreamsInWrite).map((append) => JSON.stringify(append)));
+}

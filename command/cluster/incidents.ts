@@ -1,0 +1,115 @@
+/** `distributed-log incidents`: what happened, and why. */
+import { judge } from '../../http/incidents/judge.ts';
+import { byHarm } from '../../http/incidents/outages.ts';
+import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
+import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
+import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { callNode, lacksRoute } from '../shared/nodeCall.ts';
+import { askNodes, knowsLeader, withoutLeader } from '../shared/nodes.ts';
+import { aligned } from '../shared/table.ts';
+
+/** The node itself waits this long for the others. */
+const recallMs = 2_000;
+
+export const incidents = clientCommand({
+  word: 'incidents',
+  summary: 'explain slowdowns and periods without a leader',
+  usage: '[--since 3h]',
+  help: `Shows the outages, worst first, and the administrative changes. Times are in this machine's time zone.
+
+  --since LENGTH        how far to look back: ${spanAccepted} (default: 1h)
+  --from, --to TIME     a time range instead: ${momentAccepted}
+  --details             list the events of each outage
+  --json                print the response of GET /incidents`,
+  flags: ['details'],
+  values: ['since', 'from', 'to'],
+  plan: (given) => {
+    const query = queryOf(given);
+    return async ({ target, isJson, out }) => {
+      const view = await ask(target, query);
+      await out.say(isJson ? `${JSON.stringify(view)}\n` : tableOf(view, given.has('details')));
+      await out.flush();
+    };
+  },
+});
+
+function queryOf(given: Arguments): string {
+  const checks = {
+    since: [lengthIn, spanAccepted],
+    from: [momentIn, momentAccepted],
+    to: [momentIn, momentAccepted],
+  } as const;
+  const query = new URLSearchParams();
+  for (const [name, [read, accepted]] of Object.entries(checks)) {
+    const text = given.text(name);
+    if (text === undefined) continue;
+    if (read(text) === null) given.faults.push(`--${name}: ${text}; accepted: ${accepted}`);
+    query.set(name, text);
+  }
+  given.exclude('since', 'from');
+  given.exclude('since', 'to');
+  return `${query}`;
+}
+
+/** A node without a leader may be cut off from the others, so it is asked last. The first answer will do. */
+async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: string): Promise<IncidentsView> {
+  const nodes = await askNodes(urls);
+  const running = nodes.filter(({ health }) => health !== undefined);
+  let failure: string | undefined;
+  for (const { url } of running.sort((a, b) => +knowsLeader(b) - +knowsLeader(a))) {
+    const reply = await callNode<IncidentsView>(url, {
+      path: query === '' ? '/incidents' : `/incidents?${query}`,
+      auth,
+      timeoutMs: timeoutMs + recallMs,
+      isResult: (body, status) => status === 200 && [body.incidents, body.leaders, body.nodes].every(Array.isArray),
+    });
+    if (reply.kind === 'result') return reply.body;
+    failure ??= lacksRoute(reply)
+      ? `${url} runs release 0.1.0, which keeps no incident history`
+      : `Cannot read the incidents from ${url}: ${reply.words}`;
+  }
+  throw failure === undefined ? withoutLeader(nodes) : new ExitError('failed', failure);
+}
+
+function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: boolean): string {
+  // Like the dashboard, we judge the histories ourselves, because the node may run an older release.
+  const { incidents: found, outages, leaders } = judge(nodes, from, known_until);
+  const grouped = new Set(outages.flatMap(({ details }) => details));
+  const rows = [
+    ...[...outages]
+      .sort(byHarm)
+      .flatMap((outage) => [
+        [timeOf(outage.from), outage.severity, `${causeWords(outage.cause)} (${factsOf(outage)})`],
+        ...(hasDetails ? outage.details.map((one) => [timeOf(one.from), '', `  ${sentence(one)}`]) : []),
+      ]),
+    ...found.filter((one) => !grouped.has(one)).map((one) => [timeOf(one.from), 'change', sentence(one)]),
+  ];
+  const led = new Map<number, number>();
+  for (const { leader, ...term } of leaders)
+    if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + term.to - term.from);
+  const shares = [...led].map(([id, ms]) => `${id} for ${duration(ms)}`).join(', ');
+  const silent = nodes.flatMap((node) => missing(node, from));
+  return [
+    rows.length === 0
+      ? `Nothing happened in the ${duration(to - from)} up to ${timeOf(known_until)}.\n`
+      : aligned(rows),
+    shares === '' ? '' : `Leaders: ${shares}.\n`,
+    ...silent.map((line) => `${line}\n`),
+  ].join('');
+}
+
+/** Explains which part of a node's history is missing from the answer. */
+function missing({ id, heard, since }: NodePast, from: number): readonly string[] {
+  if (heard === 'unreachable') return [`${id} is unreachable; its history will be available when it is back.`];
+  if (heard === 'too_old') return [`${id} has no history: it runs release 0.1.0.`];
+  return since !== null && since > from ? [`${id} has history only since ${timeOf(since)}.`] : [];
+}
+
+/** Formats a time in the local time zone, as in `2026-03-01 15:00:00.250`. */
+function timeOf(at: number): string {
+  const here = new Date(at - new Date(at).getTimezoneOffset() * 60_000);
+  return here.toISOString().slice(0, -1).replace('T', ' ');
+}

@@ -1,0 +1,34 @@
+/** `distributed-log upgrade`: switches the cluster to the newest log format. */
+import { listed } from '../../http/cluster/clusterAdvice.ts';
+import { clientCommand } from '../shared/clientCommand.ts';
+import { changeCluster, checkReleases, clusterNow, unchanged } from '../shared/clusterCalls.ts';
+import { confirm } from '../shared/question.ts';
+import { meaningOfUpgrade } from './electorate.ts';
+
+export const upgrade = clientCommand({
+  word: 'upgrade',
+  summary: 'switch to the newest log format, which older releases cannot read',
+  usage: '[--yes]',
+  help: `Run this once all nodes are on the new release and you no longer need to downgrade. Asks for confirmation.
+
+  --yes                 do not ask for confirmation
+  --json                print JSON: {"format":2}`,
+  flags: ['yes'],
+  values: [],
+  plan: (given) => async (context) => {
+    const { url, view } = await clusterNow(context);
+    const { agreed } = view.format;
+    // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
+    const known = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
+    const tell = (words: string): Promise<void> => context.report({ format: Math.max(agreed, known) }, words);
+    if (agreed >= known) return tell(`The log already has format ${agreed}, the newest that these nodes support.`);
+    checkReleases(view, known);
+    const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);
+    const warning = down.length > 0 ? `\n${listed(down)} must come back with this release, or be replaced.` : '';
+    context.warn(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
+    await confirm(given.has('yes'), context);
+    const result = await changeCluster({ url, revision: view.revision, change: { format: known } }, context);
+    if (result.kind === 'refused') throw unchanged(result.words);
+    await tell(`The log has format ${known} now.`);
+  },
+});

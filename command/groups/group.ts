@@ -1,0 +1,147 @@
+/** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
+import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { tooOld } from '../../client/streams/calls.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { streamsError } from '../../http/groups/bodies.ts';
+import { called } from '../shared/called.ts';
+import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
+import { actions, planAction } from './groupActions.ts';
+import { changedLimit, type LimitChange, limitChangeIn, limitOptions } from './groupLimits.ts';
+import { checkGroupName, type GroupSettings, wordsOfSettings } from './groups.ts';
+
+const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'max-backoff-ms', 'tries', ...limitOptions];
+const { minLeaseMs, maxWaitMs, minTries, maxTries } = groupLimits;
+
+export const group = clientCommand({
+  word: 'group',
+  summary: 'create, change, pause or delete a consumer group, or replay its dead letters',
+  usage: 'NAME ([--streams STREAMS] [SETTING …] | --delete | ACTION [--stream STREAM])',
+  help: `Creates the group, or changes the settings that you give. Its streams cannot be changed.
+
+  --streams STREAMS     one stream, or with 'orders/*' all streams below orders/; a new group needs this
+  --from start|now      whether a new group gets the messages that exist already (default: start)
+  --lease-ms N          how long a worker may hold messages without renewing its lease (default: ${defaultSettings.leaseMs})
+  --backoff-ms N        how long a stream waits after a failure; it doubles each time (default: ${defaultSettings.backoffMs})
+  --max-backoff-ms N    the limit for that wait (default: ${defaultSettings.maxBackoffMs})
+  --tries N             after N failures, a message goes to dead/NAME; with 0, never (default: ${defaultSettings.tries})
+  --delete              permanently delete the group and its positions, but not its streams or dead letters
+  --json                print the settings as JSON, as PUT /v1/groups/NAME does
+
+A limit is a setting that holds for all workers together. With "none", each of these options removes its limit:
+
+  --concurrency N       lease at most N streams at a time
+  --rate N/TIME         start at most N messages in any such time: 10/s, 5/250ms, 100/15min, 1000/h or 5000/d
+  --tenant-concurrency N, --tenant-rate N/TIME
+                        the same for each tenant
+
+An ACTION applies to the whole group, unless you choose a stream or a letter:
+
+  --pause, --resume     stop or start granting leases; resuming the group also ends its holds
+  --retry               end back-offs now
+  --replay              deliver dead letters again, to this group only
+  --discard             permanently give up on dead letters
+  --stream STREAM       only this stream
+  --letter OFFSET       only this dead letter`,
+  flags: ['delete', ...actions],
+  values: [...settingOptions, 'stream', 'letter'],
+  files: [0, Number.POSITIVE_INFINITY],
+  plan: (given) => {
+    const [name = '', ...more] = given.files;
+    checkGroupName(name, 'NAME', given);
+    for (const word of more) given.faults.push(`${word}: unexpected argument`);
+    const action = actions.find((each) => given.has(each));
+    const alone = action ?? 'delete';
+    for (const option of [...settingOptions, 'delete', ...actions]) if (option !== alone) given.exclude(alone, option);
+    if (!action && ![...settingOptions, 'delete'].some((option) => given.has(option)))
+      given.faults.push('--streams, a setting or --delete: (nothing given)');
+    for (const option of action ? [] : ['stream', 'letter'].filter((each) => given.has(each)))
+      given.faults.push(`--${option}: needs an action, such as --replay`);
+    const act = action && planAction(name, action, given);
+    const streams = given.text('streams');
+    const fault = streams === undefined ? null : streamsError(name, streams);
+    if (fault !== null) given.faults.push(fault.replace('"streams"', '--streams'));
+    const isTries = (n: number): boolean => Number.isInteger(n) && (n === 0 || (n >= minTries && n <= maxTries));
+    const wanted = {
+      streams,
+      from: given.oneOf('from', ['start', 'now']),
+      lease_ms: given.integer('lease-ms', { min: minLeaseMs, max: maxWaitMs }),
+      backoff_ms: given.integer('backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
+      max_backoff_ms: given.integer('max-backoff-ms', { min: 0, max: groupLimits.maxBackoffMs }),
+      tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
+      limit: limitChangeIn(given, ''),
+      tenant_limit: limitChangeIn(given, 'tenant-'),
+    };
+    const needsJobControl = act || given.has('max-backoff-ms');
+    const feature = wanted.limit || wanted.tenant_limit ? 'limits' : needsJobControl ? 'job control' : undefined;
+    return async (context) => {
+      try {
+        const change = act ? act(context) : given.has('delete') ? remove(name, context) : put(name, wanted, context);
+        await orUnsure(change, `${called} groups ${name}`, context, feature);
+      } catch (error) {
+        if (hasCode(error, 'GROUP_NOT_FOUND'))
+          throw new ExitError('failed', `There is no group ${name}. To create it, add --streams.`);
+        throw error;
+      }
+    };
+  },
+});
+
+interface Wanted {
+  readonly streams: string | undefined;
+  readonly from: string | undefined;
+  readonly limit: LimitChange | undefined;
+  readonly tenant_limit: LimitChange | undefined;
+}
+
+/** Adds what a node needs beside the changes: the group's streams, and the parts of its limits that stay. */
+async function bodyOf(name: string, wanted: Wanted, calls: StreamCalls): Promise<string> {
+  const { streams, limit, tenant_limit } = wanted;
+  if (streams !== undefined && !limit && !tenant_limit) return JSON.stringify(wanted);
+  const existing = await calls.describeGroup(name).catch((error: unknown): undefined => {
+    if (streams === undefined || !hasCode(error, 'GROUP_NOT_FOUND')) throw error;
+  });
+  return JSON.stringify({
+    ...wanted,
+    streams: streams ?? existing?.streams,
+    limit: limit && changedLimit(existing?.limit, limit),
+    tenant_limit: tenant_limit && changedLimit(existing?.tenant_limit, tenant_limit),
+  });
+}
+
+/** Nodes of older releases have no code of their own for a setting that they do not know. */
+function rethrowAsTooOld(error: unknown): never {
+  throw hasCode(error, 'PARAMETER_INVALID') && error.message.includes('is not a field') ? tooOld(error.outcome) : error;
+}
+
+async function put(name: string, wanted: Wanted, context: CommandContext): Promise<void> {
+  const calls = new StreamCalls(context);
+  const body = await bodyOf(name, wanted, calls);
+  const headers = { 'Content-Type': 'application/json' };
+  const { settings, isNew } = await calls
+    .write({ method: 'PUT', path: groupPathOf(name), headers, body }, ({ status }, text) => {
+      const settings: GroupSettings = objectIn(text);
+      return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
+    })
+    .catch(rethrowAsTooOld);
+  if (wanted.from !== undefined && !isNew) context.warn('The group exists already, so --from does not move it.\n');
+  const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
+  await context.report(settings, words);
+}
+
+async function remove(name: string, context: CommandContext): Promise<void> {
+  let deleted = true;
+  try {
+    await new StreamCalls(context).write(
+      { method: 'DELETE', path: groupPathOf(name) },
+      ({ status }) => status === 204 || undefined,
+    );
+  } catch (error) {
+    if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
+    deleted = error.outcome === 'unknown'; // An earlier attempt got no answer.
+  }
+  const words = deleted ? `The group ${name} is deleted.` : `There is no group ${name}.`;
+  await context.report({ group: name, deleted }, words);
+}

@@ -1,0 +1,74 @@
+/** The part of `distributed-log group NAME` that pauses and resumes, ends back-offs, and replays or discards dead letters. */
+
+import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { nameError } from '../../actors/protocol/streams/limits.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import { tooOld } from '../../client/streams/calls.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { called } from '../shared/called.ts';
+import type { CommandContext } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { hasCode, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+
+export const actions = ['pause', 'resume', 'retry', 'replay', 'discard'] as const;
+type Action = (typeof actions)[number];
+const slowReadBytesPerMs = 2_000;
+
+export function planAction(name: string, action: Action, given: Arguments): (context: CommandContext) => Promise<void> {
+  const stream = given.text('stream');
+  const fault = stream === undefined ? null : nameError(stream);
+  if (fault !== null) given.faults.push(`--stream: ${fault}`);
+  const isOffset = { test: (text: string) => parseOffset(text) !== undefined };
+  const letter = given.matching('letter', 'a letter, as groups NAME --dead prints it', isOffset);
+  const choice = { ...(stream !== undefined && { stream }), ...(letter !== undefined && { letter }) };
+  if (action !== 'replay' && action !== 'discard') given.exclude(action, 'letter');
+  if (action === 'retry' && stream === undefined) return (context) => retryAll(name, context);
+
+  return async (context) => {
+    const { log, signal, report } = context;
+    const [group, options] = [log.group(name), { ...choice, signal }];
+    const say = (json: object, words: string) => report({ group: name, ...choice, ...json }, words);
+    if (action === 'retry') {
+      await group.retry({ ...options, stream: stream as string });
+      return say({ backing_off: false }, `${stream} does not back off any more.`);
+    }
+    if (action === 'pause' || action === 'resume') {
+      await group[action](options);
+      const what = stream === undefined ? `The group ${name}` : `In the group ${name}, ${stream}`;
+      return say({ paused: action === 'pause' }, `${what} is ${action}d.`);
+    }
+    const letters = await group[action]({ ...options, timeoutMs: await timeForLetters(name, context) });
+    context.progress.clear();
+    if (letters === 0 && letter !== undefined)
+      throw new ExitError(
+        'failed',
+        `${letter} is not a dead letter that can be ${action}ed. See: ${called} groups ${name} --dead`,
+      );
+    return say({ letters }, `${action === 'replay' ? 'Replaying' : 'Discarded'} ${counted(letters, 'dead letter')}.`);
+  };
+}
+
+/** A node reads the letters that it takes, and a gigabyte of them needs longer than the usual timeout. */
+async function timeForLetters(group: string, context: CommandContext): Promise<number> {
+  const prefix = deadLettersOf(group);
+  const [dead] = await new StreamCalls(context).listPage({ prefix, limit: 1 }).catch(() => []); // The token may not allow this.
+  const bytes = dead?.stream === prefix ? dead.bytes : 0;
+  context.progress.tell(() => `reading ${Math.ceil(bytes / 1e6)} MB of dead letters`);
+  return context.target.timeoutMs + Math.floor(bytes / slowReadBytesPerMs);
+}
+
+async function retryAll(group: string, context: CommandContext): Promise<void> {
+  const headers = { 'Content-Type': 'application/json' };
+  const call = { path: `${groupPathOf(group)}/retry`, headers, body: '{"all":true}' };
+  const retrying = new StreamCalls(context)
+    .write<number>(call, (_, text) => objectIn(text).streams)
+    .catch((error: unknown) => {
+      // This is how nodes of 0.10.0 and earlier refuse the field.
+      throw hasCode(error, 'PARAMETER_INVALID') ? tooOld(error.outcome) : error;
+    });
+  const streams = await withUpgradeHint(retrying, '--retry without --stream');
+  await context.report({ group, streams }, `Ended the back-off of ${counted(streams, 'stream')}.`);
+}

@@ -1,0 +1,124 @@
+/** `distributed-log groups`: shows how far behind consumer groups are. */
+import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { type GroupSummary, LogError } from '../../client/node.ts';
+import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
+import type { Seen } from '../shared/clusterCalls.ts';
+import { spanOf } from '../shared/span.ts';
+import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { aligned } from '../shared/table.ts';
+import { visible } from '../shared/visible.ts';
+import { staleCallsTo } from '../streams/streams.ts';
+import { tableOfTenants, wordsOfLimits, wordsOfLimitUse } from './groupLimits.ts';
+
+export type GroupSettings = Omit<GroupSummary, 'lag' | 'leased' | 'backing_off' | 'dead'>;
+
+export function checkGroupName(name: string, place: string, given: Arguments): void {
+  if (!namePattern.test(name)) given.faults.push(`${place}: ${name || '(nothing given)'}; accepted: ${nameAccepted}`);
+}
+
+export const groups = clientCommand({
+  word: 'groups',
+  summary: 'show consumer groups and their lag',
+  usage: '[NAME [--dead]]',
+  help: `Lists the groups. "lag" counts unacknowledged messages, "leased" and "backing off" count streams, and "dead" the dead
+letters that are neither replayed nor discarded. With NAME, it also shows that group's settings and limits, the limit
+that it waits for, and the 20 tenants and 20 streams with the most lag.
+
+  --dead                list that group's dead letters instead
+  --json                print a line of JSON for each group, as GET /v1/groups does`,
+  flags: ['dead'],
+  values: [],
+  files: [0, Number.POSITIVE_INFINITY],
+  plan: (given) => {
+    const [name, ...more] = given.files;
+    if (name !== undefined) checkGroupName(name, 'NAME', given);
+    for (const word of more) given.faults.push(`${word}: unexpected argument`);
+    if (given.has('dead') && name === undefined) given.faults.push('--dead: needs NAME');
+    if (given.has('dead')) return (context) => withUpgradeHint(listLetters(name as string, context), 'job control');
+    return (context) => withUpgradeHint(name === undefined ? list(context) : show(name, context));
+  },
+});
+
+async function list(context: CommandContext): Promise<void> {
+  const rows = await context.log.listGroups({ signal: context.signal });
+  if (context.isJson) for (const row of rows) await context.out.say(`${JSON.stringify(row)}\n`);
+  else if (rows.length === 0) context.warn('There are no consumer groups.\n');
+  else await context.out.say(tableOf(rows));
+}
+
+async function show(name: string, context: CommandContext): Promise<void> {
+  const group = await context.log.describeGroup(name, { signal: context.signal });
+  if (context.isJson) return context.out.say(`${JSON.stringify(group)}\n`);
+  await context.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
+  for (const line of [...wordsOfLimitUse(group), ...wordsOfStall(group)]) await context.out.say(`${line}\n`);
+  for (const { stream } of group.pauses ?? []) await context.out.say(`${stream} is paused.\n`);
+  for (const { stream, retry_at } of group.behind)
+    if (retry_at) await context.out.say(`${stream} backs off until ${retry_at}.\n`);
+  if (group.tenants) await context.out.say(`\n${tableOfTenants(group.tenants)}`);
+  const rows = group.behind.map(({ stream, lag, failures, worker, error = '' }) => [
+    stream,
+    `${lag}`,
+    `${failures}`,
+    worker === null ? '' : visible(worker || '(unnamed)'),
+    visible(error),
+  ]);
+  if (rows.length > 0)
+    await context.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
+  if (rows.length < (group.lagging_streams ?? 0))
+    await context.out.say(`These are ${rows.length} of ${group.lagging_streams} streams with lag.\n`);
+}
+
+async function listLetters(name: string, context: CommandContext): Promise<void> {
+  const rows: string[][] = [];
+  for await (const { line, letter, stream = '', error, lost } of new StreamCalls(context).deadLetters(name)) {
+    if (context.isJson) await context.out.say(`${line}\n`);
+    else rows.push([letter, visible(`${stream}`), visible(lost ? `${lost} messages were trimmed` : `${error ?? ''}`)]);
+  }
+  if (rows.length > 0) await context.out.say(aligned([['letter', 'stream', 'error'], ...rows]));
+  else if (!context.isJson) context.warn(`The group ${name} has no dead letters.\n`);
+}
+
+const tableOf = (rows: readonly GroupSummary[]): string =>
+  aligned([
+    ['group', 'streams', 'lag', 'leased', 'backing off', 'dead'],
+    ...rows.map(({ group, paused, streams, lag, leased, backing_off, dead }) =>
+      [paused ? `${group} (paused)` : group, streams, lag, leased, backing_off, dead].map(String),
+    ),
+  ]);
+
+export function wordsOfSettings(settings: GroupSettings): string {
+  const { group, lease_ms, backoff_ms, tries } = settings;
+  const end =
+    tries === 0
+      ? 'A message is tried until it succeeds.'
+      : `After ${tries} failures, a message goes to ${deadLettersOf(group)}.`;
+  const times = `A lease lasts ${lease_ms} ms, and the first back-off ${backoff_ms} ms.`;
+  return [`${times} ${end}`, ...wordsOfLimits(settings)].join('\n');
+}
+
+function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
+  if (!stalled) return [];
+  const advice = {
+    paused: 'The group or its streams are paused.',
+    leased: 'Its workers hold leases, but acknowledge nothing. Check whether they hang, or the disks are full.',
+    unclaimed: 'No worker is claiming its messages. Start one.',
+    backing_off: `Its messages have failed. To see why: distributed-log groups ${group}`,
+  }[stalled.cause];
+  return [
+    `The group ${group} makes no progress: its lag is ${lag}, and its oldest waiting message is ${spanOf(stalled.oldest_seconds)} old. ${advice}`,
+  ];
+}
+
+/** What `status` says about the groups that the token may see. */
+export async function stalledGroups({ url, view }: Seen, context: CommandContext): Promise<string[]> {
+  if (view.format.agreed < formatOfStreams) return [];
+  try {
+    return (await staleCallsTo(url, context).listGroups()).flatMap(wordsOfStall);
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error;
+    return [`Cannot check the consumer groups: ${error.message}`];
+  }
+}

@@ -1,0 +1,81 @@
+/** Reads a new job's value and options, and filters of jobs, from the command line. */
+import type { JobState } from '../../actors/protocol/jobs/marks.ts';
+import { streamOf } from '../../actors/protocol/jobs/names.ts';
+import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import type { JobOptions } from '../../client/node.ts';
+import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { linesOf, nameOf, type Reading } from '../shared/inputs.ts';
+import type { JobFilter } from '../shared/queueCalls.ts';
+import { routingIn, routingOptions } from '../shared/routing.ts';
+import { jsonValueError } from '../shared/texts.ts';
+import { visible } from '../shared/visible.ts';
+
+export const jobOptionNames = ['id', 'unique', 'sequence', 'at', 'after-ms', ...routingOptions, 'headers'];
+
+/** This only bounds the memory. A node refuses a smaller value, but indentation and escapes can make its file much longer. */
+const maxFileLength = 16 * 1024 * 1024;
+const maxUniqueBytes = 255;
+
+export function jobOptionsIn(queue: string, given: Arguments): JobOptions {
+  const id = given.text('id');
+  const sequence = given.text('sequence');
+  if (id !== undefined) checkLength('--id', queue, id, given);
+  if (sequence !== undefined) checkLength('--sequence', queue, sequence, given);
+  const headers = given.matching('headers', 'a JSON object of strings, such as {"trace":"4bf9"}', { test: isHeaders });
+  const settings = { id, sequence, headers: headers && JSON.parse(headers), ...routingIn(given), ...uniqueIn(given) };
+  given.exclude('at', 'after-ms');
+  const at = normalizeTime(given.matching('at', aTime, { test: (text) => parseTime(text) !== undefined }));
+  const afterMs = given.integer('after-ms', { min: 0, max: timerLimits.delayMs });
+  if (at !== undefined) return { ...settings, at };
+  return afterMs === undefined ? settings : { ...settings, afterMs };
+}
+
+function uniqueIn(given: Arguments): { readonly unique?: string; readonly replace?: boolean } {
+  given.exclude('id', 'unique');
+  if (given.has('replace') && !given.has('unique')) given.faults.push('--replace: needs --unique');
+  const fits = { test: (text: string): boolean => Buffer.byteLength(text) <= maxUniqueBytes };
+  const unique = given.matching('unique', `1 to ${maxUniqueBytes} bytes`, fits);
+  return unique === undefined ? {} : { unique, replace: given.has('replace') };
+}
+
+export function filterIn(given: Arguments, states: readonly JobState[]): Omit<JobFilter, 'ids'> {
+  const state = given.oneOf('state', states);
+  const { tenant } = routingIn(given);
+  return { ...(state && { state }), ...(tenant && { tenant }) };
+}
+
+/** An id or a sequence becomes a part of a stream's name. */
+export function checkLength(what: string, queue: string, key: string, given: Arguments): void {
+  const standIn = '_'.repeat(queue.length || 1); // The queue's name is checked by itself.
+  const fault = nameError(streamOf(standIn, key, what === '--sequence' ? 'sequences' : undefined));
+  if (fault !== null) given.faults.push(`${what}: too long; it is part of a stream's name, and ${fault}`);
+}
+
+function isHeaders(text: string): boolean {
+  if (jsonValueError(text) !== undefined || !text.trimStart().startsWith('{')) return false;
+  return Object.values(JSON.parse(text)).every((value) => typeof value === 'string');
+}
+
+export function valueReaderIn(given: Arguments): (reading: Reading) => Promise<unknown> {
+  const file = given.text('add-file');
+  if (file !== undefined) return (reading) => valueInFile(file, reading);
+  // As in `--add "$(cat FILE)"`, the argument may begin with a byte order mark.
+  const json = (given.text('add') ?? '').replace(/^\ufeff/, '');
+  const fault = jsonValueError(json);
+  if (fault !== undefined) given.faults.push(`--add: ${visible(fault)}`);
+  return async () => JSON.parse(json);
+}
+
+async function valueInFile(file: string, reading: Reading): Promise<unknown> {
+  const failure = (why: string): ExitError => new ExitError('failed', visible(`${nameOf(file)}: ${why}`));
+  let json = '';
+  for await (const lines of linesOf(file, reading)) {
+    for (const { text } of lines) json += `${text}\n`;
+    if (json.length > maxFileLength) throw failure('it is larger than any job');
+  }
+  const fault = json.trim() === '' ? 'it is empty' : jsonValueError(json);
+  if (fault !== undefined) throw failure(`${fault}. A job takes one JSON value.`);
+  return JSON.parse(json);
+}

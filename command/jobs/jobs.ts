@@ -1,0 +1,127 @@
+/** `distributed-log jobs`: its help, and which of its forms the arguments ask for. */
+import { jobStates } from '../../actors/protocol/jobs/marks.ts';
+import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { worstPriority } from '../../actors/protocol/streams/rows.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { called } from '../shared/called.ts';
+import { clientCommand, type Work } from '../shared/clientCommand.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { hasCode } from '../shared/streamCalls.ts';
+import { visible } from '../shared/visible.ts';
+import { clean } from './clean.ts';
+import { checkLength, jobOptionNames } from './jobInput.ts';
+import { planAdd, planForJob } from './oneJob.ts';
+import { pauseOrResume, planForMany } from './queueActions.ts';
+import { planList, showCounts } from './queueViews.ts';
+
+const adding = ['add', 'add-file'] as const;
+const filtering = ['list', 'retry', 'cancel'] as const;
+const actions = [...adding, ...filtering, 'pause', 'resume', 'clean'] as const;
+type Action = (typeof actions)[number];
+
+const actionsOfOptions: Readonly<Record<string, readonly Action[]>> = {
+  ...Object.fromEntries([...jobOptionNames, 'replace'].map((option) => [option, adding])),
+  tenant: [...adding, ...filtering],
+  state: filtering,
+  limit: ['list'],
+};
+
+export const jobs = clientCommand({
+  word: 'jobs',
+  summary: 'add, count, list, retry or cancel jobs, or pause a queue',
+  usage: '[QUEUE [ID …] [OPTION …]]',
+  help: `Counts the jobs of all queues, or of one. With an ID, it shows that job's state, its progress, result or error, and its attempts.
+
+  --wait                wait without a timeout, and print the result as JSON; fails if the job is dead or cancelled
+  --pause, --resume     stop or start giving the queue's jobs to workers
+  --clean               delete the finished and cancelled jobs now, with their results; dead letters stay
+  --json                print lines of JSON
+
+To add a job:
+
+  --add JSON            add a job with this value, such as '{"to":"ada@example.com"}'
+  --add-file FILE       add a job with the one JSON value in this file; - is standard input
+  --id ID               the new job's id; while that is known, adding it again adds nothing (default: a new id)
+  --unique KEY          add nothing while a job with this key has yet to start
+  --replace             with --unique: cancel that job, and add this one
+  --sequence KEY        run it after the earlier jobs of this sequence, one at a time
+  --at TIME             do not start it before this time, such as 2030-01-31T09:00:00Z
+  --after-ms N          do not start it before this much time has passed
+  --tenant NAME         the tenant whose limit and turn it uses
+  --priority N          from 1, which goes first, to ${worstPriority} (default: 3)
+  --headers JSON        strings that travel with the value, such as '{"trace":"4bf9"}'
+
+To list, retry or cancel jobs:
+
+  --list                print a line for each job
+  --limit N             list at most N jobs (default: all)
+  --retry               run delayed, retrying or dead jobs now
+  --cancel              cancel jobs, even running ones; only with --state dead does it discard dead jobs
+  --state STATE         only jobs in this state: ${jobStates.join(', ')}
+  --tenant NAME         only the jobs of this tenant
+
+--retry and --cancel need IDs, --state or --tenant. For example: ${called} jobs mails --retry --state dead
+`,
+  flags: ['wait', 'replace', ...filtering, 'pause', 'resume', 'clean'],
+  values: [...adding, ...jobOptionNames, 'state', 'limit'],
+  files: [0, Number.POSITIVE_INFINITY],
+  plan: (given) => {
+    const action = actionIn(given);
+    if (given.files.length === 0 && !action && !given.has('wait')) return (context) => showCounts(undefined, context);
+    const [name = '', ...ids] = given.files;
+    if (name === '') given.faults.push('QUEUE: (nothing given)');
+    else if (!queueNamePattern.test(name))
+      given.faults.push('QUEUE: the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or a digit');
+    checkIds(name, ids, action, given);
+    const work = planFor(name, ids, action, given);
+    return (context) =>
+      work(context).catch((error: unknown) => {
+        if (!hasCode(error, 'QUEUE_NOT_FOUND')) throw error;
+        throw new ExitError('failed', `There is no queue ${name}. To see the queues: ${called} jobs`);
+      });
+  },
+});
+
+/** Also reports the options that do not go with the action. */
+function actionIn(given: Arguments): Action | undefined {
+  const [action, ...others] = actions.filter((each) => given.has(each));
+  if (action) for (const other of others) given.exclude(action, other);
+  if (action && !isAdding(action)) given.exclude('wait', action);
+  for (const [option, needed] of Object.entries(actionsOfOptions))
+    if (given.has(option) && !needed.some((each) => given.has(each)))
+      given.faults.push(`--${option}: needs ${needed.map((each) => `--${each}`).join(' or ')}`);
+  return action;
+}
+
+const isAdding = (action: Action | undefined): boolean => action === 'add' || action === 'add-file';
+
+function checkIds(name: string, ids: readonly string[], action: Action | undefined, given: Arguments): void {
+  const maxIds = action === 'retry' || action === 'cancel' ? ids.length : Number(action === undefined);
+  const advice = isAdding(action) ? '; a new job gets its id from --id' : '';
+  for (const word of ids.slice(maxIds)) given.faults.push(`${visible(word)}: unexpected argument${advice}`);
+  if (ids.includes('') || (!action && given.has('wait') && ids.length === 0)) given.faults.push('ID: (nothing given)');
+  else for (const id of ids.slice(0, maxIds)) checkLength('ID', name, id, given);
+}
+
+function planFor(name: string, ids: readonly string[], action: Action | undefined, given: Arguments): Work {
+  const [id] = ids;
+  const isOneJob = id !== undefined && ids.length === 1 && !given.has('state') && !given.has('tenant');
+  switch (action) {
+    case 'add':
+    case 'add-file':
+      return planAdd(name, given);
+    case 'list':
+      return planList(name, given);
+    case 'pause':
+    case 'resume':
+      return (context) => pauseOrResume(name, action, context);
+    case 'clean':
+      return (context) => clean(name, context);
+    case 'retry':
+      return planForMany(name, action, ids, given);
+    case 'cancel':
+      return isOneJob ? planForJob(name, id, given) : planForMany(name, action, ids, given);
+    case undefined:
+      return isOneJob ? planForJob(name, id, given) : (context) => showCounts(name, context);
+  }
+}

@@ -1,0 +1,93 @@
+/** The part of `distributed-log jobs` that adds a job, or shows, waits for or cancels one. */
+import type { Job } from '../../client/node.ts';
+import { quoted } from '../../server/cluster/shell.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { called } from '../shared/called.ts';
+import type { CommandContext, Work } from '../shared/clientCommand.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { hasCode, orUnsure } from '../shared/streamCalls.ts';
+import { visible } from '../shared/visible.ts';
+import { jobOptionsIn, valueReaderIn } from './jobInput.ts';
+import { jsonOf, wordsOf, wordsWithAttempts } from './jobWords.ts';
+
+/** What the command is about, as its JSON names it. */
+interface Subject {
+  readonly queue: string;
+  readonly id: string;
+  readonly is_new?: boolean;
+}
+
+export function planAdd(name: string, given: Arguments): Work {
+  const readValue = valueReaderIn(given);
+  const options = jobOptionsIn(name, given);
+  return async (context) => {
+    const queue = context.log.queue(name);
+    const value = await readValue(context);
+    const { unique } = options;
+    // The id is chosen first, so that the user can look for the job if the outcome is unknown. A unique job cannot be given one.
+    const id = unique === undefined ? (options.id ?? queue.prepare(null).id) : undefined;
+    const check = id === undefined ? `${called} jobs ${name} --list` : checkOf({ queue: name, id });
+    const adding = queue.add(value, { ...options, id, signal: context.signal });
+    const job = await orUnsure(adding, check, context, unique === undefined ? 'job queues' : 'unique jobs');
+    const subject = { queue: name, id: job.id, is_new: job.isNew };
+    const reason = unique === undefined ? 'is known already' : 'has this key and has yet to start';
+    const words = job.isNew ? `Added the job ${job.id}.` : `The job ${job.id} ${reason}, so nothing was added.`;
+    if (!given.has('wait')) return context.report(subject, visible(words, true));
+    context.warn(`${visible(words, true)}\n`);
+    await wait(job, subject, context);
+  };
+}
+
+export function planForJob(name: string, id: string, given: Arguments): Work {
+  const action = given.has('cancel') ? cancel : given.has('wait') ? wait : show;
+  return async (context) => {
+    try {
+      await action(context.log.queue(name).job(id), { queue: name, id }, context);
+    } catch (error) {
+      throw hasCode(error, 'JOB_NOT_FOUND') ? notFound({ queue: name, id }) : error;
+    }
+  };
+}
+
+const checkOf = ({ queue, id }: Subject): string =>
+  `${called} jobs ${queue} ${id.startsWith('-') ? '-- ' : ''}${visible(quoted(id), true)}`;
+
+const notFound = ({ queue, id }: Subject): ExitError =>
+  new ExitError(
+    'failed',
+    `The queue ${queue} has no job ${visible(id, true)}. It was never added, or has finished and been cleaned up.`,
+  );
+
+async function statusOf(job: Job<unknown>, subject: Subject, { signal }: CommandContext) {
+  const status = await job.status({ signal });
+  if (status.state === 'unknown') throw notFound(subject);
+  return status;
+}
+
+async function show(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {
+  const status = await statusOf(job, subject, context);
+  await context.report({ ...subject, ...jsonOf(status) }, wordsWithAttempts(job.id, status));
+}
+
+async function wait(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {
+  const { signal, progress } = context;
+  progress.tell(() => `Waiting for the job ${visible(job.id, true)}`);
+  try {
+    const result = await job.result({ signal }).finally(() => progress.clear());
+    await context.report({ ...subject, state: 'done', result }, visible(JSON.stringify(result ?? null), true));
+  } catch (error) {
+    if (signal.aborted) throw new ExitError('interrupted', `This has not cancelled the job. See: ${checkOf(subject)}`);
+    if (!hasCode(error, 'JOB_DEAD') && !hasCode(error, 'JOB_CANCELLED')) throw error;
+    throw new ExitError('failed', visible((error as Error).message, true));
+  }
+}
+
+async function cancel(job: Job<unknown>, subject: Subject, context: CommandContext): Promise<void> {
+  const before = await statusOf(job, subject, context);
+  const isCancelled =
+    before.state !== 'cancelled' &&
+    (await orUnsure(job.cancel({ signal: context.signal }), checkOf(subject), context, 'job queues'));
+  if (isCancelled) return context.report({ ...subject, state: 'cancelled' }, wordsOf(job.id, { state: 'cancelled' }));
+  const words = wordsOf(job.id, await statusOf(job, subject, context));
+  throw new ExitError('failed', `There is nothing to cancel. ${words}`);
+}

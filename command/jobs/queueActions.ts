@@ -1,0 +1,88 @@
+/** The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue. */
+import { LogError } from '../../client/node.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import { called } from '../shared/called.ts';
+import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
+import { orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { filterIn } from './jobInput.ts';
+
+const actions = {
+  retry: { past: 'Retried', states: ['delayed', 'retrying', 'dead'] },
+  cancel: { past: 'Cancelled', states: ['delayed', 'waiting', 'running', 'retrying', 'dead'] },
+} as const;
+type Action = keyof typeof actions;
+
+const idsInRequest = 1_000;
+
+export function planForMany(queue: string, action: Action, named: readonly string[], given: Arguments): Work {
+  const { past, states } = actions[action];
+  const filter = filterIn(given, states);
+  const ids = [...new Set(named)];
+  const hasFilter = given.has('state') || given.has('tenant');
+  if (!hasFilter && ids.length === 0)
+    given.faults.push(`ID: (nothing given); --${action} needs ids, --state or --tenant`);
+
+  return async (context) => {
+    const { progress, signal } = context;
+    let count = 0;
+    const report = (complete: boolean): Promise<void> => {
+      progress.clear();
+      return context.report(
+        { queue, count, complete },
+        `${past} ${complete ? '' : 'at least '}${counted(count, 'job')}.`,
+      );
+    };
+    try {
+      for await (const more of stepsOf(queue, action, filtersFor(filter, ids), new StreamCalls(context))) {
+        count += more;
+        progress.tell(() => `${past} ${counted(count, 'job')}`);
+      }
+    } catch (error) {
+      const isUnsure = signal.aborted || (error instanceof LogError && error.outcome === 'unknown');
+      if (count === 0 && !isUnsure) throw error;
+      await report(false);
+      const advice = `To ${action} the rest, run the same command again.`;
+      if (signal.aborted) throw new ExitError('interrupted', advice);
+      if (error instanceof ExitError) throw new ExitError('partly', `${error.message}\n${advice}`);
+      if (!(error instanceof LogError)) throw error;
+      // The hint for an unknown outcome is about a single request, and its key.
+      throw new ExitError('partly', `${isUnsure ? error.message : wordsOf(error)}\n${advice}`);
+    }
+    await report(true);
+    if (hasFilter || count >= ids.length) return;
+    const missed = `${counted(ids.length - count, 'id')} did not name a job that can be ${past.toLowerCase()}.`;
+    throw new ExitError(count > 0 ? 'partly' : 'failed', `${missed} To see a job: ${called} jobs ${queue} ID`);
+  };
+}
+
+function* filtersFor(filter: JobFilter, ids: readonly string[]): Generator<JobFilter> {
+  if (ids.length === 0) yield filter;
+  for (let from = 0; from < ids.length; from += idsInRequest)
+    yield { ...filter, ids: ids.slice(from, from + idsInRequest) };
+}
+
+/** Yields the number of jobs that each request has changed. */
+async function* stepsOf(
+  queue: string,
+  action: Action,
+  filters: Iterable<JobFilter>,
+  calls: StreamCalls,
+): AsyncGenerator<number> {
+  for (const filter of filters) {
+    for (let body: Parameters<typeof stepOfAction>[3] = filter; ; ) {
+      const { count, cursor } = await withUpgradeHint(stepOfAction(calls, queue, action, body), 'actions on many jobs');
+      yield count;
+      if (cursor === null) break;
+      body = { ...filter, cursor };
+    }
+  }
+}
+
+export async function pauseOrResume(queue: string, action: 'pause' | 'resume', context: CommandContext): Promise<void> {
+  const change = new StreamCalls(context).send('POST', `/v1/queues/${queue}/${action}`, {});
+  await orUnsure(change, `${called} jobs ${queue}`, context, `jobs --${action}`);
+  await context.report({ queue, paused: action === 'pause' }, `The queue ${queue} is ${action}d.`);
+}

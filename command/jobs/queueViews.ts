@@ -1,0 +1,60 @@
+/** The part of `distributed-log jobs` that counts and lists jobs. */
+
+import { membersOf } from '../../actors/protocol/formats/json.ts';
+import { jobStates } from '../../actors/protocol/jobs/marks.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+import type { CommandContext, Work } from '../shared/clientCommand.ts';
+import { describeQueue, type ListedQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
+import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { aligned } from '../shared/table.ts';
+import { visible } from '../shared/visible.ts';
+import { filterIn } from './jobInput.ts';
+
+const jobsInPage = 100;
+const maxCellLength = 60;
+
+/** Without a name, it shows all queues. */
+export async function showCounts(name: string | undefined, context: CommandContext): Promise<void> {
+  const { signal, out, isJson, warn } = context;
+  const calls = new StreamCalls(context);
+  const reading = name === undefined ? listQueues(calls, signal) : Promise.all([describeQueue(calls, name)]);
+  const queues = await withUpgradeHint(reading, 'counting jobs');
+  if (queues.length === 0) return warn('There are no queues.\n');
+  if (isJson) return out.say(queues.map((queue) => `${JSON.stringify(queue)}\n`).join(''));
+  await out.say(aligned([['queue', ...jobStates], ...queues.map(rowOfQueue)]));
+}
+
+function rowOfQueue({ queue, paused, counts }: ListedQueue): string[] {
+  const name = `${queue}${paused ? ' (paused)' : ''}${counts ? '' : ' (not ready)'}`;
+  return [name, ...jobStates.map((state) => `${counts?.[state] ?? '-'}`)];
+}
+
+export function planList(name: string, given: Arguments): Work {
+  const filter = filterIn(given, jobStates);
+  const limit = given.integer('limit', { min: 1 }) ?? Number.POSITIVE_INFINITY;
+  return async (context) => {
+    const { out, isJson, warn } = context;
+    const calls = new StreamCalls(context);
+    let count = 0;
+    for (let cursor: string | null = ''; cursor !== null && count < limit; ) {
+      const query: Record<string, string> = { ...filter, limit: `${Math.min(jobsInPage, limit - count)}` };
+      if (cursor) query.cursor = cursor;
+      const page = await withUpgradeHint(pageOfJobs(calls, name, query), 'listing jobs');
+      for (const line of page.lines) await out.say(`${visible(isJson ? line : wordsOfJob(line), true)}\n`);
+      count += page.lines.length;
+      cursor = page.cursor;
+    }
+    if (count === 0) warn('There are no such jobs.\n');
+  };
+}
+
+/** A listing is printed while it is read, so only the state can be aligned. */
+function wordsOfJob(line: string): string {
+  const { id, state, error }: { id: string; state: string; error?: string } = JSON.parse(line);
+  const cells = [state.padEnd('cancelled'.length), id, shortened(membersOf(line)?.get('value') ?? '')];
+  if (error !== undefined) cells.push(`Error: ${shortened(error)}`);
+  return cells.join('  ');
+}
+
+const shortened = (text: string): string =>
+  text.length > maxCellLength ? `${text.slice(0, maxCellLength).replace(/\p{Cs}$/u, '')}…` : text;

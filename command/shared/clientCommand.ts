@@ -1,0 +1,127 @@
+/**
+ * What the commands that talk to a cluster share: arguments, the connection, Ctrl-C, a closed output pipe, and exit codes.
+ *
+ * - Results go to standard output, and everything else to standard error.
+ * - However a command ends, it leaves nothing that keeps the process alive.
+ */
+import { connect, type Log, LogError } from '../../client/node.ts';
+import { type Accepted, Arguments, reportFaults } from '../../server/program/arguments.ts';
+import { textIn } from '../../server/textFile.ts';
+import { called } from './called.ts';
+import type { Command, Io } from './command.ts';
+import { ExitError, exitCodes } from './exitError.ts';
+import { InputFault } from './lines.ts';
+import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
+import { Output } from './output.ts';
+import { Progress } from './progress.ts';
+import { type Target, targetOf, targetWords } from './target.ts';
+
+/** The context of a running command. */
+export interface CommandContext {
+  readonly log: Log<string>;
+  readonly target: Target;
+  readonly io: Io;
+  readonly isJson: boolean;
+  readonly out: Output;
+  readonly progress: Progress;
+  /** Prints a result and a line break: `json` with --json, and otherwise `words`. */
+  report(json: object, words: string): Promise<void>;
+  /** Erases the progress line, and writes to standard error. */
+  warn(text: string): void;
+  /** Aborted on Ctrl-C or when the output fails. Its reason is the `ExitError` that the command exits with. */
+  readonly signal: AbortSignal;
+}
+
+export type Work = (context: CommandContext) => Promise<void>;
+
+export interface ClientCommand extends Accepted {
+  readonly word: string;
+  readonly summary: string;
+  /** The arguments in the usage line, such as `[FILE …]`. */
+  readonly usage: string;
+  readonly help: string;
+  /** Reads the command's own options, and returns the function that does the work. */
+  plan(given: Arguments): Work;
+}
+
+export function clientCommand(one: ClientCommand): Command {
+  const { word, summary, usage, help, flags, values, files, plan } = one;
+  const name = `${called} ${word}`;
+  return {
+    summary,
+    help: `${name} ${usage}\n\n${help}\n${targetWords.help}\n\n${targetWords.environment}`,
+    run: async (args, io) => {
+      const accepted = {
+        flags: [...flags, 'json'],
+        values: [...values, ...targetWords.values],
+        ...(files && { files }),
+      };
+      const given = new Arguments(args, accepted);
+      const work = plan(given);
+      const target = targetOf(given, io.env, textIn);
+      if (target !== undefined) return run(work, { target, io, isJson: given.has('json') });
+      return reportFaults(name, given.faults, io.stderr);
+    },
+  };
+}
+
+async function run(
+  work: Work,
+  { target, io, isJson }: Pick<CommandContext, 'target' | 'io' | 'isJson'>,
+): Promise<number> {
+  const stop = new AbortController();
+  const { signal } = stop;
+  io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
+  io.stderr.on('error', () => {}); // There is nowhere left to report this.
+  const out = new Output(io.stdout, (error) => stop.abort(error));
+  const report = (json: object, words: string) => out.say(`${isJson ? JSON.stringify(json) : words}\n`);
+  const progress = new Progress(io.stderr);
+  const warn = (text: string): void => {
+    progress.clear();
+    io.stderr.write(text);
+  };
+  const { urls, timeoutMs, auth, isOwnNode } = target;
+  if (isOwnNode) acceptOwnCertificate();
+  const log = connect(urls, { timeoutMs, notice: (text) => progress.tell(() => text), ...(auth && { auth }) });
+  let exit: ExitError | undefined;
+  try {
+    await work({ log, target, io, isJson, out, progress, report, warn, signal });
+  } catch (error) {
+    exit = await toExitError(error, signal, target);
+  } finally {
+    progress.clear();
+  }
+  await out.flush();
+  await log.close();
+  if (signal.aborted) exit ??= signal.reason as ExitError;
+  if (exit?.message) warn(`${exit.message}\n`);
+  return exit?.code ?? exitCodes.done;
+}
+
+/**
+ * The node's certificate is rarely issued for its loopback address, and its authority may be unknown here. There is nothing to
+ * verify either: the node runs beside this command and holds the port, and the connection never leaves the machine.
+ * Node's `fetch` has no option for this, so the setting covers the whole process, which calls no other address.
+ */
+function acceptOwnCertificate(): void {
+  process.env.NODE_TLS_REJECT_UNAUTHORIZED = '0';
+  process.removeAllListeners('warning'); // Node would warn about that variable.
+}
+
+/** Turns an expected error into an `ExitError`. Anything else is a bug, and is rethrown. */
+async function toExitError(error: unknown, signal: AbortSignal, { urls }: Target): Promise<ExitError> {
+  if (error instanceof ExitError) return error;
+  if (signal.aborted && signal.reason instanceof ExitError) return signal.reason;
+  if (error instanceof InputFault) return new ExitError('failed', error.message);
+  if (!(error instanceof LogError)) throw error;
+  const nodes = await askNodes(urls);
+  return hasLeader(nodes) ? new ExitError('failed', wordsOf(error)) : withoutLeader(nodes);
+}
+
+/** Formats an error with its hint. */
+export const wordsOf = ({ message, hint }: LogError): string => (hint === undefined ? message : `${message}\n${hint}`);
+
+export const resumeHint = 'To resume, run the same command again.';
+/** After Ctrl-C, says to run the command again. For commands that work out by themselves where to resume. */
+export const withResumeHint = (error: unknown, signal: AbortSignal): unknown =>
+  signal.aborted && signal.reason.code === exitCodes.interrupted ? new ExitError('interrupted', resumeHint) : error;

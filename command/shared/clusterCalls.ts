@@ -1,0 +1,157 @@
+/** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
+import { leaderTooOld, named } from '../../http/cluster/clusterAdvice.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import type { CommandContext } from './clientCommand.ts';
+import { ExitError } from './exitError.ts';
+import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
+import { askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
+import type { Target } from './target.ts';
+
+/** The node itself gives up after 15 s. */
+const changeMs = 30_000;
+const askAgainMs = 250;
+
+type Caller = Pick<CommandContext, 'target' | 'signal'>;
+
+/** The cluster as one node sees it. Only the leader's view is sure to be current. */
+export interface Seen {
+  readonly url: string;
+  readonly nodeId: number;
+  readonly isLeader: boolean;
+  readonly view: ClusterView;
+}
+/** Why no node returned a view. `isTooOld` means that nothing is wrong, but no node has the route. */
+export interface Unseen {
+  readonly isTooOld: boolean;
+  readonly words: string;
+}
+
+/**
+ * Takes the view of the leader, else the newest among its followers. A node without a leader counts only while no node has one,
+ * because it may have been cut off long ago. Undefined if no node answers.
+ */
+export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target): Promise<Seen | Unseen | undefined> {
+  const { auth, timeoutMs } = target;
+  const seen: Seen[] = [];
+  const failures: (Failure & { readonly url: string })[] = [];
+  const ask = async ({ url, health }: NodeAnswer): Promise<void> => {
+    if (health === undefined) return;
+    const reply = await callNode<ClusterView>(url, { path: '/cluster', auth, timeoutMs, isResult: isView });
+    if (reply.kind === 'result')
+      seen.push({ url, nodeId: health.node_id, isLeader: health.is_leader, view: reply.body });
+    else failures.push({ ...reply, url });
+  };
+  await Promise.all((hasLeader(nodes) ? nodes.filter(knowsLeader) : nodes).map(ask));
+  const up = ({ view }: Seen): number => view.nodes.filter(({ is_up }) => is_up).length;
+  const [best] = seen.sort(
+    (a, b) => +b.isLeader - +a.isLeader || b.view.revision - a.view.revision || up(b) - up(a) || a.nodeId - b.nodeId,
+  );
+  if (best !== undefined || failures.length === 0) return best;
+  const failure = failures.find((one) => !lacksRoute(one));
+  if (failure) return { isTooOld: false, words: `Cannot read the cluster from ${failure.url}: ${failure.words}` };
+  const words = 'These nodes run release 0.1.0, which can neither show nor change the cluster.';
+  return { isTooOld: true, words: `${words} Restart them with the new release first.` };
+}
+
+const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: number): boolean =>
+  status === 200 && Number.isSafeInteger(revision) && typeof format?.agreed === 'number' && Array.isArray(nodes);
+
+/** Returns when the oldest message on the disks was written, in Unix seconds, or null if there is none or the call fails. */
+export async function oldestAt({ url, view }: Seen, { auth, timeoutMs }: Target): Promise<number | null> {
+  type Messages = readonly { readonly physical_timestamp?: number }[];
+  const path = `/messages?limit=1${view.archive ? `&after=${view.first_id - 1}` : ''}`;
+  const reply = await callNode<Messages>(url, { path, auth, timeoutMs, isResult: Array.isArray });
+  return (reply.kind === 'result' ? reply.body[0]?.physical_timestamp : null) ?? null;
+}
+
+/** The first id that can be read without the archive, whose requests are slow and cost money. Without an archive, this is 1. */
+export async function firstLocalId(target: Target): Promise<number> {
+  const seen = await clusterSeenBy(await askNodes(target.urls), target);
+  return seen && 'view' in seen && seen.view.archive ? seen.view.first_id : 1;
+}
+
+/** For commands that change the cluster. They need a leader, so this waits for an election, up to `--timeout`. */
+export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
+  const giveUpAt = performance.now() + target.timeoutMs;
+  let nodes = await askNodes(target.urls);
+  while (!hasLeader(nodes) && nodes.some(({ health }) => health !== undefined) && performance.now() < giveUpAt) {
+    await pause(askAgainMs, undefined, { signal });
+    nodes = await askNodes(target.urls);
+  }
+  signal.throwIfAborted();
+  const mixed = mixedLogs(nodes);
+  if (mixed !== undefined) throw new ExitError('failed', mixed);
+  const seen = hasLeader(nodes) ? await clusterSeenBy(nodes, target) : undefined;
+  signal.throwIfAborted();
+  if (seen === undefined) throw withoutLeader(nodes);
+  if ('view' in seen) return seen;
+  throw new ExitError('failed', seen.words);
+}
+
+export const unchanged = (why: string): ExitError => new ExitError('failed', `Nothing was changed: ${why}`);
+
+/** Ends the command before it prompts if a node's release is too old for a change that needs this log format. */
+export function checkReleases(view: ClusterView, needed: number): void {
+  const tooOld = leaderTooOld(view);
+  if (tooOld !== null) throw unchanged(tooOld);
+  const old = view.nodes.filter(({ role, is_up, format }) => role !== 'copies' && is_up && (format ?? needed) < needed);
+  if (old.length === 0) return;
+  const who = named(old.map(({ id }) => id));
+  throw unchanged(
+    `this needs log format ${needed}, which the release on ${who} does not support. Restart ${who} with the new release first`,
+  );
+}
+
+export type ChangeResult =
+  | { readonly kind: 'done'; readonly revision: number }
+  | { readonly kind: 'refused'; readonly code: string; readonly words: string };
+
+/** Ends a command whose change may or may not have been made. */
+export class OutcomeUnknown extends ExitError {
+  /** The node answered that the leader has not finished yet. Otherwise the answer was lost. */
+  readonly isUnderWay: boolean;
+
+  constructor(url: string, { kind, words }: Failure) {
+    super('partly', kind === 'refused' ? unsure : `${url}: ${words}\n${unsure}`);
+    this.isUnderWay = kind === 'refused';
+  }
+}
+const unsure = 'The change may or may not take effect. Check with status; it is safe to run the same command again.';
+
+/** `revision` is the one that the user saw. The leader refuses the change if the cluster has changed since. */
+export async function changeCluster(
+  { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
+  { target: { auth }, signal }: Caller,
+): Promise<ChangeResult> {
+  const reply = await callNode<{ readonly revision: number }>(url, {
+    path: '/cluster',
+    patch: { body: change, ifMatch: `"${revision}"` },
+    auth,
+    timeoutMs: changeMs,
+    signal,
+    // If a proxy turns the PATCH into a GET, the response has a revision too, but it also has `nodes`.
+    isResult: (body, status) => status === 200 && Number.isSafeInteger(body.revision) && !('nodes' in body),
+  });
+  if (reply.kind === 'result') return { kind: 'done', revision: reply.body.revision };
+  if (reply.mayBeDone) throw signal.aborted ? new ExitError('interrupted', unsure) : new OutcomeUnknown(url, reply);
+  const words = reply.kind === 'refused' ? reply.words : `${url} ${reply.words}`;
+  return { kind: 'refused', code: reply.code ?? `${reply.status}`, words };
+}
+
+/**
+ * Makes sure that the cluster is in a state that `seen` already shows, and resolves with its revision. The view may be stale, or
+ * show a change that is not committed. Then the leader is asked for that state, and agrees only once it holds.
+ */
+export async function confirmState({ url, isLeader, view }: Seen, change: Change, caller: Caller): Promise<number> {
+  const { revision, is_changing } = view;
+  // While an old release leads, nothing can have changed.
+  if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
+  const result = await changeCluster({ url, revision, change }, caller);
+  if (result.kind === 'done') return result.revision;
+  throw new ExitError(
+    'failed',
+    `The cluster appears to be in this state already, but the leader has not confirmed it: ${result.words}`,
+  );
+}

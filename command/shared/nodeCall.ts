@@ -1,0 +1,119 @@
+/**
+ * One HTTP call to one node, for the routes that the client library does not have, such as /health and /cluster.
+ *
+ * Anything may answer at an address: a proxy, a login page, another service. So a reply counts as a result only if it has the
+ * expected shape, and as a refusal only if it is a node's error object.
+ */
+import { objectIn } from '../../client/connection/failure.ts';
+import type { Target } from './target.ts';
+
+export interface NodeCall<T> {
+  readonly path: string;
+  readonly auth?: Target['auth'];
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  /** Makes the call a PATCH. */
+  readonly patch?: { readonly body: unknown; readonly ifMatch: string };
+  isResult(body: Partial<T>, status: number): boolean;
+}
+
+export type Reply<T> = { readonly kind: 'result'; readonly body: T; readonly logId: string | null } | Failure;
+export interface Failure {
+  /** The node refused, something other than a node answered, or nothing answered. */
+  readonly kind: 'refused' | 'foreign' | 'silent';
+  /** The node's error code, if it refused. */
+  readonly code?: string;
+  /** The HTTP status, if anything answered. */
+  readonly status?: number;
+  /** Whether the change may have been made despite the failure. */
+  readonly mayBeDone: boolean;
+  readonly words: string;
+}
+
+interface ErrorBody {
+  readonly code?: string;
+  readonly error?: string;
+  readonly outcome?: string;
+  readonly detail?: string;
+  readonly hint?: string;
+}
+
+const redirectsMax = 5;
+
+/** The result is a JSON object or array. */
+export async function callNode<T>(url: string, call: NodeCall<T>): Promise<Reply<T>> {
+  const { path, patch, timeoutMs } = call;
+  const change = patch && { method: 'PATCH', body: JSON.stringify(patch.body) };
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(), timeoutMs);
+  const signal = AbortSignal.any([deadline.signal, ...(call.signal ? [call.signal] : [])]);
+  const first = new URL(url + path);
+  try {
+    for (let at = first, redirects = 0; ; redirects++) {
+      // Like fetch, we send the token only to the origin that the user named.
+      const token = at.origin === first.origin ? call.auth?.() : undefined;
+      const headers = {
+        Accept: 'application/json',
+        ...(token !== undefined && { Authorization: `Bearer ${token}` }),
+        ...(patch && { 'Content-Type': 'application/json', 'If-Match': patch.ifMatch }),
+      };
+      const answer = await fetch(at, { ...change, headers, redirect: 'manual', signal });
+      const body = objectIn(await answer.text());
+      const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get('Location') : null;
+      if (location === null) {
+        if (call.isResult(body, answer.status)) return { kind: 'result', body, logId: answer.headers.get('Log-Id') };
+        return failureOf(call, answer.status, body, at.origin === first.origin ? undefined : at.origin);
+      }
+      at = new URL(location, at);
+      // Only the same request at another address is followed. A 303 asks for a GET instead.
+      if (answer.status === 303 || redirects >= redirectsMax || !at.href.endsWith(path)) {
+        const words = `redirects to ${at.origin}${at.pathname}; give the address of the node itself in --urls`;
+        return { kind: 'foreign', status: answer.status, mayBeDone: false, words };
+      }
+    }
+  } catch (error) {
+    const words = deadline.signal.aborted ? `no answer within ${timeoutMs / 1000} s` : reasonOf(error);
+    return { kind: 'silent', mayBeDone: true, words };
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function failureOf(call: Pick<NodeCall<unknown>, 'auth'>, status: number, body: ErrorBody, movedTo?: string): Failure {
+  const { code, error, outcome, detail, hint } = body;
+  if (status < 400 || typeof code !== 'string' || typeof error !== 'string') {
+    const mayBeDone = status < 300 || status >= 500;
+    return { kind: 'foreign', status, mayBeDone, words: `answers ${status}, but is not a distributed-log node` };
+  }
+  const refusal = { kind: 'refused', code, status, mayBeDone: outcome === 'unknown' } as const;
+  if (code === 'TOKEN_REQUIRED' && detail === undefined) return { ...refusal, words: tokenAdvice(call, movedTo) };
+  const isExplained = code === 'CLUSTER_REFUSED' || code === 'CLUSTER_CHANGED';
+  return { ...refusal, words: isExplained || hint === undefined ? (detail ?? error) : `${detail ?? error}\n${hint}` };
+}
+
+export function tokenAdvice({ auth }: Pick<NodeCall<unknown>, 'auth'>, movedTo?: string): string {
+  if (auth === undefined) return 'the node needs a token. Set API_TOKEN or API_TOKEN_FILE.';
+  if (movedTo === undefined) return 'the node does not know this token. Check API_TOKEN or API_TOKEN_FILE.';
+  return `the call was redirected to ${movedTo}, and a token does not follow a redirect. Give that address in --urls.`;
+}
+
+/** Whether the node's release is too old to have the route. */
+export const lacksRoute = ({ kind, status }: Failure): boolean => kind === 'refused' && status === 404;
+
+const unknownAuthority = 'its certificate is signed by an unknown authority; set NODE_EXTRA_CA_CERTS to trust it';
+const reasons: Readonly<Record<string, string>> = {
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection closed',
+  UND_ERR_SOCKET: 'connection closed',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'DNS lookup failed temporarily',
+};
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
+  return reasons[cause.code ?? ''] ?? (cause.message || (cause.code ?? error.message));
+}

@@ -1,0 +1,173 @@
+/** Asks each node for its `/health`, and turns the answers into advice for the operator. */
+import { absentVoters, adviceForAbsent, named } from '../../http/cluster/clusterAdvice.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import { called } from './called.ts';
+import { ExitError } from './exitError.ts';
+import { callNode } from './nodeCall.ts';
+
+export interface Health {
+  readonly status: 'healthy' | 'unhealthy';
+  readonly node_id: number;
+  readonly leader_id: number | null;
+  readonly is_leader: boolean;
+  readonly uptime: number;
+  readonly erasure_age_seconds?: number;
+  /** Present while the node is unhealthy. */
+  readonly role?: string;
+  /** The problems that the node reports. */
+  readonly troubles?: readonly {
+    readonly code: string;
+    readonly nodes?: readonly number[];
+    readonly stream_id?: number;
+    readonly hint: string;
+  }[];
+}
+export interface NodeAnswer {
+  readonly url: string;
+  readonly health?: Health;
+  /** Names the node's log, once it has one. */
+  readonly log_id?: string;
+  /** Why there is no `health`. */
+  readonly reason?: string;
+}
+
+const healthTimeoutMs = 3_000;
+
+/** Asks all nodes in parallel. The answers are in the order of `urls`. */
+export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]> => Promise.all(urls.map(askNode));
+
+export async function askNode(url: string): Promise<NodeAnswer> {
+  const reply = await callNode<Health>(url, {
+    path: '/health',
+    timeoutMs: healthTimeoutMs,
+    isResult: ({ node_id, leader_id }) => typeof node_id === 'number' && leader_id !== undefined,
+  });
+  if (reply.kind === 'result') return { url, health: reply.body, ...(reply.logId !== null && { log_id: reply.logId }) };
+  if (reply.code === 'HTTPS_REQUIRED') return { url, reason: 'requires HTTPS: use an https:// address' };
+  return { url, reason: reply.words.replace('\n', '. ') };
+}
+
+/** A learner reports itself as unhealthy, but it knows the leader and forwards calls to it. */
+export const knowsLeader = ({ health }: NodeAnswer): boolean => health !== undefined && health.leader_id !== null;
+export const hasLeader = (nodes: readonly NodeAnswer[]): boolean => nodes.some(knowsLeader);
+
+/** Whether the node reports this problem about itself. */
+export const reports = ({ health }: NodeAnswer, code: string): boolean =>
+  health?.troubles?.some((problem) => problem.code === code && problem.nodes === undefined) ?? false;
+
+const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
+
+/** Describes a node's state in a few words. */
+export function stateOf(node: NodeAnswer): string {
+  const { health, reason = '' } = node;
+  if (health === undefined) return `down: ${reason}`;
+  if (health.is_leader) return 'leads';
+  if (health.leader_id !== null) return `follows ${health.leader_id}`;
+  if (health.role === 'starting') return 'starting';
+  return isLeftBehind(node) ? 'refused after a rescue' : 'knows no leader';
+}
+
+/** Ends a command that needs a leader. */
+export const withoutLeader = (nodes: readonly NodeAnswer[]): ExitError =>
+  new ExitError('noLeader', [...nodes.map((node) => `${node.url}  ${stateOf(node)}`), ...adviceFor(nodes)].join('\n'));
+
+/** An old address may belong to another cluster by now. A command must not pick one of the two by chance. */
+export function mixedLogs(nodes: readonly NodeAnswer[]): string | undefined {
+  const led = nodes.filter((node) => knowsLeader(node) && node.log_id !== undefined);
+  const other = led.find(({ log_id }) => log_id !== led[0]?.log_id);
+  return other && `${led[0]?.url} and ${other.url} serve different logs. Give only one cluster's addresses in --urls.`;
+}
+
+/**
+ * Returns advice, or nothing if all is well. With the cluster's `view`, it also covers nodes that are not in `--urls`.
+ * `explained` has the codes of the problems that the caller explains itself.
+ */
+export function adviceFor(
+  nodes: readonly NodeAnswer[],
+  view?: ClusterView,
+  explained: readonly string[] = [],
+): readonly string[] {
+  if (nodes.every(({ health }) => health === undefined))
+    return [`No node answers. Give their addresses with --urls, or start three nodes on this machine: ${called} start`];
+  // A node that was left behind has an outdated view of the membership.
+  if (!hasLeader(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
+  const lead = hasLeader(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];
+  if (view === undefined) return [...lead, ...adviceForDown(nodes, true), ...hintsOf(nodes, [])];
+  const mayBeVoters = absentVoters(view).some((id) => !answers(nodes, id));
+  // The /health hints already cover disks that are too small.
+  const steps = stepsFor(view).filter(({ kind }) => kind !== 'keepLess');
+  return [
+    ...lead,
+    ...adviceForDown(nodes, mayBeVoters),
+    ...adviceForVoters(nodes, view),
+    ...adviceAfterRescue(nodes, view),
+    // One node cannot tell a dead peer from a cut link. The advice above can, so it replaces theirs.
+    ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED', ...explained]),
+    ...steps.map((step) => `${reasonFor(step)}: ${called} ${step.command}`),
+  ];
+}
+
+const answers = (nodes: readonly NodeAnswer[], id: number): boolean =>
+  nodes.some(({ health }) => health?.node_id === id);
+
+function adviceForDown(nodes: readonly NodeAnswer[], mayBeVoters: boolean): readonly string[] {
+  const urls = nodes.flatMap(({ url, health }) => (health === undefined ? [url] : [])).join(', ');
+  if (urls === '') return [];
+  return mayBeVoters
+    ? [`Restart the nodes that are down: ${urls}. They catch up automatically.`]
+    : [`No voter is down, but no node answers at ${urls}. Correct that address, or drop it if its node was removed.`];
+}
+
+/** Each of these problems already says why a running node is not connected. */
+const refusals = ['LEFT_BEHIND', 'WRONG_SECRET', 'OLD_RELEASE', 'CONFIG_MISMATCH', 'TWO_PROCESSES'];
+
+function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {
+  const troubles = nodes.flatMap(({ health }) =>
+    (health?.troubles ?? []).map(({ code, nodes: about = [] }) => ({ code, ids: [health?.node_id, ...about] })),
+  );
+  const isRefused = (id: number): boolean =>
+    troubles.some(({ code, ids }) => refusals.includes(code) && ids.includes(id));
+  const hasOtherFolder = (id: number): boolean =>
+    view.nodes.some((node) => node.id === id && node.is_up) ||
+    nodes.some((node) => node.health?.node_id === id && reports(node, 'IDENTITY_LOST'));
+  const running = absentVoters(view).filter((id) => !hasOtherFolder(id) && (answers(nodes, id) || isRefused(id)));
+  const starting = nodes.flatMap(({ health }) => (health?.role === 'starting' ? [health.node_id] : []));
+  const cutOff = running.filter((id) => !isRefused(id) && !starting.includes(id));
+  const rest = {
+    ...view,
+    nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)),
+  };
+  const network = `There is no connection to ${named(cutOff)}, although ${cutOff.length > 1 ? 'they are' : 'it is'} not down. Check the network between the peer ports, and the addresses in PEERS. The logs of the nodes say why a connection failed.`;
+  // While a node leads, it has a majority, even if the node that gave this view does not hear all of it.
+  const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !hasLeader(nodes));
+  return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
+}
+
+/** Releases up to 0.7.1 do not report that they were left behind by a rescue. */
+function adviceAfterRescue(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {
+  const outside = nodes
+    .filter((node) => !knowsLeader(node) && !isLeftBehind(node))
+    .flatMap(({ health }) => health?.node_id ?? [])
+    .filter((id) => !view.nodes.some((member) => member.id === id));
+  if (!view.rescue || outside.length === 0) return [];
+  return [
+    `The rescued cluster has no connection to ${named(outside)}. It refuses every data folder from before the rescue: move such a folder aside, and start its node with an empty one.`,
+  ];
+}
+
+/** Hints speak of "this node", so each names the nodes that gave it. */
+function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): readonly string[] {
+  const sources = new Map<string, Set<number>>();
+  for (const node of nodes) {
+    const { health } = node;
+    if (health === undefined) continue;
+    for (const { code, hint } of health.troubles ?? []) {
+      // Releases up to 0.7.1 advise `voters` even without a leader, where it cannot work.
+      if (replaced.includes(code) || (!knowsLeader(node) && hint.includes('distributed-log voters'))) continue;
+      const line = `${code}: ${hint}`;
+      sources.set(line, (sources.get(line) ?? new Set()).add(health.node_id));
+    }
+  }
+  return [...sources].map(([line, ids]) => line.replace(': ', `: [${named([...ids])}] `));
+}

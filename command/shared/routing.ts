@@ -1,0 +1,16 @@
+/** The options `--tenant` and `--priority`, which `append` and `streams --change` share. */
+import { maxTenantBytes, type Routing, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { routingOf } from '../../http/request/routing.ts';
+import type { Arguments } from '../../server/program/arguments.ts';
+
+export const routingOptions = ['tenant', 'priority'] as const;
+/** What the upgrade hint calls them. */
+export const routingFeature = 'tenants and priorities';
+
+export function routingIn(given: Arguments): Routing {
+  const isTenant = { test: (text: string): boolean => typeof routingOf(text, undefined) !== 'string' };
+  return {
+    tenant: given.matching('tenant', `1 to ${maxTenantBytes} bytes, without control characters`, isTenant),
+    priority: given.integer('priority', { min: 1, max: worstPriority }),
+  };
+}

@@ -1,0 +1,359 @@
+/**
+ * Streams and groups through the client's raw mode: listings tied to a commit, settings, and messages as the bytes that were written.
+ *
+ * All calls are one session, so they go to one log: the first answer names it, and nodes of any other log refuse.
+ */
+import { randomUUID } from 'node:crypto';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
+import type { Routing } from '../../actors/protocol/streams/rows.ts';
+import { Attempts } from '../../client/connection/attempts.ts';
+import { objectIn } from '../../client/connection/failure.ts';
+import type { Call } from '../../client/connection/nodes.ts';
+import type { Reply } from '../../client/connection/request.ts';
+import { InvalidAnswer } from '../../client/errors.ts';
+import {
+  type DeadLetter,
+  type GroupStatus,
+  type GroupSummary,
+  type ListedStream,
+  LogError,
+} from '../../client/node.ts';
+import { rawSource } from '../../client/raw.ts';
+import { onAbort } from '../../client/runtime/waiting.ts';
+import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../client/streams/calls.ts';
+import { askLines } from '../../client/streams/lines.ts';
+import { listings } from '../../client/streams/listings.ts';
+import { readPages } from '../../client/streams/reader.ts';
+import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { called } from './called.ts';
+import { type CommandContext, wordsOf } from './clientCommand.ts';
+import { ExitError } from './exitError.ts';
+import { tokenAdvice } from './nodeCall.ts';
+import { parseWithStoredValues, type Stored, storedIn } from './storedLines.ts';
+
+export interface StreamSettings extends Routing {
+  readonly stream: string;
+  readonly content_type: string;
+  readonly keep: boolean;
+  readonly closed: boolean;
+  readonly ttl_seconds?: number | undefined;
+  readonly expires_at?: string | undefined;
+  /** Its oldest messages were truncated, so a read from its beginning must fail. */
+  readonly truncated?: true | undefined;
+}
+/** When a timer fires next, and if it is a schedule, when it fires again. */
+export interface Timing {
+  readonly at?: string | undefined;
+  readonly cron?: string | undefined;
+  readonly time_zone?: string | undefined;
+  readonly every_ms?: number | undefined;
+}
+/** A pending timer. Its value is the JSON text that was stored. */
+export interface SavedTimer extends Timing {
+  readonly timer: string;
+  readonly at: string;
+  readonly last_at?: string;
+  readonly value: string;
+}
+export interface RawMessage {
+  readonly offset: string;
+  readonly value: Buffer;
+  readonly time?: Date | undefined;
+  /** Only a message that a schedule has appended has this. */
+  readonly due?: Date | undefined;
+}
+export interface Page {
+  readonly messages: readonly RawMessage[];
+  readonly next: string;
+  readonly isLast: boolean;
+}
+
+type PageChoice = { readonly prefix?: string; readonly after?: string | undefined; readonly limit?: number };
+type Caller = Pick<CommandContext, 'target' | 'signal' | 'progress'>;
+
+/** How many streams a backup or a restore works on at once. */
+export const parallelStreams = 32;
+/** Scanning this many offsets of the log is still cheaper than one request for a stream. */
+export const offsetsPerRequest = 30;
+export const listedAtOnce = 5_000;
+/** Each release refuses what it does not know. Nodes of 0.9.0 cannot list groups. Those of 0.8.0 have no timers, and at most 100,000 streams. */
+const wholeListings = [
+  'limit=1000000000&timers=true&groups=true',
+  'limit=1000000000&timers=true',
+  'limit=100000',
+] as const;
+
+export const hasCode = (error: unknown, ...codes: readonly string[]): error is LogError =>
+  error instanceof LogError && codes.includes(error.code);
+export const isMissing = (error: unknown): boolean =>
+  hasCode(error, 'STREAM_NOT_FOUND', 'STREAM_GONE', 'STREAM_REPLACED');
+
+export const byDueTime = (a: SavedTimer, b: SavedTimer): number => Date.parse(a.at) - Date.parse(b.at);
+
+export const isSchedule = ({ cron, every_ms }: Timing): boolean => cron !== undefined || every_ms !== undefined;
+
+/** The JSON of an object with these fields and a `value`, which is JSON text already. */
+export const jsonWithValue = (fields: object, value: string): string =>
+  `${JSON.stringify({ ...fields, value: 0 }).slice(0, -2)}${value}}`;
+
+export class StreamCalls {
+  readonly source: StreamSource;
+  readonly #caller: Caller;
+
+  constructor(caller: Caller, { isStale = false, touches = true, logId = null as string | null } = {}) {
+    const { urls, timeoutMs, auth } = caller.target;
+    const notice = (text: string): void => caller.progress.tell(() => text);
+    const mode = { isStale, touches, parse: parseWithStoredValues };
+    this.source = rawSource(urls, { ...mode, timeoutMs, notice, bookmark: `${logId ?? ''}@0`, ...(auth && { auth }) });
+    this.#caller = caller;
+  }
+
+  get logId(): string | null {
+    return this.source.memory.headers['Log-Id'] ?? null;
+  }
+
+  /** Yields the streams by name, a page at a time. Each page is from a commit of its own. */
+  async *list({ prefix = '', after = '' } = {}): AsyncGenerator<readonly ListedStream[], undefined> {
+    for (let rows = await this.listPage({ prefix, after }); rows.length > 0; ) {
+      yield rows;
+      rows = await this.listPage({ prefix, after: rows.at(-1)?.stream });
+    }
+  }
+  listPage({ prefix = '', after = '', limit = listedAtOnce }: PageChoice): Promise<ListedStream[]> {
+    return this.#lines(`/v1/streams?${new URLSearchParams({ prefix, after, limit: `${limit}` })}`);
+  }
+  /** Passes on one listing of all streams, timers and groups as it arrives. Resolves with its commit, or with undefined if it breaks off. */
+  async downloadAll(take: (bytes: Uint8Array) => void, onBegun?: () => Promise<void>): Promise<string | undefined> {
+    const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
+    const open = (query: string) =>
+      nodes.ask({
+        ...{ memory, signal, until: Date.now() + timeoutMs, tries: new Attempts('read') },
+        call: (tryMs) => ({ path: `/v1/streams?${query}&timeout=${tryMs}` }),
+        read: async (answer) => answer,
+      });
+    const [newest, ...older] = wholeListings;
+    let opening = open(newest);
+    for (const query of older)
+      opening = opening.catch((error) =>
+        hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open(query) : Promise.reject(error),
+      );
+    const { response, stop } = await this.#explained(opening);
+    const offset = offsetText(memory.lamport); // The answer has moved the session to its commit.
+    const unsubscribe = onAbort(signal, () => stop.abort());
+    let stalled: NodeJS.Timeout | undefined;
+    try {
+      await onBegun?.(); // On a busy log this takes long, which does not mean that the listing has stalled.
+      stalled = setTimeout(() => stop.abort(), timeoutMs);
+      for (const body = response.body?.getReader(); ; stalled.refresh()) {
+        const piece = await body?.read().catch(() => signal.throwIfAborted());
+        if (!piece?.value) return piece ? offset : undefined;
+        take(piece.value);
+      }
+    } finally {
+      clearTimeout(stalled);
+      unsubscribe();
+      stop.abort();
+    }
+  }
+  async listTimers(stream: string): Promise<SavedTimer[]> {
+    const timers: SavedTimer[] = [];
+    for (;;) {
+      const query = new URLSearchParams({ after: timers.at(-1)?.timer ?? '' });
+      const page = await this.#lines<SavedTimer>(`${pathOf(stream).replace('stream', 'timers')}?${query}`);
+      if (page.length === 0) return timers.sort(byDueTime);
+      timers.push(...page);
+    }
+  }
+  /** Each of `appends` is the JSON text of one. Resolves with the new tails. */
+  appendAll(appends: readonly string[]): Promise<string[]> {
+    const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
+    return this.write(
+      { path: '/v1/append', headers, body: `{"appends":[${appends}]}` },
+      (_, text) => objectIn(text).offsets,
+    );
+  }
+  /** `timers` is the JSON text of an append's `timers`. */
+  async changeTimers(stream: string, timers: string): Promise<void> {
+    await this.appendAll([`{"stream":${JSON.stringify(stream)},"timers":${timers}}`]);
+  }
+  /** `line` is the letter's JSON as it was stored. With `replaying`, the letters that wait for their replay are included. */
+  async *deadLetters(
+    group: string,
+    { replaying = false } = {},
+  ): AsyncGenerator<DeadLetter<unknown> & { readonly line: string }> {
+    const options = { signal: this.#caller.signal, parse: (line: string) => ({ ...JSON.parse(line), line }) };
+    for (const query = new URLSearchParams(replaying ? { replaying: 'true' } : {}); ; ) {
+      const path = `${groupPathOf(group)}/dead?${query}`;
+      const page = await this.#explained(
+        askLines<DeadLetter<unknown> & { line: string }>(this.source, path, options, 'letter'),
+      );
+      if (page.length === 0) return;
+      yield* page;
+      query.set('after', page.at(-1)?.letter ?? '');
+    }
+  }
+  #lines<T>(path: string): Promise<T[]> {
+    const parse = (line: string): unknown => {
+      const fields = JSON.parse(line);
+      return 'timer' in fields ? { ...fields, value: storedIn(line) } : fields;
+    };
+    return this.#explained(askLines<T>(this.source, path, { signal: this.#caller.signal, parse }, 'stream'));
+  }
+  listGroups(): Promise<GroupSummary[]> {
+    return this.#explained(listings.listGroups(this.source, { signal: this.#caller.signal }));
+  }
+  describeGroup(name: string, timeoutMs = this.source.timeoutMs): Promise<GroupStatus> {
+    return this.#explained(listings.describeGroup(this.source, name, { signal: this.#caller.signal, timeoutMs }));
+  }
+
+  /** Reads about 1 MiB after an offset. */
+  async read({ stream, id }: ListedStream, after: string): Promise<Page> {
+    const firstPage = async (): Promise<Page> => {
+      for await (const page of readPages<Stored>(this.source, stream, { after, signal: this.#caller.signal }, false)) {
+        if (Number(page.headers.get('Stream-Id')) !== id) break;
+        const messages = page.messages.map(({ offset, time, due, value }) => ({
+          offset,
+          time,
+          due,
+          value: Buffer.from(value),
+        }));
+        return { messages, next: page.next, isLast: page.headers.has('Stream-Up-To-Date') };
+      }
+      throw new LogError('STREAM_REPLACED', `the stream ${JSON.stringify(stream)} was deleted`);
+    };
+    return this.#explained(firstPage());
+  }
+
+  /** Yields the messages of all streams in log order. It skips what is gone and ends at a failure, so callers must count what they get. */
+  async *scan(after: string): AsyncGenerator<{ messages: (RawMessage & { stream: string })[]; next: string }> {
+    const { signal } = this.#caller;
+    try {
+      for await (const { messages, next } of readPages<Stored>(this.source, '*', { after, signal }, false))
+        yield {
+          next,
+          messages: messages.map(({ stream, offset, time, due, value }) => ({
+            stream,
+            offset,
+            time,
+            due,
+            value: Buffer.from(value),
+          })),
+        };
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof LogError)) throw error;
+      if (error.code === 'OFFSET_GONE' && after !== 'first') yield* this.scan('first');
+    }
+  }
+
+  /** Yields a stream's messages from its beginning or its truncation, or from a page that has been read already. */
+  async *pages(row: ListedStream, first?: Page): AsyncGenerator<readonly RawMessage[], undefined> {
+    for (
+      let page = first ?? (await this.read(row, row.truncated_to ?? '-1'));
+      ;
+      page = await this.read(row, page.next)
+    ) {
+      yield page.messages;
+      if (page.isLast) return;
+    }
+  }
+
+  /** Resolves with false if there is no such stream. */
+  async delete(name: string): Promise<boolean> {
+    try {
+      await this.#explained(deleteStream(this.source, name, { signal: this.#caller.signal }));
+      return true;
+    } catch (error) {
+      if (isMissing(error)) return false;
+      throw error;
+    }
+  }
+
+  truncate(name: string, before: string): Promise<void> {
+    return this.#explained(truncateStream(this.source, name, { before, signal: this.#caller.signal }));
+  }
+
+  /** Sends JSON in a write that is safe to repeat. A node confirms every write with its time. */
+  async send(method: 'PUT' | 'POST' | 'PATCH', path: string, body: object): Promise<void> {
+    const call = { method, path, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+    await this.write(call, ({ headers }) => headers.get('Lamport-Time') ?? undefined);
+  }
+
+  /** Rejects with FORMAT_TOO_OLD before log format 7, which this call needs. With an empty body, it changes nothing. */
+  requireFormat7(): Promise<void> {
+    return this.send('POST', '/v1/restore', {});
+  }
+
+  /** Makes a read. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  get<T>(path: string, query: Readonly<Record<string, string>>, resultOf: (text: string) => T | undefined): Promise<T> {
+    return this.#explained(
+      ask(this.source, {
+        until: Date.now() + this.source.timeoutMs,
+        signal: this.#caller.signal,
+        tries: new Attempts('read'),
+        call: (tryMs) => ({ path: `${path}?${new URLSearchParams({ ...query, timeout: `${tryMs}` })}` }),
+        read: async ({ response }) => {
+          const result = resultOf(await response.text());
+          if (result === undefined) throw new InvalidAnswer(`an answer to ${path}`);
+          return result;
+        },
+      }),
+    );
+  }
+
+  /** Makes a write that is safe to repeat. `resultOf` returns undefined for an answer that does not have the expected shape. */
+  write<T>(call: Call, resultOf: (response: Reply, text: string) => T | undefined): Promise<T> {
+    const { timeoutMs } = this.source;
+    return this.#explained(
+      ask(this.source, {
+        until: Date.now() + timeoutMs,
+        firstTryMs: timeoutMs / 2,
+        signal: this.#caller.signal,
+        tries: new Attempts('write'),
+        // The client takes a request without a body for a GET.
+        call: (tryMs) => ({ body: new Uint8Array(), ...call, path: `${call.path}?timeout=${tryMs}` }),
+        read: async ({ response }) => {
+          const result = resultOf(response, await response.text());
+          if (result === undefined) throw new InvalidAnswer('a confirmation of this write');
+          return result;
+        },
+      }),
+    );
+  }
+
+  /** Puts the advice for the user into the message of an error. After Ctrl-C, it throws the signal's reason instead. */
+  #explained<T>(call: Promise<T>): Promise<T> {
+    const { signal, target } = this.#caller;
+    return call.catch((error: unknown) => {
+      signal.throwIfAborted();
+      if (!(error instanceof LogError)) throw error;
+      const isAboutToken = error.code === 'TOKEN_REQUIRED' && !error.message.includes(':'); // A detail would say more.
+      throw new LogError(error.code, isAboutToken ? tokenAdvice(target) : wordsOf(error), { outcome: error.outcome });
+    });
+  }
+}
+
+/** Whether the error means that the release or the log format is from before named streams. */
+export const lacksStreams = (error: unknown): boolean => hasCode(error, 'NOT_FOUND', 'FORMAT_TOO_OLD');
+
+export const withUpgradeHint = <T>(work: Promise<T>, what = 'named streams'): Promise<T> =>
+  work.catch((error: unknown) => {
+    if (!lacksStreams(error)) throw error;
+    throw new ExitError(
+      'failed',
+      `This cluster does not support ${what} yet. Restart all nodes with the new release, then run: ${called} upgrade`,
+    );
+  });
+
+/** Tells the user how to find out what became of a change that was interrupted, or got no answer. */
+export async function orUnsure<T>(change: Promise<T>, check: string, { signal }: Caller, what?: string): Promise<T> {
+  try {
+    return await withUpgradeHint(change, what);
+  } catch (error) {
+    const unsure = `The change may or may not have been made. To check: ${check}`;
+    if (signal.aborted) throw new ExitError('interrupted', unsure);
+    if (error instanceof LogError && error.outcome === 'unknown')
+      throw new ExitError('partly', `${error.message}\n${unsure}`);
+    throw error;
+  }
+}

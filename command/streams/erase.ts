@@ -1,0 +1,98 @@
+/**
+ * `distributed-log streams --erase NAME`: deletes a stream and the copies of its data, and says when the bytes will be gone.
+ *
+ * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
+ */
+import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
+import { tooOld } from '../../client/streams/calls.ts';
+import { readStream } from '../../client/streams/reader.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import { quoted } from '../../server/cluster/shell.ts';
+import { called } from '../shared/called.ts';
+import type { CommandContext } from '../shared/clientCommand.ts';
+import { clusterNow } from '../shared/clusterCalls.ts';
+import { counted } from '../shared/counted.ts';
+import { ExitError } from '../shared/exitError.ts';
+import { ageIn, secondsInDay } from '../shared/limits.ts';
+import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { LetterEraser } from './eraseLetters.ts';
+
+export async function erase(stream: string, context: CommandContext): Promise<void> {
+  const { view } = await clusterNow(context);
+  if (view.format.agreed < formatOfTimers) return withUpgradeHint(Promise.reject(tooOld()), 'erasure');
+  const again = `${called} streams --erase ${quoted(stream)}`;
+  // A stream with a very long name cannot have a snapshot.
+  const own = [stream, `snapshots/${stream}`].filter((name) => nameError(name) === null);
+  const names = [...own, ...(await helpersOf(stream, context))];
+  const { deleted, letters, obstacles } = await orUnsure(removeAll(names, context), again, context);
+  const words = [
+    deleted.length > 0 ? `Deleted ${deleted.join(' and ')}.` : `There is no stream ${stream}.`,
+    `Discarded ${counted(letters, 'dead letter')}.`,
+    ...(obstacles.length > 0 ? [] : wordsOfDeadline(view)),
+  ];
+  const deadline = obstacles.length > 0 ? { disks: null, archive: view.archive && null } : secondsUntilGone(view);
+  const json = { stream, deleted, letters, disks_seconds: deadline.disks, archive_seconds: deadline.archive };
+  await context.report(json, words.join('\n'));
+  if (obstacles.length > 0) throw new ExitError('failed', `${obstacles.join('\n')}\nThen run again: ${again}`);
+}
+
+/** The streams with a job's progress and attempts. A queue always finishes them, which tells them from other streams of those names. */
+async function helpersOf(stream: string, context: CommandContext): Promise<string[]> {
+  const calls = new StreamCalls(context, { touches: false });
+  const found: string[] = [];
+  for (const folder of ['progress', 'attempts']) {
+    const name = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, `$1${folder}/`);
+    if (name === stream || nameError(name) !== null) continue;
+    const [first] = await calls.listPage({ prefix: name, limit: 1 });
+    if (first?.stream === name && first.finish) found.push(name);
+  }
+  return found;
+}
+
+async function removeAll(names: readonly string[], context: CommandContext) {
+  const calls = new StreamCalls(context, { touches: false });
+  const { signal } = context;
+  const deleted: string[] = [];
+  const obstacles: string[] = [];
+  // The nodes delete a job's progress and attempts with its record, so we look at all streams before we delete one.
+  for (const name of names) if ((await stateOf(name, calls, signal)) === 'exists') deleted.push(name);
+  for (const name of names) {
+    if ((await stateOf(name, calls, signal)) === 'exists') await calls.delete(name);
+    if ((await stateOf(name, calls, signal)) === 'held')
+      obstacles.push(
+        `Forks still hold the messages of ${name}. Delete the streams that are listed as "fork of ${name}".`,
+      );
+  }
+  // The streams are gone, so only dead letters can still bring their messages to a worker.
+  const eraser = new LetterEraser(names, calls, context);
+  await eraser.run();
+  return { deleted, letters: eraser.discarded, obstacles: [...obstacles, ...eraser.obstacles] };
+}
+
+/** A deleted stream is `held` for as long as forks need its messages. */
+async function stateOf(name: string, { source }: StreamCalls, signal: AbortSignal) {
+  try {
+    for await (const _ of readStream(source, name, { after: 'now', signal }, false)) break;
+    return 'exists';
+  } catch (error) {
+    if (!isMissing(error)) throw error;
+    return hasCode(error, 'STREAM_GONE') ? 'held' : 'missing';
+  }
+}
+
+/** Null stands for never. The archive's limit counts from the time at which the data has left the disks (R78). */
+function secondsUntilGone({ keep, archive }: ClusterView) {
+  const disks = keep.seconds > 0 ? keep.seconds + secondsInDay : null;
+  return { disks, archive: archive && (disks !== null && archive.seconds > 0 ? disks + archive.seconds : null) };
+}
+
+function wordsOfDeadline(view: ClusterView): string[] {
+  const { disks, archive } = secondsUntilGone(view);
+  const never = (place: string, command: string): string =>
+    `The data may never leave ${place}, because no age limit is set. To set one: ${called} ${command} --days N`;
+  const within = (place: string, seconds: number): string =>
+    `The data will leave ${place} within ${ageIn({ seconds })}.`;
+  if (disks === null) return [never(view.archive ? 'the disks and the archive' : 'the disks', 'keep')];
+  const inArchive = archive ? within('the archive', archive) : never('the archive', 'archive keep');
+  return [within('the disks of all running nodes', disks), ...(view.archive ? [inArchive] : [])];
+}

@@ -1,0 +1,150 @@
+/**
+ * Manages what a local cluster stores besides the nodes' own files: its secret, and a record of which nodes live here and whether
+ * their log is on disk or in memory.
+ *
+ * A directory is only ever removed if it contains nothing but a node's files.
+ */
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve, sep } from 'node:path';
+import { explainDiskError } from '../../storage/diskErrors.ts';
+import { makeFolder } from '../../storage/fileDisk.ts';
+import { fileSystemAt } from '../../storage/fileSystem.ts';
+import { blockedPortWarning } from '../portAdvice.ts';
+import type { ClusterOptions, Plan } from './plan.ts';
+
+interface ClusterRecord {
+  readonly version: 1;
+  readonly ids: readonly number[];
+  readonly memory: boolean;
+}
+
+export type Preparation =
+  | { readonly kind: 'ready'; readonly said: readonly string[] }
+  | { readonly kind: 'refused'; readonly reason: string };
+
+/** The names of a node's files (actors/store/segments/segmentFiles.ts, identityFile.ts, storage/). */
+const ownName =
+  /^(?:identity|reserve|index-\d+|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
+
+/** The entries of a directory that no node created, or undefined if the directory does not exist. */
+function foreignFilesIn(folder: string): readonly string[] | undefined {
+  if (!existsSync(folder)) return undefined;
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() || !ownName.test(entry.name))
+    .map((entry) => entry.name);
+}
+
+/** Prepares the data directory for a start, or says why it cannot. A log on disk is removed only on request. */
+export function prepareFolder(plan: Plan, options: ClusterOptions): Preparation {
+  try {
+    return prepare(plan, options);
+  } catch (error) {
+    return { kind: 'refused', reason: explainDiskError(error as NodeJS.ErrnoException, options.dataDir) };
+  }
+}
+
+/** Warnings about ports and folders that the user would otherwise find only in a node's log, or nowhere. */
+export function warningsOf(plan: Plan, options: ClusterOptions): readonly string[] {
+  const said = plan.started.flatMap(({ port }) => blockedPortWarning(port) ?? []);
+  const { forgets } = fileSystemAt(options.dataDir);
+  if (forgets !== null && !options.memory)
+    said.push(`warning: a power cut may lose the data in ${options.dataDir}: ${forgets}`);
+  try {
+    mkdirSync(plan.logDir, { recursive: true });
+    for (const { id } of plan.started) closeSync(openSync(join(plan.logDir, `node_${id}.log`), 'a'));
+  } catch (error) {
+    said.push(`log files cannot be written: ${explainDiskError(error as NodeJS.ErrnoException, plan.logDir)}`);
+  }
+  return said;
+}
+
+function prepare(plan: Plan, options: ClusterOptions): Preparation {
+  const record = recordIn(plan.recordFile);
+  const ids = plan.nodes.map(({ id }) => id);
+  if (options.only !== null) {
+    const same = record !== undefined && record.ids.join() === ids.join() && record.memory === options.memory;
+    if (!same || !existsSync(plan.secretFile)) {
+      return {
+        kind: 'refused',
+        reason: `${options.dataDir} does not hold a cluster of nodes ${ids.join(', ')}${options.memory ? ' in memory' : ''}. Start the whole cluster first: ${plan.launcher.command}`,
+      };
+    }
+    return { kind: 'ready', said: [] };
+  }
+
+  const folders = plan.nodes.map(({ dataDir }) => dataDir).filter((folder) => existsSync(folder));
+  const said: string[] = [];
+  const logIsGone = record?.memory === true;
+  if (folders.length > 0 && options.memory && !options.fresh && !logIsGone) {
+    return {
+      kind: 'refused',
+      reason: `${folders.join(', ')}: a log is stored here on disk. --memory would start without it: add --fresh to remove it, or choose another folder with --data`,
+    };
+  }
+  if (folders.length > 0 && !options.fresh && record !== undefined && record.ids.join() !== ids.join()) {
+    return {
+      kind: 'refused',
+      reason: `${options.dataDir} holds a cluster of nodes ${record.ids.join(', ')}, which does not match these options. Start it with --nodes ${record.ids.length}, add --fresh to remove it, or choose another folder with --data`,
+    };
+  }
+  const isNew = !existsSync(options.dataDir); // The archive may be inside it.
+  const { archiveDir } = options;
+  const archiveRefusal = archiveDir === null ? undefined : makeArchiveFolder(archiveDir, plan);
+  if (archiveRefusal !== undefined) return { kind: 'refused', reason: archiveRefusal };
+  if (options.fresh || logIsGone) {
+    const refusal = removeFolders(folders);
+    if (refusal !== undefined) return { kind: 'refused', reason: refusal };
+    if (folders.length > 0) {
+      const why = options.fresh ? '' : ': the log was in memory only and is gone, so the cluster starts afresh';
+      said.push(`removed ${folders.join(', ')}${why}`);
+    } else if (options.fresh) said.push('nothing to remove');
+    if (archiveDir !== null && readdirSync(archiveDir).length > 0)
+      said.push(`kept the archive in ${archiveDir}; the new cluster starts its own timeline there`);
+  }
+
+  mkdirSync(dirname(plan.secretFile), { recursive: true });
+  // Only in a directory that we created. In an existing one, git would ignore the user's own files too.
+  if (isNew && plan.launcher.ignoredByGit) writeFileSync(join(options.dataDir, '.gitignore'), '*\n');
+  if (!existsSync(plan.secretFile)) {
+    writeFileSync(plan.secretFile, `${randomBytes(32).toString('base64url')}\n`, { mode: 0o600, flag: 'wx' });
+  }
+  const next: ClusterRecord = { version: 1, ids, memory: options.memory };
+  writeFileSync(plan.recordFile, `${JSON.stringify(next)}\n`);
+  return { kind: 'ready', said };
+}
+
+/** Returns the reason if the folder cannot be used. */
+function makeArchiveFolder(folder: string, plan: Plan): string | undefined {
+  const owner = plan.nodes.find(({ dataDir }) => (resolve(folder) + sep).startsWith(resolve(dataDir) + sep));
+  if (owner) return `--archive: ${folder} is in the data folder of node ${owner.id}. Choose another folder`;
+  try {
+    makeFolder(folder);
+    return undefined;
+  } catch (error) {
+    return `--archive: ${explainDiskError(error as NodeJS.ErrnoException, folder)}`;
+  }
+}
+
+/** Checks all directories for foreign files before it removes the first one. */
+function removeFolders(folders: readonly string[]): string | undefined {
+  for (const folder of folders) {
+    const strangers = foreignFilesIn(folder) ?? [];
+    if (strangers.length > 0) {
+      return `${folder} holds ${strangers.slice(0, 3).join(', ')}, which no node created, so nothing was removed. Move it away, or choose another folder with --data`;
+    }
+  }
+  for (const folder of folders) rmSync(folder, { recursive: true });
+  return undefined;
+}
+
+function recordIn(path: string): ClusterRecord | undefined {
+  try {
+    const parsed: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    return typeof parsed === 'object' && parsed !== null && 'ids' in parsed && Array.isArray(parsed.ids)
+      ? (parsed as ClusterRecord)
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,210 @@
+/**
+ * A node's configuration, read once from the environment.
+ *
+ * Pure: the caller supplies the environment and a function that reads secret files. All errors are reported together, each with
+ * the variable, its value and what is accepted. Secrets are never shown. config/variables.ts lists the variables, and
+ * config/reader.ts parses single values.
+ *
+ *   readConfig(process.env, readText)  ->  { ok: Config } | { faults: [...] }
+ *
+ * A configuration is only returned if every value is in range and the values are consistent with each other.
+ */
+import { defaultTiming, type TimingConfig } from '../actors/protocol/election/timing.ts';
+import { type StreamLimits, streamLimits } from '../actors/protocol/streams/limits.ts';
+import type { TokenFor } from '../http/auth/rights.ts';
+import { defaultLimits } from '../http/limits.ts';
+import {
+  type ArchiveConfig,
+  type ConfigFault,
+  type Environment,
+  isLoopback,
+  type PeerAddress,
+  Reader,
+  type ReadText,
+} from './config/reader.ts';
+import {
+  formats,
+  type Inspection,
+  inspections,
+  type LogFormat,
+  type LogLevel,
+  levels,
+  type PeerTls,
+  peersAccepted,
+  secretAccepted,
+  tlsUses,
+  tokenAccepted,
+  tokenLengthMax,
+  tokenUses,
+  votersMax,
+} from './config/variables.ts';
+
+export type { ConfigFault, Environment } from './config/reader.ts';
+export type { Inspection, LogFormat, LogLevel, PeerTls } from './config/variables.ts';
+
+export interface Config {
+  readonly nodeId: number;
+  /** The address for clients. */
+  readonly host: string;
+  readonly port: number;
+  /** The address for peers. */
+  readonly peerHost: string;
+  readonly peerPort: number;
+  /** All voters except this node, in ascending order of id. */
+  readonly peers: readonly PeerAddress[];
+  /** The ids of all voters, including this node, in ascending order. */
+  readonly voters: readonly number[];
+  readonly dataDir: string;
+  /** A file that must exist in `dataDir` for the node to start, or null if none is required. */
+  readonly dataMarker: string | null;
+  readonly logDir: string;
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+  /** The address at which other nodes reach this one: `host:port`, or `:port` if the host is unknown. */
+  readonly peerAddress: string;
+  /** Null only if all peer addresses are loopback. During rotation it holds two secrets, separated by a space. */
+  readonly clusterSecret: string | null;
+  readonly peerTls: PeerTls;
+  /** The token that has all rights, or null if there is none. */
+  readonly apiToken: string | null;
+  readonly tokenFor: TokenFor;
+  /** The path of the file of named tokens. */
+  readonly tokensFile: string | null;
+  /** The paths of the certificate and its key, or null for plain HTTP. */
+  readonly tls: { readonly cert: string; readonly key: string } | null;
+  readonly priority: number;
+  readonly autoVote: boolean;
+  readonly chaos: boolean;
+  readonly inspect: Inspection;
+  readonly memory: boolean;
+  readonly archive: ArchiveConfig | null;
+  readonly timing: TimingConfig;
+  readonly segmentBytes: number;
+  readonly streamLimits: StreamLimits;
+  readonly maxConnections: number;
+  readonly keepAliveMs: number;
+  readonly longPollMs: number;
+  readonly allowedOrigins: readonly string[];
+  /** The public HTTP URLs of the nodes, as far as they are configured. */
+  readonly nodeUrls: ReadonlyMap<number, string>;
+}
+
+export type ConfigOutcome = { readonly ok: Config } | { readonly faults: readonly ConfigFault[] };
+
+/** Formats each configuration error as one readable line. */
+export const faultLines = (faults: readonly ConfigFault[]): string[] =>
+  faults.map(({ variable, value, accepted }) => `${variable}: ${value}; accepted: ${accepted}`);
+
+/** The secret used if all peers are on this machine and none is configured. It only keeps out accidental connections. */
+export const loopbackSecret = 'peers-on-loopback-only';
+
+const mib = 1024 * 1024;
+const addressOf = (host: string, port: number): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
+const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
+const inPortRange = (port: number, min: number): number | undefined =>
+  port >= min && port <= 65_535 ? port : undefined;
+
+/** Reads the log format on its own, for logging before the configuration is read or when it is invalid. */
+export const logFormatOf = (env: Environment): LogFormat =>
+  formats.find((format) => format === env.LOG_FORMAT?.trim().toLowerCase()) ?? 'bunyan';
+
+export function readConfig(env: Environment, readText: ReadText): ConfigOutcome {
+  const reader = new Reader(env, readText);
+  const nodeId = reader.integer('NODE_ID', undefined);
+  const idKnown = reader.faults.length === 0;
+  const port = reader.integer('PORT', idKnown ? inPortRange(nodeId, 1024) : 1);
+  const listed = reader.peers();
+  const own = listed?.find(({ id }) => id === nodeId);
+  const peerPort = reader.integer('PEER_PORT', own?.port ?? inPortRange(port + 1000, 1));
+  const peers = (listed ?? []).filter(({ id }) => id !== nodeId).sort((a, b) => a.id - b.id);
+  const voters = [...peers.map(({ id }) => id), nodeId].sort((a, b) => a - b);
+  const remote = (listed ?? []).some(({ host }) => !isLoopback(host));
+  const host = reader.host('HOST', '127.0.0.1');
+  const peerHost = reader.host('PEER_HOST', remote ? '0.0.0.0' : '127.0.0.1');
+
+  const clusterSecret = reader.clusterSecret();
+  const tokensFile = reader.text('TOKENS_FILE') ?? null;
+  const timing: TimingConfig = {
+    heartbeatMs: reader.integer('HEARTBEAT_MS', defaultTiming.heartbeatMs),
+    suspectMs: reader.integer('SUSPECT_MS', defaultTiming.suspectMs),
+    staggerMs: reader.integer('STAGGER_MS', defaultTiming.staggerMs),
+    handoverMs: reader.integer('HANDOVER_MS', defaultTiming.handoverMs),
+    stableMs: reader.integer('STABLE_MS', defaultTiming.stableMs),
+  };
+  const config: Config = {
+    nodeId,
+    host,
+    port,
+    peerHost,
+    peerPort,
+    peerAddress: own ? addressOf(own.host, own.port) : addressOf(isWildcard(peerHost) ? '' : peerHost, peerPort),
+    peers: Object.freeze(peers.map((peer) => Object.freeze(peer))),
+    voters: Object.freeze(voters),
+    dataDir: reader.text('DATA_DIR') ?? `data/${nodeId}`,
+    dataMarker: reader.text('DATA_MARKER') ?? null,
+    logDir: reader.text('LOG_DIR') ?? 'logs',
+    logLevel: reader.word('LOG_LEVEL', levels, 'info'),
+    logFormat: reader.word('LOG_FORMAT', formats, 'bunyan'),
+    clusterSecret,
+    peerTls: reader.word('PEER_TLS', tlsUses, 'preferred'),
+    apiToken: reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax),
+    // An operator who grants read rights in a token file expects them to be enforced.
+    tokenFor: reader.word('API_TOKEN_FOR', tokenUses, tokensFile === null ? 'writes' : 'all'),
+    tokensFile,
+    tls: reader.pair('TLS_CERT', 'TLS_KEY'),
+    priority: reader.integer('NODE_PRIORITY', 0),
+    autoVote: reader.flag('AUTO_VOTE'),
+    chaos: reader.flag('CHAOS'),
+    inspect: reader.word('INSPECT', inspections, 'off'),
+    memory: reader.flag('MEMORY'),
+    archive: reader.archive(),
+    timing: Object.freeze(timing),
+    segmentBytes: reader.integer('SEGMENT_MB', 32) * mib,
+    streamLimits: Object.freeze({
+      ...streamLimits,
+      streams: reader.integer('MAX_STREAMS', streamLimits.streams),
+      timers: reader.integer('MAX_TIMERS', streamLimits.timers),
+    }),
+    maxConnections: reader.integer('MAX_CONNECTIONS', defaultLimits.maxConnections),
+    keepAliveMs: reader.integer('KEEP_ALIVE_MS', defaultLimits.keepAliveMs),
+    longPollMs: reader.integer('LONG_POLL_MS', defaultLimits.longPollMs),
+    allowedOrigins: Object.freeze(reader.origins()),
+    nodeUrls: reader.nodeUrls(),
+  };
+
+  // A node that is missing from an odd-sized list of peers joins their cluster.
+  const isJoining = own === undefined && peers.length % 2 === 1 && peers.length <= votersMax;
+  if (listed !== undefined && idKnown && !isJoining && (voters.length % 2 === 0 || voters.length > votersMax)) {
+    reader.fault('PEERS', `${peersAccepted} (there are ${voters.length}, including this node)`);
+  }
+  noteRelations(config, remote, reader);
+  return reader.faults.length > 0 ? { faults: reader.faults } : { ok: Object.freeze(config) };
+}
+
+/** Reports values that are valid on their own but inconsistent with each other. */
+function noteRelations(config: Config, remote: boolean, reader: Reader): void {
+  const { timing, port, peerPort } = config;
+  const sound = (...names: readonly string[]): boolean =>
+    !reader.faults.some(({ variable }) => names.includes(variable));
+  if (timing.suspectMs < 3 * timing.heartbeatMs && sound('SUSPECT_MS', 'HEARTBEAT_MS')) {
+    const accepted = `at least 3 × HEARTBEAT_MS, so ${3 * timing.heartbeatMs} or more`;
+    reader.fault('SUSPECT_MS', accepted, `${timing.suspectMs}`);
+  }
+  const tokenSound = sound('API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR');
+  if (config.tokenFor === 'all' && config.apiToken === null && config.tokensFile === null && tokenSound) {
+    reader.fault('API_TOKEN_FOR', 'all only together with API_TOKEN, API_TOKEN_FILE or TOKENS_FILE');
+  }
+  if (config.archive !== null && config.memory && sound('MEMORY')) {
+    reader.fault('ARCHIVE_URL', 'only without MEMORY, because an archive needs a log on disk');
+  }
+  if (port === peerPort && sound('PORT', 'PEER_PORT')) {
+    reader.fault('PEER_PORT', 'a port other than PORT', `${peerPort}`);
+  }
+  const secretSound = sound('CLUSTER_SECRET', 'CLUSTER_SECRET_FILE');
+  if ((remote || !isLoopback(config.peerHost)) && config.clusterSecret === null && secretSound) {
+    reader.fault(
+      'CLUSTER_SECRET',
+      `${secretAccepted}; required (or its file) because some peers are on other machines`,
+    );
+  }
+}

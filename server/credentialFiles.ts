@@ -1,0 +1,58 @@
+/** Loads the certificate and the tokens of the HTTP server from their files, and reloads them when they change. */
+import type { LogLines } from '../actors/ports.ts';
+import type { NamedToken } from '../http/auth/access.ts';
+import { tokensIn } from '../http/auth/tokenFile.ts';
+import { type Certificate, describeValidity, isValidAt, validityOf } from '../http/connections/certificate.ts';
+import type { HttpServer } from '../http/server.ts';
+import { isLoopback } from './config/reader.ts';
+import type { Config } from './config.ts';
+import { followFiles } from './followedFiles.ts';
+
+export class CredentialFiles {
+  certificate: Certificate | undefined;
+  tokens: readonly NamedToken[] | undefined;
+  /** Set once the server exists. From then on it receives every change. */
+  server: Pick<HttpServer, 'useCertificate' | 'useTokens'> | undefined;
+  readonly #ends: (() => void)[] = [];
+
+  /** Throws if a file is invalid. */
+  constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines) {
+    if (tls) {
+      const take = ([cert = '', key = '']: readonly string[]): string => this.#takeCertificate({ cert, key });
+      this.#ends.push(followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log));
+    }
+    if (tokensFile) {
+      const take = ([text = '']: readonly string[]): string => this.#takeTokens(tokensIn(text));
+      this.#ends.push(followFiles({ what: 'tokens (TOKENS_FILE)', paths: [tokensFile], take }, log));
+    }
+  }
+
+  /** A certificate that clients would refuse never replaces one that they accept. */
+  #takeCertificate(certificate: Certificate): string {
+    const now = Date.now();
+    const validity = validityOf(certificate);
+    if (!isValidAt(validity, now) && this.certificate && isValidAt(validityOf(this.certificate), now))
+      throw new Error(`the new certificate ${describeValidity(validity, now)}`);
+    this.certificate = certificate;
+    this.server?.useCertificate(certificate);
+    return `it ${describeValidity(validity, now)}`;
+  }
+
+  #takeTokens(tokens: readonly NamedToken[]): string {
+    this.tokens = tokens;
+    const ended = this.server?.useTokens(tokens) ?? 0;
+    const names = [...new Set(tokens.map(({ name }) => name))].join(', ') || 'none';
+    return `${names}${ended > 0 ? `; ${ended} connections with revoked tokens were closed` : ''}`;
+  }
+
+  stop(): void {
+    for (const end of this.#ends) end();
+  }
+}
+
+/** Warns if tokens would cross the network unencrypted. Returns undefined otherwise. */
+export function clearTextWarning({ tls, host, apiToken, tokensFile }: Config): string | undefined {
+  const hasToken = apiToken !== null || Boolean(tokensFile);
+  if (tls || isLoopback(host) || !hasToken) return undefined;
+  return `clients reach ${host} over plain HTTP, so anyone on the network path can read tokens and messages. Set TLS_CERT and TLS_KEY, or put an HTTPS proxy in front of this port`;
+}

@@ -1,0 +1,71 @@
+/**
+ * Settings in files that are read again when they change: certificates, tokens.
+ *
+ * Files that are refused change nothing, and the log says so once. They are offered again at every check, because a certificate
+ * that is not valid yet becomes valid without being touched.
+ *
+ * A file, or a pair of them, may be half written. So a change counts only when the next check finds the same contents.
+ */
+import { readFile } from 'node:fs/promises';
+import type { LogLines } from '../actors/ports.ts';
+import { messageOf } from './messageOf.ts';
+import { textIn, textOf } from './textFile.ts';
+
+/** A change must be seen by two checks, so it takes effect within about two seconds. */
+const checkEveryMs = 1_000;
+
+export interface Followed {
+  /** What the files contain, for the log, such as `the tokens`. */
+  readonly what: string;
+  readonly paths: readonly string[];
+  /** Applies the contents and returns a summary for the log. If they are invalid, it throws and changes nothing. */
+  take(texts: readonly string[]): string;
+}
+
+/** Applies the current contents, or throws. Returns a function that stops watching. */
+export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = checkEveryMs): () => void {
+  const judged = (texts: readonly string[]): void => {
+    log.write('info', 'settings_read', `${what}: ${take(texts)}`, { files: [...paths] });
+  };
+  let known = '';
+  try {
+    const texts = paths.map(textIn);
+    judged(texts);
+    known = JSON.stringify(texts);
+  } catch (error) {
+    throw new Error(`${what}: ${messageOf(error)}`, { cause: error });
+  }
+  let before = known;
+  let refused = '';
+  let isLooking = false;
+
+  const look = async (): Promise<void> => {
+    const found = await Promise.all(paths.map(async (path) => textOf(await readFile(path)))).catch(messageOf);
+    const now = JSON.stringify(found);
+    const isSettled = now === before;
+    before = now;
+    if (!isSettled) return;
+    const isReported = now === refused;
+    refused = '';
+    if (now === known) return;
+    try {
+      if (typeof found === 'string') throw new Error(found);
+      judged(found);
+      known = now;
+    } catch (error) {
+      refused = now;
+      if (isReported) return;
+      const message = `${what} could not be reloaded, so the previous version stays in use: ${messageOf(error)}`;
+      log.write('warn', 'settings_refused', message, { files: [...paths] });
+    }
+  };
+  const timer = setInterval(() => {
+    if (isLooking) return; // A network file system can be slow.
+    isLooking = true;
+    void look().finally(() => {
+      isLooking = false;
+    });
+  }, everyMs);
+  timer.unref();
+  return () => clearInterval(timer);
+}

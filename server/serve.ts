@@ -1,0 +1,50 @@
+/** The package's main entry point, for programs that run a node in their own process. */
+import type { Clock } from '../actors/ports.ts';
+import type { Config } from './config.ts';
+import type { Logger } from './logger.ts';
+import { realClock } from './realPorts.ts';
+import { type NodeListeners, type Serving, StartFault, startNode } from './startNode.ts';
+import { untilWritable } from './writable.ts';
+
+export type { Config } from './config.ts';
+export { readConfig } from './config.ts';
+export type { Logger } from './logger.ts';
+export { type Serving, StartFault } from './startNode.ts';
+
+const problemsOnStderr: Logger = {
+  write: (level, _event, message) => {
+    if (level === 'warn' || level === 'error') process.stderr.write(`distributed-log: ${message}\n`);
+  },
+  module: () => problemsOnStderr,
+  fatal: (event, message) => problemsOnStderr.write('error', event, message),
+  drained: (done) => done(),
+  flushSync: () => {},
+};
+
+/**
+ * Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`.
+ *
+ * A node that is alone in its cluster takes writes when this resolves. If it cannot, for example because its disk is full, this
+ * logs a warning and resolves anyway, because the node may still serve reads and recover. A node with peers does not wait for them.
+ *
+ * @param logger By default, warnings and errors go to stderr.
+ * @param on `failed` is called if the node cannot go on, and must end the process. By default, that is an uncaught exception.
+ */
+export async function serve(
+  config: Config,
+  logger: Logger = problemsOnStderr,
+  on: NodeListeners = {},
+  clock: Clock = realClock,
+): Promise<Serving> {
+  const { facade, stop, failure } = await startNode(config, logger, on, clock);
+  if (config.peers.length > 0) return { facade, stop };
+
+  const outcome = await untilWritable(facade, () => failure() !== undefined);
+  if (outcome === 'failed') {
+    await stop();
+    throw new StartFault('node_failed', failure() ?? '');
+  }
+  if (outcome === 'refuses' || outcome === 'late')
+    logger.write('warn', 'not_writable', `node ${config.nodeId} has started, but does not take writes: see /health`);
+  return { facade, stop };
+}

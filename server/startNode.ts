@@ -1,0 +1,234 @@
+/**
+ * The composition root of a node: creates the real ports for disk, peers and clients, starts everything in order, and closes it
+ * in reverse order. No other file knows all the parts.
+ *
+ *   folder lock > peer port > node > client port > serving > stopping
+ *
+ * If `DATA_MARKER` names a file, nothing is written unless the data directory contains it. Otherwise the empty mount point of a
+ * missing disk would start as a voter that has forgotten everything.
+ */
+import { accessSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { NodeFacade } from '../actors/facade.ts';
+import { createNode } from '../actors/node.ts';
+import { inspectActors } from '../actors/observer/inspection.ts';
+import type { Clock } from '../actors/ports.ts';
+import { IncidentHistory } from '../http/incidents/incidentHistory.ts';
+import { historyResponder } from '../http/incidents/recalled.ts';
+import { createHttpServer } from '../http/server.ts';
+import { openStore } from '../storage/archive/open.ts';
+import { explainDiskError } from '../storage/diskErrors.ts';
+import { fileDisk, makeFolder } from '../storage/fileDisk.ts';
+import { fileSystemAt } from '../storage/fileSystem.ts';
+import { lockFolder } from '../storage/folderLock.ts';
+import { logInMemory } from '../storage/memoryDisk.ts';
+import type { RefusedHandshake } from '../transport/refusals.ts';
+import { WebSocketLinks } from '../transport/webSocketLinks.ts';
+import { NodeChaos } from './chaos.ts';
+import { type Config, loopbackSecret } from './config.ts';
+import { CredentialFiles, clearTextWarning } from './credentialFiles.ts';
+import { CuttableLinks } from './cuttableLinks.ts';
+import { HistoryInFolder } from './historyFile.ts';
+import type { Logger } from './logger.ts';
+import { messageOf } from './messageOf.ts';
+import { roomForClients } from './openFiles.ts';
+import { noFailpoints, realClock, realRandom, realWallClock } from './realPorts.ts';
+import { release } from './release.ts';
+
+/** A startup failure that an operator can fix. */
+export class StartFault extends Error {
+  readonly event: string;
+
+  constructor(event: string, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.event = event;
+  }
+}
+
+export interface Serving {
+  readonly facade: NodeFacade;
+  /** Drains the clients, transfers leadership and closes everything. Never rejects. Call it only once. */
+  stop(): Promise<void>;
+}
+
+export interface StartedNode extends Serving {
+  /** Why the node has failed, or undefined if it has not. */
+  failure(): string | undefined;
+}
+
+export interface NodeListeners {
+  made?(facade: NodeFacade): void;
+  /** Called if the node cannot go on. It must end the process. By default, that is an uncaught exception. */
+  failed?(reason: string): void;
+}
+
+/**
+ * Starts the node, and resolves as soon as it listens, before it has read its log. On failure it closes what it had opened, and
+ * rejects with a `StartFault`.
+ */
+export async function startNode(
+  config: Config,
+  logger: Logger,
+  on: NodeListeners,
+  clock: Clock = realClock,
+): Promise<StartedNode> {
+  const closers: (() => unknown)[] = [];
+  /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
+  const close = async (): Promise<void> => {
+    for (const closer of closers.splice(0).reverse()) {
+      try {
+        await closer();
+      } catch (error) {
+        logger.write('warn', 'close_failed', messageOf(error));
+      }
+    }
+  };
+  const step = async <T>(event: string, act: () => T | Promise<T>, advice: string): Promise<T> => {
+    try {
+      return await act();
+    } catch (error) {
+      await close();
+      throw new StartFault(event, `${messageOf(error)}${advice}`, { cause: error });
+    }
+  };
+
+  const room = await step('files_too_few', () => roomForClients(config.maxConnections, config.peers.length), '');
+  if (room.maxConnections < config.maxConnections) {
+    const message = `client connections are limited to ${room.maxConnections} instead of ${config.maxConnections} (MAX_CONNECTIONS), because the open file limit is too low (ulimit -n)`;
+    logger.write('warn', 'connections_limited', message, { ...room });
+  }
+  const credentials = await step('settings_refused', () => new CredentialFiles(config, logger.module('http')), '');
+  closers.push(() => credentials.stop());
+  const warning = clearTextWarning(config);
+  if (warning !== undefined) logger.write('warn', 'tokens_in_clear', warning);
+  const warn = (message: string): void => logger.write('warn', 'archive_bucket_settings', message);
+  const archive = await step(
+    'archive_refused',
+    () => (config.archive ? openStore(config.archive.location, config.archive.env, { warn }) : undefined),
+    '',
+  );
+  closers.push(() => archive?.close());
+  const { dataMarker, dataDir } = config;
+  const onDisk = async <T>(act: () => T | Promise<T>): Promise<T> => {
+    try {
+      return await act();
+    } catch (error) {
+      throw new Error(explainDiskError(error as NodeJS.ErrnoException, dataDir), { cause: error });
+    }
+  };
+  if (dataMarker !== null) {
+    await step(
+      'data_disk_missing',
+      () => onDisk(() => accessSync(resolve(dataDir, dataMarker))),
+      `. DATA_MARKER requires this file: is the disk for ${dataDir} mounted? On a new disk, create the file yourself`,
+    );
+  }
+  const lock = await step(
+    'data_folder_refused',
+    () =>
+      onDisk(() => {
+        makeFolder(dataDir);
+        return lockFolder(dataDir);
+      }),
+    '',
+  );
+  closers.push(() => lock.release());
+  const fileSystem = fileSystemAt(dataDir);
+  if (fileSystem.forgets !== null && !config.memory) {
+    logger.write('warn', 'disk_may_forget', `a power cut may lose the data in ${dataDir}: ${fileSystem.forgets}`);
+  }
+
+  const links = new WebSocketLinks({
+    self: config.nodeId,
+    peers: new Map(config.peers.map((peer) => [peer.id, peer])),
+    host: config.peerHost,
+    port: config.peerPort,
+    secret: config.clusterSecret ?? loopbackSecret,
+    tls: config.peerTls,
+    onRefused: (refused) => logger.write('warn', 'greeting_refused', wordsOf(refused), { ...refused }),
+  });
+  await step('peer_port_refused', () => links.start(), ' (PEER_HOST, PEER_PORT)');
+  closers.push(() => links.stop());
+
+  const historyFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
+  closers.push(() => historyFile?.close());
+  const incidentHistory = new IncidentHistory({ nodeId: config.nodeId, release, file: historyFile });
+  const cuttable = config.chaos ? new CuttableLinks(links) : undefined;
+  const flushLog = (): void => logger.flushSync();
+  const chaos =
+    cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
+  const disk = fileDisk(dataDir, fileSystem);
+  const node = createNode({
+    nodeId: config.nodeId,
+    voters: config.voters,
+    about: { release, address: config.peerAddress },
+    priority: config.priority,
+    timing: config.timing,
+    segmentBytes: config.segmentBytes,
+    streamLimits: config.streamLimits,
+    memory: config.memory,
+    autoVote: config.autoVote,
+    ...(on.failed && { failed: on.failed }),
+    past: historyResponder(incidentHistory),
+    ports: {
+      clock,
+      wallClock: realWallClock,
+      random: realRandom,
+      failpoints: noFailpoints,
+      disk: config.memory ? logInMemory(disk) : disk,
+      links: cuttable ?? links,
+      archive,
+      log: incidentHistory.listening(logger),
+    },
+  });
+  on.made?.(node.facade);
+
+  const kill = (): void => {
+    flushLog();
+    process.kill(process.pid, 'SIGKILL');
+  };
+  const http = createHttpServer({
+    node: node.facade,
+    log: logger.module('http'),
+    host: config.host,
+    port: config.port,
+    allowedOrigins: config.allowedOrigins,
+    nodeUrls: config.nodeUrls,
+    wrongSecretWith: () => links.wrongSecretWith,
+    limits: { ...room, keepAliveMs: config.keepAliveMs, longPollMs: config.longPollMs },
+    incidentHistory,
+    apiToken: config.apiToken ?? undefined,
+    tokens: credentials.tokens,
+    tokenFor: config.tokenFor,
+    // During rotation there are two secrets. Sorting makes all nodes pick the same one.
+    sessionSecret: config.clusterSecret?.split(' ').sort()[0],
+    certificate: credentials.certificate,
+    ...(chaos && { kill, chaos }),
+    showsActors: config.inspect !== 'off',
+    ...(config.inspect === 'all' && { inspect: (take) => inspectActors(node.root, take) }),
+  });
+  credentials.server = http;
+  // Listen before the node starts, so that /health can report that it is not ready yet.
+  await step('client_port_refused', () => http.listen(), '');
+  closers.push(() => http.stop());
+  node.start();
+  closers.push(() => node.stop());
+  // Drain while the node still leads or knows the leader, so that requests in flight complete instead of being refused.
+  closers.push(() => http.leave());
+
+  const stop = (): Promise<void> => {
+    incidentHistory.stopping();
+    return close();
+  };
+  const failure = (): string | undefined => {
+    const { status, error } = node.root.getSnapshot();
+    return status === 'error' ? messageOf(error) : undefined;
+  };
+  return { facade: node.facade, stop, failure };
+}
+
+/** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */
+function wordsOf({ address, claimed, refusal }: RefusedHandshake): string {
+  const who = claimed === null ? 'an unknown peer' : `a peer claiming to be node ${claimed}`;
+  return `refused a connection from ${who} at ${address}: ${refusal}`;
+}

@@ -1,0 +1,54 @@
+/** Waits until a node that is alone in its cluster takes writes. Such a node depends on nobody else, so the wait is short. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isError, type NodeFacade } from '../actors/facade.ts';
+import { formatOfTrims } from '../actors/protocol/membership/changes.ts';
+
+/** The longest waits. They are in real time, because the node's own clock may be one that stands still. */
+export interface WaitLimits {
+  /** For reading the log, which takes longer the larger it is. */
+  readonly recoveryMs: number;
+  /** For the election and the first commits, which only a stuck disk delays. */
+  readonly electionMs: number;
+}
+const defaultLimits: WaitLimits = { recoveryMs: 300_000, electionMs: 10_000 };
+const pollMs = 2;
+
+/**
+ * - `hasPeers`: the node's log names other voters, whatever its configuration says.
+ * - `refuses`: only an operator can make the node writable, for example by freeing disk space.
+ */
+export type WaitOutcome = 'writable' | 'hasPeers' | 'refuses' | 'failed' | 'late';
+
+/** Returns undefined while the node is on its way to becoming writable. */
+function outcomeNow(facade: NodeFacade): WaitOutcome | undefined {
+  const { nodeId, role, diskFull, identityTrouble, lastId } = facade.status();
+  const { nodes, format, isChanging } = facade.cluster();
+  if (nodes.some((node) => node.id !== nodeId && node.role !== 'copies')) return 'hasPeers';
+  if (diskFull || identityTrouble !== null) return 'refuses';
+  // A new cluster agrees on its format in two steps, and only if no message comes first. Streams and groups need that format.
+  const hasAgreed = !isChanging && (format.agreed >= formatOfTrims || lastId > 0);
+  const takesWrites = role === 'leading' && facade.writeRefusal() === null && !isError(facade.streams.view());
+  return hasAgreed && takesWrites ? 'writable' : undefined;
+}
+
+export async function untilWritable(
+  facade: NodeFacade,
+  hasFailed: () => boolean,
+  limits: WaitLimits = defaultLimits,
+): Promise<WaitOutcome> {
+  const waitWhile = async (isInPhase: () => boolean, limitMs: number): Promise<WaitOutcome | undefined> => {
+    // Polls are counted instead of the time that passes, so that a stalled process does not use up the limit.
+    for (let waitedMs = 0; waitedMs < limitMs; waitedMs += pollMs) {
+      if (hasFailed()) return 'failed';
+      if (!isInPhase()) return undefined;
+      await sleep(pollMs);
+    }
+    return 'late';
+  };
+  return (
+    (await waitWhile(() => facade.status().logBytes === null, limits.recoveryMs)) ??
+    (await waitWhile(() => outcomeNow(facade) === undefined, limits.electionMs)) ??
+    outcomeNow(facade) ??
+    'late'
+  );
+}

@@ -1,0 +1,109 @@
+/** What a program can rely on when `serve` resolves. */
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import type { NodeFacade } from '../../actors/facade.ts';
+import { type Config, type Logger, readConfig, StartFault, serve } from '../../server/serve.ts';
+import { startNode } from '../../server/startNode.ts';
+import { untilWritable } from '../../server/writable.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
+import { freePort } from '../support/ports.ts';
+import { worldSuite } from '../support/worldSuite.ts';
+
+const silent: Logger = {
+  write: () => {},
+  module: () => silent,
+  fatal: () => {},
+  drained: (done) => done(),
+  flushSync: () => {},
+};
+
+const Serve = worldSuite((test: (folder: string) => Promise<void>) => () => {
+  const folder = mkdtempSync(join(tmpdir(), 'serve-'));
+  return test(folder).finally(() => rmSync(folder, { recursive: true }));
+})('serve');
+
+async function configFor(folder: string, nodes = 1): Promise<Config> {
+  const peers: string[] = [];
+  for (let id = 1; id <= nodes; id++) peers.push(`${id}@127.0.0.1:${await freePort()}`);
+  const variables = { NODE_ID: '1', PORT: `${await freePort()}`, PEERS: peers.join(), DATA_DIR: folder };
+  const config = readConfig(variables, () => '');
+  if ('faults' in config) throw new Error(JSON.stringify(config.faults));
+  return config.ok;
+}
+
+const firstWrites = {
+  'a message': ['POST', '/messages', ['hello']],
+  'an append to a stream': ['POST', '/v1/append', { appends: [{ stream: 'a', values: [1] }] }],
+  'a group with settings of the newest formats': ['PUT', '/v1/groups/g', { streams: 'a', max_backoff_ms: 5 }],
+} as const;
+
+for (const [what, [method, path, body]] of Object.entries(firstWrites))
+  Serve(`a node that is alone takes ${what} at once, in a new folder and in an old one`, async (folder) => {
+    for (const age of ['new', 'old']) {
+      const config = await configFor(folder);
+      const node = await serve(config, silent);
+      try {
+        const { format } = node.facade.cluster();
+        assert.equal([node.facade.status().role, format.agreed], ['leading', format.known], age);
+        const headers = { 'Content-Type': 'application/json' };
+        const answer = await fetch(`http://127.0.0.1:${config.port}${path}`, {
+          method,
+          headers,
+          body: JSON.stringify(body),
+        });
+        assert.ok(answer.ok, `${age}: ${await answer.text()}`);
+      } finally {
+        await node.stop();
+      }
+    }
+  });
+
+Serve('a node with peers waits neither for them nor for its log', async (folder) => {
+  const node = await serve(await configFor(folder, 3), silent);
+  const { role } = node.facade.status();
+  await node.stop();
+  assert.is(role, 'starting');
+});
+
+Serve('a failure during recovery is reported, rejects, and frees the folder and the ports', async (folder) => {
+  const config = await configFor(folder);
+  await (await serve(config, silent)).stop();
+  for (const name of readdirSync(folder).filter((each) => each.startsWith('identity')))
+    writeFileSync(join(folder, name), 'damaged');
+  for (let start = 0; start < 2; start++) {
+    const reasons: string[] = [];
+    const outcome = await serve(config, silent, { failed: (reason) => reasons.push(reason) }).then(
+      (node) => node.stop(),
+      (error: unknown) => error,
+    );
+    assert.ok(outcome instanceof StartFault, `${outcome}`);
+    assert.equal([(outcome as StartFault).event, reasons.length], ['node_failed', 1]);
+  }
+});
+
+Serve('the wait ends for a node whose clock stands still', async (folder) => {
+  const clock = new VirtualClock();
+  const node = await startNode(await configFor(folder), silent, {}, clock);
+  const outcome = await untilWritable(node.facade, () => false, { recoveryMs: 200, electionMs: 20 });
+  const ticker = setInterval(() => clock.advance(100), 1);
+  await node.stop().finally(() => clearInterval(ticker));
+  assert.is(outcome, 'late');
+});
+
+Serve('the wait ends at once for a node whose disk is full', async (folder) => {
+  const { facade, stop } = await serve(await configFor(folder), silent);
+  const full: NodeFacade = { ...facade, status: () => ({ ...facade.status(), role: 'follower', diskFull: true }) };
+  assert.is(await untilWritable(full, () => false).finally(stop), 'refuses');
+});
+
+Serve('the wait ends at once if the log has other voters than the configuration', async (folder) => {
+  const { facade, stop } = await serve(await configFor(folder), silent);
+  const cluster = facade.cluster();
+  const nodes = cluster.nodes.flatMap((node) => [1, 2, 3].map((id) => ({ ...node, id })));
+  const grown: NodeFacade = { ...facade, cluster: () => ({ ...cluster, nodes }) };
+  assert.is(await untilWritable(grown, () => false).finally(stop), 'hasPeers');
+});
+
+Serve.run();
