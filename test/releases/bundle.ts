@@ -16,7 +16,7 @@ const saysVersion = (version: string): Plugin => ({
   name: 'version',
   setup: ({ onLoad }) => {
     const text = `'${JSON.stringify({ version })}'`;
-    onLoad({ filter: /[\\/]dist[\\/](?:http|scripts)[\\/].*\.js$/ }, ({ path }) => ({
+    onLoad({ filter: /[\\/]dist[\\/](?:http|scripts|server)[\\/].*\.js$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replace("readFileSync(packageFile, 'utf8')", text),
     }));
   },
