@@ -91,6 +91,7 @@ const row = record({
   ...extent,
   ...state,
   cut,
+  settledBytes: number,
   finish,
   job: maybe(mark),
   time: number,
@@ -146,7 +147,7 @@ export const stream = record({ row, drawn: list(fc.tuple(position, flag)) }).map
 const producers = list(record({ ...producerFields, writtenAt: number }));
 /** Format 5 lists rows without the newer fields. Format 6 packs them. */
 const listed = record({
-  row: row.map((all) => ({ ...all, cut: uncut, finish: null, job: null, time: 0, usedAt: 0 })),
+  row: row.map((all) => ({ ...all, cut: uncut, settledBytes: 0, finish: null, job: null, time: 0, usedAt: 0 })),
   producers,
   positions: list(position),
 });
@@ -189,7 +190,10 @@ const operations: Draws<Operation> = {
     fc.oneof(record({ routing, due: positive, finish: record(finishLimits) }), record({ job: mark })),
   ),
   delete: record({ kind: kind('delete'), id: number, removed: list(number), time: number }),
-  truncate: record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
+  truncate: fc.oneof(
+    record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number }),
+    record({ kind: kind('truncate'), id: number, cut, bytes: number, time: number, settledBytes: number }),
+  ),
   change: record({ kind: kind('change'), id: number, settings, usedAt: number }),
   touch: record({ kind: kind('touch'), id: number, usedAt: number }),
   forget: record({ kind: kind('forget'), id: number, producer: text }),

@@ -38,7 +38,7 @@ function compareTable(table: StreamTable, streams: readonly Stream[]): Compariso
           (settings.ttlSeconds ?? settings.expiresAt) !== null || finish?.count === count,
       ),
     ],
-    keptBytes: [table.keptBytes, sumOf(kept, ({ bytes }) => bytes)],
+    keptBytes: [table.keptBytes, sumOf(kept, ({ bytes, settledBytes }) => bytes - settledBytes)],
     copyOverhead: [table.copyOverhead, sumOf(kept, copyOverheadOf)],
     copyAhead: [table.copyAhead, sumOf(kept, (row) => copyAheadOf(row, table.sizes))],
     producers: [table.producerCount, sumOf(live, ({ id }) => table.producersOf(id).size)],

@@ -11,7 +11,7 @@
  * letters that are not finished, and `replaying` counts them.
  */
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
-import { readList, type StreamId, type StreamRow, writeList } from '../streams/rows.ts';
+import { readList, type StreamId, type StreamRow, unsettledBytesOf, writeList } from '../streams/rows.ts';
 import { type GroupId, type Point, type Position, readPoint, writePoint } from './rows.ts';
 
 /** A letter that is no longer open. A finished one waits in `noStream`. */
@@ -77,7 +77,7 @@ export class Letters {
   unfinishedBytesIn(dead: StreamRow | undefined): number {
     if (!dead || dead.isDeleted) return 0;
     const stubs = Math.max(0, this.finished - dead.cut.count);
-    return Math.max(0, dead.bytes - erasedLetter.length * stubs);
+    return Math.max(0, unsettledBytesOf(dead) - erasedLetter.length * stubs);
   }
   isReplaying({ offset, count }: Point): boolean {
     const letter = this.taken.get(count);

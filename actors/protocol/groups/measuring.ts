@@ -1,9 +1,9 @@
 /**
  * The chore that keeps finished dead letters from counting as kept bytes (R74).
  *
- * A copy replaces a finished letter with a stub, so that is all that it should add to the size of `dead/GROUP`. The table does not know the
- * sizes of single messages. So the leader reads the other letters, and logs the stream's size in a truncation that removes nothing. Every
- * release that can finish letters applies that operation, and all limits and sums follow from the row.
+ * A copy replaces a finished letter with a stub, so that is all that it should add to the kept bytes. The table does not know the
+ * sizes of single messages. So the leader reads the other letters, and logs the row's `settledBytes` in a truncation that removes nothing.
+ * All limits and sums follow from the row.
  */
 import type { ChorePorts } from '../streams/journal.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
@@ -66,12 +66,13 @@ class Meter {
     for (const { count } of finishedAhead) bytes += erasedLetter.length - this.#bytesBetween(count - 1, count);
 
     this.#measured = { finished, truncated: cut.count };
-    if (bytes === row.bytes) return;
+    const settledBytes = Math.max(0, row.bytes - bytes);
+    if (settledBytes === row.settledBytes) return;
     yield* write((journal) => {
       const latest = journal.table.get(id);
       // Letters that were appended meanwhile count in full. After a truncation, the next round measures again.
       if (latest?.cut.count !== cut.count) this.#measured = undefined;
-      else journal.log({ kind: 'truncate', id, cut, bytes: bytes + latest.bytes - row.bytes, time: 0 });
+      else journal.log({ kind: 'truncate', id, cut, bytes: latest.bytes, settledBytes, time: 0 });
     });
   }
 

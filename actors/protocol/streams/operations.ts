@@ -106,6 +106,8 @@ export interface DeleteOperation {
 export interface TruncateOperation extends Pick<StreamRow, 'id' | 'cut' | 'bytes'> {
   readonly kind: 'truncate';
   readonly time: number;
+  /** The leader has measured the stream's finished dead letters. It needs log format 8. */
+  readonly settledBytes?: number;
 }
 
 /** The order of these reasons is part of the log format. The first three mean that there was nothing to do. */
@@ -304,13 +306,17 @@ export const operationCodec = new StepCodec<Operation>({
   },
   truncate: {
     code: 13,
-    write: (out, { id, time, bytes, cut }) => writePoint(out.varint(id).varint(time).varint(bytes), cut),
+    write: (out, { id, time, bytes, cut, settledBytes }) => {
+      writePoint(out.varint(id).varint(time).varint(bytes), cut);
+      if (settledBytes !== undefined) out.varint(settledBytes);
+    },
     read: (from) => ({
       kind: 'truncate',
       id: from.varint(),
       time: from.varint(),
       bytes: from.varint(),
       cut: readPoint(from),
+      ...(from.left > 0 && { settledBytes: from.varint() }),
     }),
   },
   change: {

@@ -35,8 +35,9 @@ export interface Stream {
 const flag = { keep: 1, isClosed: 2, hasSettings: 4, hasUse: 8, hasCopy: 16, hasCut: 32, isDeleted: 64, hasSeq: 128 };
 const hasOtherOffsets = 256;
 const hasFinish = 512;
+const hasSettledBytes = 1024;
 /** The bits from this one on are the code of a job's mark. */
-const markUnit = 1024;
+const markUnit = 2048;
 const markCodeIn = (flags: number): number => Math.floor(flags / markUnit);
 
 /** The position of a group that has handled all messages, and holds nothing else. */
@@ -65,10 +66,12 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
     (seq === null ? 0 : flag.hasSeq) |
     (base === id ? 0 : hasOtherOffsets) |
     (finish ? hasFinish : 0) |
+    (row.settledBytes > 0 ? hasSettledBytes : 0) |
     (job ? markUnit * codeOf(job) : 0);
   out.text(row.name).varint(id).varint(flags).varint(row.time);
   out.varint(first - base).varint(tail - base);
   out.varint(row.count).varint(row.bytes);
+  if (row.settledBytes > 0) out.varint(row.settledBytes);
   if (flags & flag.hasSettings) writeSettings(out, settings);
   if (usedAt > 0) out.varint(usedAt);
   if (copy) writeCopy(out, copy);
@@ -95,6 +98,7 @@ function read(from: ByteReader): Stream {
     tail: base + from.varint(),
     count: from.varint(),
     bytes: from.varint(),
+    settledBytes: flags & hasSettledBytes ? from.varint() : 0,
     settings: flags & flag.hasSettings ? readSettings(from) : usualSettings[flags & flag.keep ? 'kept' : 'plain'],
     usedAt: flags & flag.hasUse ? from.varint() : 0,
     copy: flags & flag.hasCopy ? readCopy(from) : null,
@@ -167,7 +171,8 @@ const weigh = ({ row }: Stream): readonly number[] =>
   row.isDeleted ? noWeights : weightsOf(row.count, row.cut.count, row.bytes, row.finish?.count ?? 0, row.job?.state);
 
 /** The fields that lie between `bytes` and the finish, and the flag that changes all weights. */
-const rareFlags = flag.isDeleted | flag.hasCut | flag.hasSettings | flag.hasUse | flag.hasCopy | flag.hasSeq;
+const rareFlags =
+  flag.isDeleted | flag.hasCut | flag.hasSettings | flag.hasUse | flag.hasCopy | flag.hasSeq | hasSettledBytes;
 
 function weighAt(bytes: Buffer, at: number): readonly number[] {
   const from = new ByteReader(bytes, afterVarints(bytes, textEndAt(bytes, at), 1));

@@ -74,9 +74,11 @@ export interface StreamRow {
   readonly first: Lamport;
   /** The offset of the last message. Without one of its own, it is the stream's id or, for a fork, the fork point. */
   readonly tail: Lamport;
-  /** The number of the stream's own messages, including truncated ones, and the size of the others. A finished dead letter counts as its stub (R74). */
+  /** The number of the stream's own messages, including truncated ones, and the size of the others. */
   readonly count: number;
   readonly bytes: number;
+  /** The part of that size which a copy leaves out: the contents of finished dead letters (R74). It is 0 before log format 8. */
+  readonly settledBytes: number;
   /** The offset of the last truncated message, and how many there are (R77). */
   readonly cut: { readonly offset: Lamport; readonly count: number };
   /** The wall time of the last write, or 0 if that was before format 6. */
@@ -95,6 +97,8 @@ export interface StreamRow {
   readonly job: JobMark | null;
 }
 
+export const unsettledBytesOf = ({ bytes, settledBytes }: StreamRow): number => bytes - settledBytes;
+
 /** Every lease of a job passes here. Every field is named, because spreading the row takes several times as long. */
 export const withMark = (row: StreamRow, job: JobMark): StreamRow => ({
   id: row.id,
@@ -104,6 +108,7 @@ export const withMark = (row: StreamRow, job: JobMark): StreamRow => ({
   tail: row.tail,
   count: row.count,
   bytes: row.bytes,
+  settledBytes: row.settledBytes,
   settings: row.settings,
   usedAt: row.usedAt,
   copy: row.copy,
@@ -264,6 +269,7 @@ export const readRow = (from: ByteReader): StreamRow => ({
   seq: readOptional(from, readText),
   copy: readOptional(from, readCopy),
   cut: uncut,
+  settledBytes: 0,
   finish: null,
   job: null,
   time: 0,

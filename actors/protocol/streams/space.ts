@@ -8,7 +8,7 @@
  *                                 |<---------------- the reserve -------------->|
  */
 import type { StreamSizes } from './limits.ts';
-import type { StreamRow } from './rows.ts';
+import { type StreamRow, unsettledBytesOf } from './rows.ts';
 
 /** The sums that the stream table keeps. */
 export interface TableSize {
@@ -32,11 +32,11 @@ export const copyOverheadOf = ({ count, cut }: StreamRow): number =>
 export const tightPartBytesOf = (row: StreamRow, { partBytes }: StreamSizes): number =>
   Math.min(partBytes, Math.max(tightCopies.minPartBytes, Math.ceil(copyBytesOf(row) / tightCopies.parts)));
 
-export const copyBytesOf = (row: StreamRow): number => row.bytes + copyOverheadOf(row);
+export const copyBytesOf = (row: StreamRow): number => unsettledBytesOf(row) + copyOverheadOf(row);
 
 /** A part is filled up with later messages, whose old places are not free yet. This is the most that a stream can add in that way. */
 export const copyAheadOf = (row: StreamRow, sizes: StreamSizes): number =>
-  row.count > row.cut.count + 1 ? Math.min(row.bytes, tightPartBytesOf(row, sizes)) : 0;
+  row.count > row.cut.count + 1 ? Math.min(unsettledBytesOf(row), tightPartBytesOf(row, sizes)) : 0;
 
 /** The size of a log that holds only the kept streams and one checkpoint. */
 export const liveBytesOf = ({ keptBytes, copyOverhead, checkpointBytes }: TableSize): number =>

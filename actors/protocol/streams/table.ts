@@ -40,6 +40,7 @@ import {
   type StreamId,
   type StreamRow,
   uncut,
+  unsettledBytesOf,
   withMark,
   withRouting,
 } from './rows.ts';
@@ -153,8 +154,8 @@ export class StreamTable {
     return this.#forks.get(id) ?? 0;
   }
   /** What a row adds to `keptBytes`. */
-  keptBytesOf({ settings, bytes }: StreamRow): number {
-    return settings.keep ? bytes : 0;
+  keptBytesOf(row: StreamRow): number {
+    return row.settings.keep ? unsettledBytesOf(row) : 0;
   }
 
   /** The approximate size of a checkpoint. Only a committed table knows it. */
@@ -291,6 +292,7 @@ export class StreamTable {
       tail,
       count,
       bytes: row.bytes + bytesOf(messages),
+      settledBytes: row.settledBytes,
       settings: settingsAfter(row.settings, append),
       usedAt,
       copy: row.copy,
@@ -328,8 +330,13 @@ export class StreamTable {
     for (const each of removed) this.#replace(this.streams.get(each), undefined);
   }
 
-  #truncate({ id, cut, bytes }: TruncateOperation): void {
-    this.#update(id, ({ copy }) => ({ cut, bytes, copy: copy && after(copy, cut.offset) }));
+  #truncate({ id, cut, bytes, settledBytes }: TruncateOperation): void {
+    this.#update(id, (row) => ({
+      cut,
+      bytes,
+      settledBytes: Math.min(bytes, settledBytes ?? row.settledBytes),
+      copy: row.copy && after(row.copy, cut.offset),
+    }));
   }
 
   #place({ position, finished, charge }: PositionOperation, at: Lamport): void {
@@ -454,6 +461,7 @@ const emptyRow = ({ id, name, previous }: AppendOperation, settings: Settings): 
   tail: previous,
   count: 0,
   bytes: 0,
+  settledBytes: 0,
   settings,
   usedAt: 0,
   copy: null,

@@ -70,7 +70,7 @@ export class Chores {
     for (const { resume } of due) resume();
     for (const group of this.#ports.committed.groups.all) {
       if (group.dying.size > 0) this.#start('deaths', () => recordDeaths(this.#ports));
-      if (group.letters.stream > 0) this.#start('measuring', () => measureLetters(this.#ports));
+      if (this.#hasQueues && group.letters.stream > 0) this.#start('measuring', () => measureLetters(this.#ports));
       if (needsSweep(group)) this.#start(group.row.id, () => new Sweep(this.#ports, group).run());
     }
     return this.#writes.shift();

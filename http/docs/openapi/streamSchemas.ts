@@ -182,9 +182,7 @@ export const streamSchemas = {
       content_type: { type: 'string', description: 'The media type of its messages.' },
       tail: { ...ref('Offset'), description: 'The offset at which it ends.' },
       messages: whole('The number of messages appended to it, including trimmed ones but not truncated ones.'),
-      bytes: whole(
-        'The size of those messages. After a truncation, it is an estimate. Replayed and discarded dead letters count as erased.',
-      ),
+      bytes: whole('The size of those messages. After a truncation, it is an estimate.'),
       closed: { type: 'boolean', description: 'Whether it takes no more messages.' },
       keep,
     },

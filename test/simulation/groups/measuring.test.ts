@@ -45,6 +45,7 @@ Measuring('leaves out the finished ones, which stay readable, through restarts, 
   await world.take('in', 3);
   await world.add(1_000);
   assert.is(await world.keptBytes(), 1_360 + 2 * stub);
+  assert.is(world.table.named('dead/q')?.bytes, 13_360);
   assert.ok((await world.texts(1, 'dead/q')).startsWith(texts));
 
   await world.take(null, 1);
