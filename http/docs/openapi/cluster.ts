@@ -47,6 +47,7 @@ const look: Operation = {
             is_up: true,
             log_bytes: 8_400_000_000,
             free_bytes: 31_000_000_000,
+            room: { bytes: 31_000_000_000, reserve_bytes: 0, segment_bytes: 33_554_432 },
           },
         ],
       },
