@@ -110,6 +110,8 @@ async function trimTo(id: number, before: Before, context: CommandContext): Prom
         throw unchanged('the archive was turned off, so the messages would be lost');
       const result = await changeCluster({ url, revision: view.revision, change: { first_id: id } }, context);
       if (result.kind === 'done') return;
+      // A new leader takes the earlier steps of this trim for someone else's change.
+      if (result.code === 'CLUSTER_CHANGED') continue;
       refused = await refusal(result.words, before, context);
     } catch (error) {
       // Once an attempt has had an unknown outcome, we can no longer claim that nothing was changed.

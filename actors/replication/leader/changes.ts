@@ -138,7 +138,7 @@ export class Changes {
   #judge(order: Order): Verdict {
     const { log, configuration, room } = this.#core;
     const { change } = order;
-    // An early step may have removed all the messages already, but not yet the stream writes before the first one that stays.
+    // A trim's own steps do not outdate it. Nor is it done while stream writes lie before the first message that stays.
     if ('first_id' in change && this.trimmer.isHalfwayTo({ id: change.first_id }))
       return { kind: 'trim', firstId: change.first_id };
     const connected = this.#leadership.connected();

@@ -150,7 +150,7 @@ export class Trimmer {
     );
   }
 
-  /** Only the last step of a requested trim counts as a revision. The request would otherwise be outdated by its own steps. */
+  /** Each step of a requested trim counts as a revision, and those of retention do not. */
   #moveStart(trim: Trim, { start, firstCheckpointIndex }: KeyProgress): InternalEntry {
     const { configuration } = this.#core;
     const isLast = start === trim.goal;
@@ -161,7 +161,7 @@ export class Trimmer {
         start: { index: start.index, firstId: start.firstId },
         startLamport: configuration.tableFrom > 0 ? start.lamport : 0,
         keysFrom: firstCheckpointIndex,
-        revision: isLast && 'id' in trim.target ? index : configuration.revision,
+        revision: 'id' in trim.target ? index : configuration.revision,
       });
     return { type: 'config', content };
   }
