@@ -36,6 +36,19 @@ export function checkHandlerWait(ms: number | undefined): void {
     throw new TypeError(`handlerWaitMs must be a number of milliseconds, at least 0, not the ${typeof ms} ${ms}`);
 }
 
+/** A queue's worker declares it when it first hears the log format. This wraps that call in place. */
+function untilDeclared(work: { noteFormat?: GroupWork['noteFormat'] }): Promise<unknown> | undefined {
+  const { noteFormat } = work;
+  if (!noteFormat) return undefined;
+  return new Promise((resolve) => {
+    work.noteFormat = (format, crew) => {
+      const declaring = noteFormat(format, crew);
+      resolve(declaring);
+      return declaring;
+    };
+  });
+}
+
 /** Asks the node for one step. Resolves with undefined if it has been stopped. */
 type Step = (request: StepRequest) => Promise<StepResult | undefined>;
 
@@ -50,6 +63,8 @@ export class TimeTravel {
   /** The same for all calls so far. */
   readonly #everSkipped = new Set<WorkKey>();
   #handled = 0;
+  /** It resolves once the workers of queues have created their groups, or have stopped. */
+  #started: Promise<unknown> = Promise.resolve();
 
   constructor(step: Step, errors: HandlerErrors) {
     this.#step = step;
@@ -60,7 +75,9 @@ export class TimeTravel {
   watching(start: StartWorkers): StartWorkers {
     return (source, plan) => {
       const groups = plan.groups.map((work) => ({ ...work, handle: this.#watched(work) }));
+      const declared = Promise.all(groups.map(untilDeclared));
       const consumer = start(source, { ...plan, groups, isInTestKit: true });
+      this.#started = Promise.allSettled([this.#started, Promise.race([declared, consumer.done])]);
       for (const work of groups) {
         this.#consumers.add(work);
         consumer.done.catch(() => {}).then(() => this.#consumers.delete(work));
@@ -92,6 +109,7 @@ export class TimeTravel {
       throw new TypeError(`advance takes a number of milliseconds from 0 to 100 years, not the ${typeof ms} ${ms}`);
     checkHandlerWait(handlerWaitMs);
     this.#skipped.clear();
+    await this.#started;
     for (let leftMs = Math.ceil(ms); leftMs > 0; ) leftMs -= await this.#settleAndJump(leftMs, handlerWaitMs);
     await this.#settleAndJump(0, handlerWaitMs);
   }
