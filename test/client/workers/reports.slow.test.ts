@@ -75,7 +75,8 @@ test('an unknown option and a back-off that is cut short get a warning', async (
 test('a name that clashes is named', async ({ log, prints }) => {
   log.queue('mails').work(() => {});
   log.consume('audit', { streams: 'orders' }, () => {});
-  await untilTrue('the groups', async () => (await log.listGroups()).length === 2);
+  const names = async () => (await log.listGroups()).map(({ group }) => group).sort();
+  await untilTrue('the groups', async () => `${await names()}` === 'audit,mails,mails.dead');
   await log.queue('audit').add(1);
   log.queue('audit').work(() => {});
   workflows(log, 'mails', createMachine({}), { version: '1' }).work();
