@@ -1,15 +1,10 @@
-/** The package's main entry point, for programs that run a node in their own process. */
+/** Runs a node with a full configuration in the caller's own thread. */
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
 import { realClock } from './realPorts.ts';
 import { type NodeListeners, type Serving, StartFault, startNode } from './startNode.ts';
 import { untilWritable } from './writable.ts';
-
-export type { Config } from './config.ts';
-export { readConfig } from './config.ts';
-export type { Logger } from './logger.ts';
-export { type Serving, StartFault } from './startNode.ts';
 
 const problemsOnStderr: Logger = {
   write: (level, _event, message) => {

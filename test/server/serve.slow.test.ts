@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { NodeFacade } from '../../actors/facade.ts';
-import { type Config, type Logger, readConfig, StartFault, serve } from '../../server/serve.ts';
+import { type Config, type Logger, readConfig, StartFault, serve } from '../../server/index.ts';
 import { startNode } from '../../server/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';

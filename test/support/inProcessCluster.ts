@@ -6,8 +6,8 @@
  */
 import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
+import { readConfig, serve } from '../../server/index.ts';
 import { createLogger } from '../../server/logger.ts';
-import { readConfig, serve } from '../../server/serve.ts';
 import { textIn } from '../../server/textFile.ts';
 import { TestClock } from '../../testing/testClock.ts';
 import { type ClusterOptions, type NodeEnd, type RealCluster, RealNode, withCluster } from './realCluster.ts';

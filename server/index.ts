@@ -1,0 +1,5 @@
+/** The package's main entry point, for programs that run a node in their own process. */
+export { type Config, readConfig } from './config.ts';
+export type { Logger } from './logger.ts';
+export { serve } from './serve.ts';
+export { type Serving, StartFault } from './startNode.ts';
