@@ -1,4 +1,7 @@
-/** The client's raw mode, in which the command reads values as they were stored. It is not part of the public API. */
+/**
+ * The calls below `Log`, for the command and the dashboard, and the raw mode, in which the command reads values as they were
+ * stored. It is not part of the public API.
+ */
 
 import { Nodes } from './connection/nodes.ts';
 import { serverTransport, type Transport } from './connection/request.ts';
@@ -6,6 +9,19 @@ import { SessionPosition } from './connection/sessionPosition.ts';
 import { standardRuntime as runtime } from './runtime/runtime.ts';
 import type { StreamSource } from './streams/calls.ts';
 import type { Options } from './types.ts';
+
+export { Attempts } from './connection/attempts.ts';
+export { objectIn } from './connection/failure.ts';
+export type { Call } from './connection/nodes.ts';
+export type { Reply } from './connection/request.ts';
+export { InvalidAnswer } from './errors.ts';
+export { sourceOf, standardRuntime } from './runtime/runtime.ts';
+export { onAbort, sleep, within } from './runtime/waiting.ts';
+export { ask, deleteStream, isMissing, pathOf, type StreamSource, tooOld, truncateStream } from './streams/calls.ts';
+export { askLines } from './streams/lines.ts';
+export { listings } from './streams/listings.ts';
+export { readPages, readStream } from './streams/reader.ts';
+export { GroupCalls, groupPathOf, type Lease } from './workers/groupCalls.ts';
 
 export interface RawOptions extends Options {
   readonly timeoutMs: number;

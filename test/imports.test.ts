@@ -3,7 +3,7 @@
  *
  *   protocol <- actors <- transport, storage, http <- server <- command <- scripts
  *
- * The last three also use the client.
+ * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
  *
  * Import cycles are forbidden too.
  */
@@ -35,6 +35,11 @@ interface Rule {
   readonly may: readonly string[];
 }
 
+/** The public entry points of the library, and the modules that it keeps for the rest of this project. */
+const library = [
+  ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
+  ...['host', 'raw', 'stored', 'workflows/inspection'].map((name) => `client/${name}.ts`),
+];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
@@ -126,6 +131,15 @@ function forbiddenImports(file: string, source: string): string[] {
     .map((name) => `${file} must not import ${name}`);
 }
 
+/** Returns one message per import that reaches into the library past its named modules. */
+function importsOfInternals(file: string, source: string): string[] {
+  if (file.startsWith('client/')) return [];
+  return importsOf(source)
+    .map((name) => resolved(file, name).replace(/^dist\/(.*)\.js$/, '$1.ts'))
+    .filter((name) => name.startsWith('client/') && !library.includes(name))
+    .map((name) => `${file} must not import ${name}. Use one of ${library.join(', ')}.`);
+}
+
 /** Finds import cycles, including type-only imports. Each is returned as a path. */
 function circlesIn(files: readonly { readonly file: string; readonly text: string }[]): string[] {
   const imports = new Map(files.map(({ file, text }) => [file, importsOf(text).map((name) => resolved(file, name))]));
@@ -201,7 +215,7 @@ function sourcesIn(folder: string): string[] {
   if (!existsSync(join(root, folder))) return [];
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory()) return sourcesIn(path);
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : sourcesIn(path);
     return /\.(?:tsx?|mjs|js)$/.test(entry.name) ? [path] : [];
   });
 }
@@ -227,6 +241,20 @@ Arrows('follow the layering', () => {
   assert.equal(
     sources.flatMap(({ file, text }) => [...forbiddenImports(file, text), ...importsThatRun(file, text)]),
     [],
+  );
+});
+
+Arrows('reach the library only through its named modules', () => {
+  const others = ['tools', 'examples'].flatMap(sourcesIn);
+  const all = [...sources, ...others.map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }))];
+  assert.equal(
+    all.flatMap(({ file, text }) => importsOfInternals(file, text)),
+    [],
+  );
+  const planted = "import type { Log } from '../client/types.ts';\nimport { connectIn } from '../client/host.ts';";
+  assert.match(
+    importsOfInternals('tools/x.ts', planted).join('\n'),
+    /^tools\/x.ts must not import client\/types.ts.*$/,
   );
 });
 

@@ -1,9 +1,7 @@
 /** Shows the errors of handlers. A worker catches them to retry the message, so without this a failed assertion would go unseen. */
 
 import { inspect } from 'node:util';
-import { InstanceFailed, isRetryLater } from '../client/errors.ts';
-import { type GroupWork, isValidResult } from '../client/workers/plan.ts';
-import { reasonOf } from '../client/workers/reasons.ts';
+import { type GroupWork, InstanceFailed, isRetryLater, isValidResult, reasonOf } from '../client/host.ts';
 import type { HandlerError, TestLogOptions } from './types.ts';
 
 /** A handler that always fails is retried for as long as the test advances the clock. */

@@ -1,8 +1,7 @@
 /** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/guides/testing.md. */
 import { hostname } from 'node:os';
-import { connectIn } from '../client/full.ts';
-import type { Runtime } from '../client/runtime/runtime.ts';
-import type { Codec, Session } from '../client/types.ts';
+import { connectIn, type Runtime } from '../client/host.ts';
+import type { Codec, Session } from '../client/node.ts';
 import { FakeTimerWatcher } from './fakeTimers.ts';
 import { HandlerErrors } from './handlerErrors.ts';
 import { realRuntime } from './realRuntime.ts';

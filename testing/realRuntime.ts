@@ -1,8 +1,7 @@
 /** The runtime of the kit's clients. It uses no clock or timer that a test runner can fake. */
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { runInNewContext } from 'node:vm';
-import { nodeRuntime } from '../client/runtime/nodeRuntime.ts';
-import type { Runtime } from '../client/runtime/runtime.ts';
+import { nodeRuntime, type Runtime } from '../client/host.ts';
 import { setRealTimer } from './thread.ts';
 
 /** The global `Date` may have been replaced before this file was loaded, but a new context has the real one. */

@@ -4,9 +4,7 @@
  *
  * Only the jumps count towards `ms`. The real time that handlers take comes on top, so a chain of delays that add up to `ms` ends in time.
  */
-import { LogError } from '../client/errors.ts';
-import { sleep } from '../client/runtime/waiting.ts';
-import type { GroupWork, LeaseControl, StartWorkers } from '../client/workers/plan.ts';
+import { type GroupWork, type LeaseControl, LogError, type StartWorkers, sleep } from '../client/host.ts';
 import { type HandlerErrors, warn } from './handlerErrors.ts';
 import type { StepRequest, StepResult, Work } from './kitNode.ts';
 import { realRuntime } from './realRuntime.ts';

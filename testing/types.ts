@@ -1,5 +1,5 @@
 /** The public types of the test kit. See docs/guides/testing.md. */
-import type { Log, Options } from '../client/types.ts';
+import type { Log, Options } from '../client/node.ts';
 
 /** Options for `testLog()`. They include those of `connect()`. */
 export interface TestLogOptions extends Options, AdvanceOptions {

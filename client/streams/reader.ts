@@ -15,6 +15,7 @@ import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
+import { envelopeOf } from './envelope.ts';
 
 export interface Page<V> {
   readonly messages: Envelope<V>[];
@@ -150,18 +151,4 @@ async function pageIn<V>(response: Reply, name: string, after?: string, before?:
     previous = offset;
   }
   return { messages, next, headers };
-}
-
-/** Outside JSON streams, nodes send `base64` instead of `value`. */
-export function envelopeOf<V>({
-  stream,
-  offset,
-  time,
-  due,
-  value: json,
-  base64,
-}: ReturnType<typeof JSON.parse>): Envelope<V> {
-  const value = base64 ? Uint8Array.from(atob(base64), (char) => char.charCodeAt(0)) : json;
-  if (due) return { stream, offset, time: new Date(time), due: new Date(due), value };
-  return time ? { stream, offset, time: new Date(time), value } : { stream, offset, value };
 }

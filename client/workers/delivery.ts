@@ -1,5 +1,5 @@
 /** Builds what a handler gets for one message of a lease. */
-import { envelopeOf } from '../streams/reader.ts';
+import { envelopeOf } from '../streams/envelope.ts';
 import type { Delivery } from '../types.ts';
 import type { Lease, LeasedMessage } from './groupCalls.ts';
 

@@ -2,8 +2,8 @@
 
 import { InvalidAnswer } from '../errors.ts';
 import { confirmed, jsonHeaders, jsonType, type StreamSource, tooOld, write } from '../streams/calls.ts';
+import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
-import { envelopeOf } from '../streams/reader.ts';
 import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
 import { groupPathOf } from './groupCalls.ts';
 

@@ -3,8 +3,7 @@
  *
  * Messages are appended in order, so what has been written is always a prefix of the input.
  */
-import { type Log, LogError, type Tally } from '../../client/node.ts';
-import type { StreamSettings } from '../../client/types.ts';
+import { type Log, LogError, type StreamSettings, type Tally } from '../../client/node.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, wordsOf } from '../shared/clientCommand.ts';

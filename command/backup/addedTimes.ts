@@ -9,7 +9,7 @@ import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { placeOf } from '../../actors/protocol/jobs/names.ts';
 import { timerLimits } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/connection/failure.ts';
+import { objectIn } from '../../client/raw.ts';
 import { pieceBytes, type StreamPiece } from './streamsFile.ts';
 
 /** A copy in a sequence contains its job's id, so the sequence's name is not needed to tell it from others. */

@@ -9,7 +9,7 @@
  * nothing is missing.
  */
 import { type GroupSummary, LogError } from '../../client/node.ts';
-import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { groupPathOf } from '../../client/raw.ts';
 import type { ListedGroup } from '../../http/groups/progress.ts';
 import { positionsInWrite } from '../../http/groups/restoration.ts';
 import { counted } from '../shared/counted.ts';

@@ -7,10 +7,8 @@
 import { randomUUID } from 'node:crypto';
 import { isJson } from '../../actors/protocol/streams/envelopes.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import type { Call } from '../../client/connection/nodes.ts';
 import type { ListedStream } from '../../client/node.ts';
-import { pathOf } from '../../client/streams/calls.ts';
+import { type Call, objectIn, pathOf } from '../../client/raw.ts';
 import {
   isMissing,
   isSchedule,

@@ -16,8 +16,8 @@
 import { placeOf } from '../../actors/protocol/jobs/names.ts';
 import { isJson } from '../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/connection/failure.ts';
 import type { ListedStream } from '../../client/node.ts';
+import { objectIn } from '../../client/raw.ts';
 import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
 import { routingOf } from '../../http/request/routing.ts';
 import { timersIn } from '../../http/request/timers.ts';

@@ -1,8 +1,8 @@
 /** The listing that a backup works from: all streams, timers and groups at one commit. It can take a gigabyte, so it stays on disk. */
 
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { objectIn } from '../../client/connection/failure.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
+import { objectIn } from '../../client/raw.ts';
 import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';

@@ -1,8 +1,6 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import { tooOld } from '../../client/streams/calls.ts';
-import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
 import { streamsError } from '../../http/groups/bodies.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

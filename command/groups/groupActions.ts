@@ -3,9 +3,7 @@
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import { tooOld } from '../../client/streams/calls.ts';
-import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

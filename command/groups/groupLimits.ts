@@ -1,6 +1,6 @@
 /** A group's limits: the options of `group` that change them, and what `group` and `groups` say about them. */
 import { limitBounds } from '../../actors/protocol/groups/limits.ts';
-import type { GroupSummary, LimitStatus, TenantStatus } from '../../client/workers/types.ts';
+import type { GroupSummary, LimitStatus, TenantStatus } from '../../client/node.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { counted } from '../shared/counted.ts';
 import { exactSpanOf, parseSpan } from '../shared/span.ts';

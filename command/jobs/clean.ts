@@ -1,6 +1,6 @@
 /** `distributed-log jobs QUEUE --clean`: deletes finished jobs ahead of their cleanup. It needs no worker, and works on full disks. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { objectIn } from '../../client/connection/failure.ts';
+import { objectIn } from '../../client/raw.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

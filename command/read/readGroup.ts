@@ -9,10 +9,8 @@
 import { hostname } from 'node:os';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { type GroupStatus, LogError } from '../../client/node.ts';
-import { standardRuntime as runtime } from '../../client/runtime/runtime.ts';
-import { sleep, within } from '../../client/runtime/waiting.ts';
-import { envelopeOf } from '../../client/streams/reader.ts';
-import { GroupCalls, type Lease } from '../../client/workers/groupCalls.ts';
+import { GroupCalls, type Lease, standardRuntime as runtime, sleep, within } from '../../client/raw.ts';
+import { envelopeOf } from '../../client/stored.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { checkGroupName } from '../groups/groups.ts';
 import { called } from '../shared/called.ts';

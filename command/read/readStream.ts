@@ -1,7 +1,6 @@
 /** `distributed-log read --stream NAME`. */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
-import type { StreamSource } from '../../client/streams/calls.ts';
-import { readStream } from '../../client/streams/reader.ts';
+import { readStream, type StreamSource } from '../../client/raw.ts';
 import { parsePosition } from '../../http/request/offsets.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../../server/program/arguments.ts';

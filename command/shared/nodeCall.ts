@@ -4,7 +4,7 @@
  * Anything may answer at an address: a proxy, a login page, another service. So a reply counts as a result only if it has the
  * expected shape, and as a refusal only if it is a node's error object.
  */
-import { objectIn } from '../../client/connection/failure.ts';
+import { objectIn } from '../../client/raw.ts';
 import type { Target } from './target.ts';
 
 export interface NodeCall<T> {

@@ -2,8 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import type { JobState } from '../../actors/protocol/jobs/marks.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import { askLines } from '../../client/streams/lines.ts';
+import { askLines, objectIn } from '../../client/raw.ts';
 import type { StreamCalls } from './streamCalls.ts';
 
 export interface ListedQueue {

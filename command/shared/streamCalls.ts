@@ -6,11 +6,6 @@
 import { randomUUID } from 'node:crypto';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Routing } from '../../actors/protocol/streams/rows.ts';
-import { Attempts } from '../../client/connection/attempts.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import type { Call } from '../../client/connection/nodes.ts';
-import type { Reply } from '../../client/connection/request.ts';
-import { InvalidAnswer } from '../../client/errors.ts';
 import {
   type DeadLetter,
   type GroupStatus,
@@ -18,13 +13,24 @@ import {
   type ListedStream,
   LogError,
 } from '../../client/node.ts';
-import { rawSource } from '../../client/raw.ts';
-import { onAbort } from '../../client/runtime/waiting.ts';
-import { ask, deleteStream, pathOf, type StreamSource, truncateStream } from '../../client/streams/calls.ts';
-import { askLines } from '../../client/streams/lines.ts';
-import { listings } from '../../client/streams/listings.ts';
-import { readPages } from '../../client/streams/reader.ts';
-import { groupPathOf } from '../../client/workers/groupCalls.ts';
+import {
+  Attempts,
+  ask,
+  askLines,
+  type Call,
+  deleteStream,
+  groupPathOf,
+  InvalidAnswer,
+  listings,
+  objectIn,
+  onAbort,
+  pathOf,
+  type Reply,
+  rawSource,
+  readPages,
+  type StreamSource,
+  truncateStream,
+} from '../../client/raw.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';

@@ -4,8 +4,7 @@
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
  */
 import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
-import { tooOld } from '../../client/streams/calls.ts';
-import { readStream } from '../../client/streams/reader.ts';
+import { readStream, tooOld } from '../../client/raw.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';

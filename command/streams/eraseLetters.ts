@@ -7,8 +7,7 @@
  */
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { objectIn } from '../../client/connection/failure.ts';
-import { readStream } from '../../client/streams/reader.ts';
+import { objectIn, readStream } from '../../client/raw.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';

@@ -1,8 +1,6 @@
 /** Retries, cancels, matches and deletes an instance, and checks that it has happened. */
 import { setTimeout } from 'node:timers/promises';
-import type { Instances } from '../../client/workflows/instances.ts';
-import { cancelType, type Message, retryType } from '../../client/workflows/messages.ts';
-import { Operator } from '../../client/workflows/operator.ts';
+import { cancelType, type Instances, type Message, Operator, retryType } from '../../client/workflows/inspection.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

@@ -1,5 +1,5 @@
 /** Describes the instances of a workflow for people. */
-import type { InstanceDescription, InstanceSummary, StateValue } from '../../client/workflows/types.ts';
+import type { InstanceDescription, InstanceSummary, StateValue } from '../../client/workflows/inspection.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { aligned } from '../shared/table.ts';
 import { visible } from '../shared/visible.ts';

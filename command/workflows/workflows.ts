@@ -3,11 +3,16 @@
  *
  * The command has no machine. So it shows each instance as of its last record, and leaves a step that needs the machine to a worker.
  */
-import { sourceOf } from '../../client/runtime/runtime.ts';
-import { Instances, maxIdBytes, workflowNameError } from '../../client/workflows/instances.ts';
-import { mismatch } from '../../client/workflows/mismatch.ts';
-import { instanceStatuses, Operator } from '../../client/workflows/operator.ts';
-import type { InstanceStatus } from '../../client/workflows/types.ts';
+import { sourceOf } from '../../client/raw.ts';
+import {
+  type InstanceStatus,
+  Instances,
+  instanceStatuses,
+  maxIdBytes,
+  mismatch,
+  Operator,
+  workflowNameError,
+} from '../../client/workflows/inspection.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { aligned } from '../shared/table.ts';

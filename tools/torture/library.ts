@@ -7,8 +7,7 @@
  *   and reads.
  * - At the end, the follower must reach the newest message that its writer knows, and `close` must wait for the last append.
  */
-import { connect } from '../../client/node.ts';
-import type { Log } from '../../client/types.ts';
+import { connect, type Log } from '../../client/node.ts';
 import { pause } from '../../test/support/realCluster.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';
 import type { SharedClientState } from './clients.ts';

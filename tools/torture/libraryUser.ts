@@ -6,8 +6,15 @@
  *   must agree.
  * - If the library reports a write as done without giving its position, the write must still be in the log (T7).
  */
-import { LogError } from '../../client/errors.ts';
-import type { CallOptions, Log, Message, Position, ReadOptions, Session } from '../../client/types.ts';
+import {
+  type CallOptions,
+  type Log,
+  LogError,
+  type Message,
+  type Position,
+  type ReadOptions,
+  type Session,
+} from '../../client/node.ts';
 import { errors } from '../../http/answer/errors.ts';
 import type { Append, List, Outcome, Read, ShownMessage } from '../../test/history/history.ts';
 import { now } from '../../test/support/loadClient.ts';

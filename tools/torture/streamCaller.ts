@@ -4,8 +4,7 @@
  * The history holds the library's results, not the nodes' responses, so the checkers cover its retries too. They also need the
  * Lamport time of a refusal or a read, which the library does not reveal, so the caller notes the headers that `fetch` returns.
  */
-import { connect, LogError } from '../../client/node.ts';
-import type { Append, CallOptions, Log } from '../../client/types.ts';
+import { type Append, type CallOptions, connect, type Log, LogError } from '../../client/node.ts';
 import type { AppendStep, ReadOutcome, StreamMessage, WriteOutcome } from '../../test/history/streamHistory.ts';
 import { now, type Target } from '../../test/support/loadClient.ts';
 import { isApplicationStream } from './applications/records.ts';

@@ -5,7 +5,7 @@
  * - It writes as an idempotent producer (streamProducer.ts).
  * - It follows one stream or prefix. At the end, it must reach the newest message that it has written there.
  */
-import type { Append, CallOptions } from '../../client/types.ts';
+import type { Append, CallOptions } from '../../client/node.ts';
 import type { Target } from '../../test/support/loadClient.ts';
 import { pause } from '../../test/support/realCluster.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';

@@ -1,5 +1,5 @@
 /** One consumer group. One tab has its lag over time and the streams that hold it up, and the other its dead letters. */
-import type { GroupPosition, GroupStatus } from '../../client/types.ts';
+import type { GroupPosition, GroupStatus } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Chart, type Line } from '../overview/chart.tsx';

@@ -1,5 +1,5 @@
 /** The table of all groups, queues and workflows, for the overview and the Consumers page. */
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { useList } from '../api.ts';
 import { state } from '../live.ts';
 import { sparkline } from '../overview/sparkline.ts';

@@ -1,6 +1,6 @@
 /** Finds the queues and workflows, and hides their helper streams and groups until the user asks for them. */
 import { signal } from '@preact/signals';
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { listAt } from '../api.ts';
 import { state } from '../live.ts';
 import { oneLine, type Row } from '../messages/rowWindow.ts';

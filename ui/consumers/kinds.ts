@@ -1,5 +1,5 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams'>;
 

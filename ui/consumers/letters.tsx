@@ -1,6 +1,6 @@
 /** A group's open dead letters, oldest first, with a filter and paging. */
 import { useState } from 'preact/hooks';
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { useList } from '../api.ts';
 import { idIn, linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';

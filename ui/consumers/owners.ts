@@ -1,6 +1,7 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
-import { Layout, placeOf } from '../../client/queues/layout.ts';
-import type { GroupSummary } from '../../client/types.ts';
+
+import type { GroupSummary } from '../../client/index.ts';
+import { Layout, placeOf } from '../../client/stored.ts';
 import type { GroupHistory } from '../../http/live/protocol.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
 

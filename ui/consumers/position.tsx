@@ -1,6 +1,6 @@
 /** A table row that says what a group is doing with one stream, with the buttons that change that. */
 import type { ComponentChildren } from 'preact';
-import type { GroupPosition, GroupSummary } from '../../client/types.ts';
+import type { GroupPosition, GroupSummary } from '../../client/index.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Action } from './actions.tsx';

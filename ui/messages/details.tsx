@@ -1,5 +1,5 @@
 /** What is happening to a stream: the job or workflow instance that it belongs to, what each group is doing with it, and its timers. */
-import type { GroupPosition, GroupSummary, ListedStream } from '../../client/types.ts';
+import type { GroupPosition, GroupSummary, ListedStream } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Outcome } from '../consumers/actions.tsx';

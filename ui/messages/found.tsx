@@ -1,6 +1,6 @@
 /** What a search finds besides the messages of the open source: streams by their names and, for the whole log, their messages. */
 import { useEffect, useMemo } from 'preact/hooks';
-import type { ListedStream } from '../../client/types.ts';
+import type { ListedStream } from '../../client/index.ts';
 import { place } from '../address.ts';
 import { call, listAt } from '../api.ts';
 import { listWorkers, OwnerLink, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';

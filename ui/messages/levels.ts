@@ -1,5 +1,5 @@
 /** What the stream tree shows of one prefix, and how two listings give a rate. Pure. */
-import type { ListedFolder, ListedStream } from '../../client/types.ts';
+import type { ListedFolder, ListedStream } from '../../client/index.ts';
 
 export type Entry = ListedStream | ListedFolder;
 /** A folder's name ends in `/`, and a stream's never does. */

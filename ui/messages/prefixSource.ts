@@ -1,5 +1,5 @@
 /** Reads all streams below a prefix. The node scans the log for that, so an answer may have no messages, and only say where to go on. */
-import { envelopeOf } from '../../client/streams/reader.ts';
+import { envelopeOf } from '../../client/stored.ts';
 import { offsetOf, pathOf } from './address.ts';
 import { withQuotedValues } from './content.ts';
 import type { Row } from './rowWindow.ts';

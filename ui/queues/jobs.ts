@@ -1,6 +1,7 @@
 /** Names the jobs of a queue, and works out why one has not run. client/queues/layout.ts describes the streams. Pure. */
-import { Layout } from '../../client/queues/layout.ts';
-import type { GroupPosition, GroupSummary, JobStatus } from '../../client/types.ts';
+
+import type { GroupPosition, GroupSummary, JobStatus } from '../../client/index.ts';
+import { Layout } from '../../client/stored.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */

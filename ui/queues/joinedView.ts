@@ -1,6 +1,7 @@
 /** Puts a job's view together where the nodes cannot: before log format 8, and in a queue that is not declared or not ready. */
-import { isJob } from '../../client/queues/layout.ts';
-import type { JobStatus } from '../../client/types.ts';
+
+import type { JobStatus } from '../../client/index.ts';
+import { isJob } from '../../client/stored.ts';
 import { log } from '../log.ts';
 import { idOf, layoutOf, reasonOf } from './jobs.ts';
 import { headOf, type JobView, lettersIn, messagesOf, seesGroupOf, standingIn, timeoutMs } from './reads.ts';

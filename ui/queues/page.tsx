@@ -1,5 +1,5 @@
 /** The Queues page: all queues that the user may read, one of them, or one job. It does not need the feed. */
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';

@@ -1,6 +1,6 @@
 /** What the pages of queues and schedules share. It does not import the client library. */
 import { computed } from '@preact/signals';
-import type { GroupSummary } from '../../client/types.ts';
+import type { GroupSummary } from '../../client/index.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';

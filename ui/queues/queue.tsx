@@ -1,6 +1,7 @@
 /** One queue: its counts, its limits and tenants, its jobs by state, and its schedules. */
-import { placeOf } from '../../client/queues/layout.ts';
-import type { GroupPosition, GroupSummary } from '../../client/types.ts';
+
+import type { GroupPosition, GroupSummary } from '../../client/index.ts';
+import { placeOf } from '../../client/stored.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Action, actionCount, Outcome } from '../consumers/actions.tsx';

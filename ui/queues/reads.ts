@@ -1,5 +1,5 @@
 /** The calls that the pages of queues and schedules make. */
-import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '../../client/types.ts';
+import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '../../client/index.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';

@@ -1,7 +1,7 @@
 /** Finds jobs by the start of their ids, in any state. */
 
 import { useState } from 'preact/hooks';
-import { placeOf } from '../../client/queues/layout.ts';
+import { placeOf } from '../../client/stored.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';

@@ -1,5 +1,5 @@
 /** How much of each limit a queue or a group uses, and the tenants that lag most. */
-import type { GroupStatus, TenantStatus } from '../../client/types.ts';
+import type { GroupStatus, TenantStatus } from '../../client/index.ts';
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { spanOf, Text, words } from './parts.tsx';

@@ -1,6 +1,7 @@
 /** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
-import { isJob, isOutcome, type Outcome, ownTimer, placeOf } from '../../client/queues/layout.ts';
-import type { Envelope } from '../../client/types.ts';
+
+import type { Envelope } from '../../client/index.ts';
+import { isJob, isOutcome, type Outcome, ownTimer, placeOf } from '../../client/stored.ts';
 import { layoutOf, queueIn } from '../queues/jobs.ts';
 
 /** A line of `GET /v1/schedules`. */

@@ -1,8 +1,6 @@
 /** One instance: its statechart, what it waits for, its history and its context. */
 import { useMemo, useState } from 'preact/hooks';
-import { cancelType, retryType, startType } from '../../client/workflows/messages.ts';
-import { structureStreamOf } from '../../client/workflows/structure.ts';
-import { isUnstored } from '../../client/workflows/values.ts';
+import { cancelType, isUnstored, retryType, startType, structureStreamOf } from '../../client/workflows/inspection.ts';
 import { may } from '../access.ts';
 import { workflowLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';

@@ -1,6 +1,6 @@
 /** The lists: workflows, their failed instances, and the instances of one workflow. */
 import { useState } from 'preact/hooks';
-import { workflowNameError } from '../../client/workflows/instances.ts';
+import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { useList } from '../api.ts';
 import { type Worker, workersOf, workflowLink } from '../consumers/kinds.ts';

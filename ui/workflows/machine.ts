@@ -1,6 +1,6 @@
 /** Turns a published structure into a chart, and finds an instance's states and path in it. Pure. */
 import type { ChartView } from '../../actors/observation.ts';
-import { type Structure, stateTypes } from '../../client/workflows/structure.ts';
+import { type Structure, stateTypes } from '../../client/workflows/inspection.ts';
 import { cut } from '../actors/arranging.ts';
 import { isObject } from '../json.ts';
 import { oneLine } from '../messages/rowWindow.ts';

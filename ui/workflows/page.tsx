@@ -1,5 +1,5 @@
 /** The Workflows page: all workflows (`#workflows`), one of them (`/NAME`), or one instance (`/NAME/ID`). It does not need the feed. */
-import { workflowNameError } from '../../client/workflows/instances.ts';
+import { workflowNameError } from '../../client/workflows/inspection.ts';
 import { place } from '../address.ts';
 import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { decoded } from '../messages/address.ts';

@@ -1,6 +1,6 @@
 /** What an instance waits for: its tasks, timers and children. */
 import type { ComponentChildren } from 'preact';
-import { causeOf, type Instance, isTask } from '../../client/workflows/instance.ts';
+import { causeOf, type Instance, isTask } from '../../client/workflows/inspection.ts';
 import { format } from '../preferences.ts';
 import { Count } from '../table.tsx';
 import { eventLabel } from './machine.ts';

@@ -1,15 +1,20 @@
 /** What the Workflows pages ask the node, and what they write. They have no machine, so they show only recorded steps. */
-import { sourceOf } from '../../client/runtime/runtime.ts';
-import { isMissing } from '../../client/streams/calls.ts';
-import type { Envelope, GroupPosition, GroupSummary, ListedStream } from '../../client/types.ts';
-import { taskStreamOf } from '../../client/workflows/dispatch.ts';
-import type { Instance } from '../../client/workflows/instance.ts';
-import { Instances } from '../../client/workflows/instances.ts';
-import { cancelType, retryType } from '../../client/workflows/messages.ts';
-import { mismatch } from '../../client/workflows/mismatch.ts';
-import { Operator } from '../../client/workflows/operator.ts';
-import { messagesOf, reportedStateOf } from '../../client/workflows/reading.ts';
-import { type Structure, structureStreamOf } from '../../client/workflows/structure.ts';
+
+import type { Envelope, GroupPosition, GroupSummary, ListedStream } from '../../client/index.ts';
+import { isMissing, sourceOf } from '../../client/raw.ts';
+import {
+  cancelType,
+  type Instance,
+  Instances,
+  messagesOf,
+  mismatch,
+  Operator,
+  reportedStateOf,
+  retryType,
+  type Structure,
+  structureStreamOf,
+  taskStreamOf,
+} from '../../client/workflows/inspection.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';

@@ -1,7 +1,6 @@
 /** The statechart of an instance, with its active states and its path, or the reason why there is no chart. */
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { Instance } from '../../client/workflows/instance.ts';
-import type { Structure } from '../../client/workflows/structure.ts';
+import type { Instance, Structure } from '../../client/workflows/inspection.ts';
 import { Chart } from '../actors/chart.tsx';
 import { Arrow } from '../actors/legend.tsx';
 import { Progress } from '../consumers/parts.tsx';

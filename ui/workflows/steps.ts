@@ -1,9 +1,20 @@
 /** Reads the steps and the pending work of an instance from its records. A record is outside input, so its fields are coerced. Pure. */
-import type { Envelope } from '../../client/types.ts';
-import { History } from '../../client/workflows/history.ts';
-import { type Child, causeOf, type Instance, isOver, isTask, keyOf } from '../../client/workflows/instance.ts';
-import { isEvent, isSetback, isStart, type Message, startType } from '../../client/workflows/messages.ts';
-import type { InstanceStatus } from '../../client/workflows/types.ts';
+import type { Envelope } from '../../client/index.ts';
+import {
+  type Child,
+  causeOf,
+  History,
+  type Instance,
+  type InstanceStatus,
+  isEvent,
+  isOver,
+  isSetback,
+  isStart,
+  isTask,
+  keyOf,
+  type Message,
+  startType,
+} from '../../client/workflows/inspection.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { eventLabel, pathsIn, shortId } from './machine.ts';
 

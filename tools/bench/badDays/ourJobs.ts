@@ -1,5 +1,5 @@
 /** Jobs on `log.queue()`. The library of 0.10.0 lacks the calls that count, list and act on many jobs. */
-import type { Connect } from '../../../client/connect.ts';
+import type { Connect } from '../../../client/host.ts';
 import type { Endpoint } from '../systems.ts';
 import { metric } from '../workflows/metric.ts';
 import { type JobLibrary, pageLength } from './library.ts';

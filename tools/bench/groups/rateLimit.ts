@@ -1,6 +1,5 @@
 /** Measures how much of its rate limit a group with a backlog uses, and checks from the handlers' start times that it never exceeds it. */
-import { connect } from '../../../client/node.ts';
-import type { Limit, Log } from '../../../client/types.ts';
+import { connect, type Limit, type Log } from '../../../client/node.ts';
 import { type Contest, record } from '../comparison/compare.ts';
 import { Counter, inParallel, orderOf } from '../shop/shop.ts';
 import { inTurns, times } from '../stage.ts';

@@ -1,6 +1,5 @@
 /** Gives this log a past, because some costs only appear once it has closed segments and a large table of streams. */
-import { connect } from '../../../client/node.ts';
-import type { Log } from '../../../client/types.ts';
+import { connect, type Log } from '../../../client/node.ts';
 import { type Bench, pause, settleDisk, textBytes, times, words } from '../stage.ts';
 import type { Endpoint } from '../systems.ts';
 import { inParallel, orderOf } from './shop.ts';

@@ -1,6 +1,5 @@
 /** The application on this log: a stream for each order and each invoice, and a consumer group. */
-import { connect, LogError } from '../../../client/node.ts';
-import type { Log, WorkerOptions } from '../../../client/types.ts';
+import { connect, type Log, LogError, type WorkerOptions } from '../../../client/node.ts';
 import { times } from '../stage.ts';
 import { request } from '../streams/calls.ts';
 import type { Endpoint } from '../systems.ts';

@@ -4,8 +4,7 @@
  *
  * A caller waits while the backlog is at its limit. So the rate is that of whole orders, and the backlog cannot account for the memory.
  */
-import { connect } from '../../../client/node.ts';
-import type { Log } from '../../../client/types.ts';
+import { connect, type Log } from '../../../client/node.ts';
 import { rowMaker } from '../book.ts';
 import { ours } from '../ours.ts';
 import { clusterOf, elections, VerdictBuilder } from '../own.ts';

@@ -2,8 +2,7 @@
  * A bank. Each teller has its own connection and its own replica of every account, and moves money with `sendAll`. There are few
  * accounts and little money, so transfers often race and often would overdraw. Meanwhile, an auditor sums all accounts.
  */
-import { connect, LogError } from '../../../client/node.ts';
-import type { Log, Logic, Replica } from '../../../client/types.ts';
+import { connect, type Log, LogError, type Logic, type Replica } from '../../../client/node.ts';
 import type { Violation } from '../../../test/history/history.ts';
 import type { Target } from '../../../test/support/loadClient.ts';
 import type { SeededRandom } from '../../../test/support/seededRandom.ts';

@@ -1,6 +1,5 @@
 /** The library calls that the job queue and the bank have in common. */
-import { connect, LogError } from '../../../client/node.ts';
-import type { Envelope } from '../../../client/types.ts';
+import { connect, type Envelope, LogError } from '../../../client/node.ts';
 import { now, type Target } from '../../../test/support/loadClient.ts';
 import { isTrouble } from '../libraryUser.ts';
 import type { Recorder } from '../recorder.ts';

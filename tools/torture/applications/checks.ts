@@ -1,5 +1,5 @@
 /** Pure checks of the job queue and the bank (T10 to T15 in run.ts). */
-import type { Envelope } from '../../../client/types.ts';
+import type { Envelope } from '../../../client/node.ts';
 import { violationsOf } from '../../../test/history/checkers.ts';
 import type { Violation } from '../../../test/history/history.ts';
 import { seconds } from '../fault.ts';

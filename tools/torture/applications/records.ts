@@ -1,6 +1,5 @@
 /** What the two applications of a torture run, a job queue and a bank, write to the log and observe. It is all plain data. */
-import type { Outcome } from '../../../client/errors.ts';
-import type { Envelope } from '../../../client/types.ts';
+import type { Envelope, Outcome } from '../../../client/node.ts';
 
 /** Whether a stream belongs to the applications. The users of named streams leave these out of their history. */
 export const isApplicationStream = (name: string): boolean =>

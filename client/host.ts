@@ -1,0 +1,12 @@
+/**
+ * For hosts, which run a node in their own process and hand out clients for it, as the test kit does. A host builds its
+ * `connect` on a runtime of its choice, and can follow the workers that its clients start. It is not part of the public API.
+ */
+export type { Connect } from './connect.ts';
+export { InstanceFailed, isRetryLater, LogError } from './errors.ts';
+export { connectIn } from './full.ts';
+export { nodeRuntime } from './runtime/nodeRuntime.ts';
+export type { Runtime } from './runtime/runtime.ts';
+export { sleep } from './runtime/waiting.ts';
+export { type GroupWork, isValidResult, type LeaseControl, type StartWorkers } from './workers/plan.ts';
+export { reasonOf } from './workers/reasons.ts';
