@@ -20,7 +20,7 @@ COPY . .
 RUN touch node_modules/.package-lock.json \
   && node scripts/bootstrap.mjs build \
   && find dist -type f \( -name '*.d.ts' -o -name '*.map' -o -name '.*' \) -delete \
-  && rm -r dist/testing \
+  && rm -r dist/library dist/testing \
   && find dist/scripts -mindepth 1 -maxdepth 1 -type d -exec rm -r {} + \
   && find dist/ui -mindepth 1 -maxdepth 1 ! -name assets ! -name icon.svg ! -name index.html -exec rm -r {} + \
   && mkdir bin && cp scripts/command.mjs bin/distributed-log && cp scripts/nodeVersion.mjs bin/

@@ -1,4 +1,5 @@
 /** The errors of the client. Calls end with a LogError. */
+import { shareClass } from './copies.ts';
 
 /**
  * What happened to a write whose call failed.
@@ -53,6 +54,7 @@ export class LogError extends Error {
       if (details[field] !== undefined) Object.assign(this, { [field]: details[field] });
   }
 }
+shareClass(LogError, 'LogError');
 
 /** A copy of the error of a request, for a call that has another outcome. */
 export const withOutcome = (error: LogError, outcome: Outcome | undefined): LogError =>
@@ -64,15 +66,13 @@ export class InvalidAnswer extends Error {
     super(`the answer is not ${expected}`);
   }
 }
+shareClass(InvalidAnswer, 'InvalidAnswer');
 
-// These marks identify subclasses too, also those of another copy of this library. Copies up to 0.9.0 have only the names.
-const retryLaterMark = /* @__PURE__ */ Symbol.for('distributed-log.RetryLater');
-const permanentMark = /* @__PURE__ */ Symbol.for('distributed-log.PermanentFailure');
-
+// The errors of copies up to 0.9.0 can be recognized only by their names.
 export const isRetryLater = (error: unknown): error is RetryLater =>
-  retryLaterMark in Object(error) || Object(error).name === 'RetryLater';
+  error instanceof RetryLater || Object(error).name === 'RetryLater';
 export const isPermanentFailure = (error: unknown): boolean =>
-  permanentMark in Object(error) || Object(error).name === 'PermanentFailure';
+  error instanceof PermanentFailure || Object(error).name === 'PermanentFailure';
 
 /** Cuts a wait to what nodes accept. */
 export const acceptedWait = (ms: number): number => Math.min(Math.max(Math.ceil(ms), 0), 30 * 86_400_000);
@@ -96,20 +96,17 @@ export class RetryLater extends Error {
       throw new TypeError(`hold must be 'group' or 'tenant', not ${hold}`);
     super(reason);
     if (hold) Object.assign(this, { hold });
-    Object.defineProperty(this, retryLaterMark, {});
     this.afterMs = acceptedWait(afterMs);
   }
 }
+shareClass(RetryLater, 'RetryLater');
 
 /** A handler throws this to make its message a dead letter at once. */
 export class PermanentFailure extends Error {
   override readonly name: string = 'PermanentFailure';
-
-  constructor(message?: string, options?: ErrorOptions) {
-    super(message, options);
-    Object.defineProperty(this, permanentMark, {});
-  }
 }
+shareClass(PermanentFailure, 'PermanentFailure');
 
 /** A workflow's worker throws this to make a failed instance a dead letter. It is not an error of the handler. */
 export class InstanceFailed extends PermanentFailure {}
+shareClass(InstanceFailed, 'InstanceFailed');

@@ -4,6 +4,7 @@ import { Attempts } from './connection/attempts.ts';
 import type { Nodes } from './connection/nodes.ts';
 import type { Transport } from './connection/request.ts';
 import { SessionPosition } from './connection/sessionPosition.ts';
+import { release, sourceKey } from './copies.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
@@ -11,7 +12,7 @@ import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import { queueOf, type Work } from './queues/queue.ts';
 import type { workOnQueue } from './queues/worker.ts';
-import { type Runtime, sourceKey } from './runtime/runtime.ts';
+import type { Runtime } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
@@ -104,8 +105,8 @@ class ClientSession<T> implements Session<T> {
     };
   }
 
-  get [sourceKey](): WorkerSource {
-    return this.#parts;
+  get [sourceKey](): { readonly release: string; readonly source: WorkerSource } {
+    return { release, source: this.#parts };
   }
   get bookmark(): string {
     return this.#memory.bookmark;

@@ -2,4 +2,5 @@
 export { type Config, readConfig } from './config.ts';
 export type { Logger } from './logger.ts';
 export { serve } from './serve.ts';
-export { type Serving, StartFault } from './startNode.ts';
+export { StartFault } from './startFault.ts';
+export type { Serving } from './startNode.ts';

@@ -18,7 +18,8 @@ import { createLogger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { neverWaitFor } from './program/standardOutput.ts';
-import { type Serving, StartFault, startNode } from './startNode.ts';
+import { StartFault } from './startFault.ts';
+import { type Serving, startNode } from './startNode.ts';
 import { textIn } from './textFile.ts';
 
 /** The deadline for leadership transfer, pending writes and responses together. A stuck disk must not block a shutdown. */

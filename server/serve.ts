@@ -2,9 +2,9 @@
 import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
-import { realClock } from './realPorts.ts';
-import { type NodeListeners, type Serving, StartFault, startNode } from './startNode.ts';
-import { untilWritable } from './writable.ts';
+import { requirePackageFile } from './packageFile.ts';
+import type { serveNode } from './serveNode.ts';
+import type { NodeListeners, Serving } from './startNode.ts';
 
 const problemsOnStderr: Logger = {
   write: (level, _event, message) => {
@@ -29,17 +29,9 @@ export async function serve(
   config: Config,
   logger: Logger = problemsOnStderr,
   on: NodeListeners = {},
-  clock: Clock = realClock,
+  clock?: Clock,
 ): Promise<Serving> {
-  const { facade, stop, failure } = await startNode(config, logger, on, clock);
-  if (config.peers.length > 0) return { facade, stop };
-
-  const outcome = await untilWritable(facade, () => failure() !== undefined);
-  if (outcome === 'failed') {
-    await stop();
-    throw new StartFault('node_failed', failure() ?? '');
-  }
-  if (outcome === 'refuses' || outcome === 'late')
-    logger.write('warn', 'not_writable', `node ${config.nodeId} has started, but does not take writes: see /health`);
-  return { facade, stop };
+  // Loading the node only now keeps it, and its dependencies, out of the import and out of the application's bundle.
+  const node = requirePackageFile('dist/library/serveNode.cjs') as { readonly serveNode: typeof serveNode };
+  return node.serveNode(config, logger, on, clock);
 }

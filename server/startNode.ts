@@ -34,16 +34,7 @@ import { messageOf } from './messageOf.ts';
 import { roomForClients } from './openFiles.ts';
 import { noFailpoints, realClock, realRandom, realWallClock } from './realPorts.ts';
 import { release } from './release.ts';
-
-/** A startup failure that an operator can fix. */
-export class StartFault extends Error {
-  readonly event: string;
-
-  constructor(event: string, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.event = event;
-  }
-}
+import { StartFault } from './startFault.ts';
 
 export interface Serving {
   readonly facade: NodeFacade;

@@ -38,7 +38,7 @@ interface Rule {
 /** The public entry points of the library, and the modules that it keeps for the rest of this project. */
 const library = [
   ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
-  ...['host', 'raw', 'stored', 'workflows/inspection'].map((name) => `client/${name}.ts`),
+  ...['host', 'copies', 'raw', 'stored', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
@@ -85,7 +85,6 @@ const rules: readonly Rule[] = [
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
-  { of: 'client/runtime/lendRequire.ts', may: ['node:module'] },
   // These use the application's XState, and never the version that is pinned for the nodes.
   { of: 'client/xstate.ts', may: ['client/', 'xstate'] },
   { of: 'client/xstateVersion.ts', may: ['xstate'] },
@@ -104,7 +103,7 @@ const rules: readonly Rule[] = [
   { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
   { of: 'testing/', may: ['testing/', 'client/', 'server/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
   { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
-  { of: 'scripts/build/', may: ['node:', 'esbuild'] },
+  { of: 'scripts/build/', may: ['scripts/build/', 'node:', 'esbuild'] },
   { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },
   // The demo shows a cluster in a browser.
   { of: 'scripts/demo/', may: [...fromOutside, 'node:', 'playwright-core'] },

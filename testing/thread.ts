@@ -8,6 +8,7 @@
  * program alive only while a call or a foreground timer is pending.
  */
 import { Worker } from 'node:worker_threads';
+import { packageFile } from '../server/packageFile.ts';
 import type { Calls, FromThread, ToThread } from './threadMain.ts';
 
 /** Jest loads the kit anew for each test file, so threads would pile up in its processes if idle ones did not end. */
@@ -32,7 +33,7 @@ class Thread {
 
   constructor() {
     // The flags of this process may preload a setup file that fakes the timers.
-    this.#worker = new Worker(new URL('./threadEntry.js', import.meta.url), { execArgv: [], workerData: this.#loaded });
+    this.#worker = new Worker(packageFile('dist/testing/threadEntry.js'), { execArgv: [], workerData: this.#loaded });
     this.#worker.on('message', (message: FromThread) => this.#receive(message));
     this.#worker.on('error', (error) => {
       if (current === this) current = undefined;

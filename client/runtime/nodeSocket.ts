@@ -2,12 +2,8 @@
  * The WebSocket used on Node. It corks the socket so that frames sent in the same tick share one write. A system call per frame
  * would cost more than everything else that the client does with the frame.
  */
-import './lendRequire.ts'; // It must be evaluated just before ws.
 import { type ClientOptions, WebSocket } from 'ws';
-import { takeBackRequire } from './lendRequire.ts';
 import type { OpenSocket } from './webSocket.ts';
-
-takeBackRequire();
 
 /** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
 const maxHeld = 64;

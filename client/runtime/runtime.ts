@@ -48,10 +48,3 @@ export const standardRuntime: Runtime = {
 /** Returns 32 random bits for each of `words`, as letters and digits. */
 export const randomName = (runtime: Runtime, words = 4): string =>
   Array.from({ length: words }, () => Math.floor(runtime.random() * 2 ** 32).toString(36)).join('');
-
-/** A session has what its calls need under this key, for the parts of the library that are built on top of it. */
-export const sourceKey = Symbol();
-export function sourceOf<Source>(session: object): Source {
-  if (sourceKey in Object(session)) return Reflect.get(session, sourceKey);
-  throw new TypeError('this needs a client or a session from the same copy of distributed-log');
-}

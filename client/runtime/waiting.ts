@@ -33,7 +33,8 @@ function runCallbacks(this: AbortSignal): void {
 /** Calls back when the signal aborts, but not if it has aborted already. Returns the function that unsubscribes. */
 export function onAbort(signal: Signal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => {};
-  if (signal instanceof Stop) {
+  // Unlike `instanceof`, this also recognizes a stop from another copy of the library.
+  if ('callbacks' in signal) {
     signal.callbacks.add(callback);
     return () => signal.callbacks.delete(callback);
   }

@@ -1,4 +1,6 @@
 /** The way into the workers. `consume()`, queues and workflows each describe their work with a `WorkPlan`. */
+
+import { shareClass } from '../copies.ts';
 import type { LogError } from '../errors.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { Append, Consumer, Delivery, WorkerOptions } from '../types.ts';
@@ -112,6 +114,7 @@ export class Settling {
     this.hooks = hooks;
   }
 }
+shareClass(Settling, 'Settling'); // A workflow may come from another copy of the library than its client.
 
 /** The success of a leased job. The nodes store its result, in one write with the appends. */
 export class Completion {

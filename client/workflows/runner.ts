@@ -1,4 +1,5 @@
 /** Runs the application's code for a task: an action, or a promise actor. */
+import { sharedValue } from '../copies.ts';
 import { createActor, toPromise } from '../xstateVersion.ts';
 import type { Actors } from './actors.ts';
 import type { Found, TaskEffect } from './instance.ts';
@@ -7,8 +8,8 @@ import { patched } from './patches.ts';
 import type { Task } from './types.ts';
 import { restore } from './values.ts';
 
-/** By the `self` that XState passes to a promise actor or an action. */
-export const runningTasks = new WeakMap<object, Task>();
+/** By the `self` that XState passes to a promise actor or an action. A machine may call the `taskOf` of another copy. */
+export const runningTasks = sharedValue('runningTasks', () => new WeakMap<object, Task>());
 
 /** This throws if this process lacks the task's code or one of its classes. The function that it returns throws what the task throws. */
 export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, task: Task): () => Promise<unknown> {

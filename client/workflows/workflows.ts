@@ -1,7 +1,8 @@
 /** Implements `workflows()`. An instance is a kept stream of events, and each event carries the record of its step (history.ts). */
 
 import type { AnyStateMachine } from 'xstate';
-import { randomName, sourceOf, standardRuntime } from '../runtime/runtime.ts';
+import { sourceOf } from '../copies.ts';
+import { randomName, standardRuntime } from '../runtime/runtime.ts';
 import type { StreamSource } from '../streams/calls.ts';
 import type { CallOptions, Session } from '../types.ts';
 import { beforeWriting } from './calls.ts';

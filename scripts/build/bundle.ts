@@ -1,6 +1,6 @@
 /**
  * The last step of the build: replaces the compiled `dist/scripts/serve.js` with a bundle of all the node's modules, and
- * does the same for the test kit's thread.
+ * does the same for the test kit's thread and for the node of `serve()`. It also builds the package's exports (library.ts).
  *
  * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. The bundle halves the time
  * that a restarted node is away.
@@ -11,7 +11,8 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, type Plugin } from 'esbuild';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { buildLibrary, ownUrlInCommonJs } from './library.ts';
 
 const built = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url));
 
@@ -38,6 +39,12 @@ const requiredPackages: Plugin = {
   },
 };
 
+const asModule: BuildOptions = {
+  format: 'esm',
+  banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+};
+const asCommonJs: BuildOptions = { format: 'cjs', ...ownUrlInCommonJs };
+
 const bundle = (entry: string, outfile: string) =>
   build({
     entryPoints: [entry],
@@ -46,15 +53,16 @@ const bundle = (entry: string, outfile: string) =>
     bundle: true,
     packages: 'external',
     platform: 'node',
-    format: 'esm',
-    banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+    ...(outfile.endsWith('.cjs') ? asCommonJs : asModule),
     sourcemap: true,
     sourcesContent: false,
     plugins: [requiredPackages, ownUrls(outfile)],
     logLevel: 'warning',
   });
 
+await buildLibrary();
 await Promise.all([
+  bundle(built('../server/serveNode.js'), built('../library/serveNode.cjs')),
   bundle(built('../server/main.js'), built('serve.js')),
   bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js')),
 ]);

@@ -8,6 +8,7 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { release } from '../../client/copies.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -26,16 +27,21 @@ function packed(): ReadonlySet<string> {
 }
 
 /** Files that are started by path: the entry points, the cluster's child processes, and those used by units and images. */
-const begun = ['command/main', 'server/main', 'server/serve', 'scripts/serve', 'scripts/health'].map(
-  (name) => `dist/${name}.js`,
-);
+const begun = ['command/main', 'server/main', 'scripts/serve', 'scripts/health'].map((name) => `dist/${name}.js`);
+
+const manifest = JSON.parse(textOf('package.json')) as Readonly<Record<string, unknown>>;
+const pathsIn = (value: unknown): string[] =>
+  typeof value === 'string' ? [join(value)] : Object.values(Object(value)).flatMap(pathsIn);
+/** All files that package.json names. */
+const named = [
+  ...new Set(['exports', 'main', 'types', 'typesVersions', 'bin'].flatMap((key) => pathsIn(manifest[key]))),
+];
 
 async function reachedByCode(): Promise<{ readonly code: readonly string[]; readonly packages: readonly string[] }> {
   const { metafile } = await build({
     entryPoints: [
-      'scripts/command.mjs',
-      ...['index', 'browser', 'node', 'xstate'].map((name) => `dist/client/${name}.js`),
-      'dist/testing/index.js',
+      ...named.filter((path) => /\.[cm]?js$/.test(path)),
+      'dist/library/serveNode.cjs', // `serve()` loads it.
       'dist/testing/threadEntry.js', // The test kit starts it as a worker thread.
       ...begun,
     ],
@@ -45,6 +51,7 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
     platform: 'node',
     format: 'esm',
     outdir: 'none',
+    entryNames: '[name]-[hash]',
     write: false,
     metafile: true,
     logLevel: 'error',
@@ -57,12 +64,10 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
 }
 
 function reachedByTypes(): readonly string[] {
-  const reached = new Set(
-    ['server/serve', 'client/index', 'client/xstate', 'testing/index'].map((name) => `dist/${name}.d.ts`),
-  );
+  const reached = new Set(named.filter((path) => /\.d\.c?ts$/.test(path)));
   for (const file of reached) {
-    for (const [, name = ''] of textOf(file).matchAll(/(?:\bfrom |\bimport\()'(\.[^']+)\.ts'/g)) {
-      reached.add(join(dirname(file), `${name}.d.ts`));
+    for (const [, name = '', kind] of textOf(file).matchAll(/(?:\bfrom |\bimport\()['"](\.[^'"]+)\.(ts|cjs)['"]/g)) {
+      reached.add(join(dirname(file), `${name}.d.${kind === 'ts' ? 'ts' : 'cts'}`));
     }
   }
   return [...reached];
@@ -83,7 +88,7 @@ Package('contains all code that its entry points reach, and no other', async () 
   const isOfPage = (path: string): boolean => path.startsWith('dist/ui/');
   const isEmpty = (path: string): boolean => /^(?:\/\*[\s\S]*?\*\/\s*)?export \{\};/.test(textOf(path)); // Only types.
   assert.equal(
-    [...files].filter((path) => /\.m?js$/.test(path) && !code.includes(path) && !isOfPage(path) && !isEmpty(path)),
+    [...files].filter((path) => /\.[cm]?js$/.test(path) && !code.includes(path) && !isOfPage(path) && !isEmpty(path)),
     [],
     'package.json names them in `files`, and nothing needs them',
   );
@@ -91,9 +96,9 @@ Package('contains all code that its entry points reach, and no other', async () 
     [...files].filter((path) => /\.map$|^dist\/test\/|\.ts$(?<!\.d\.ts)/.test(path)),
     [],
   );
-  const { dependencies, peerDependencies } = JSON.parse(textOf('package.json')) as Readonly<Record<string, object>>;
+  const { dependencies, peerDependencies } = manifest as Readonly<Record<string, object>>;
   assert.equal([...packages].sort(), Object.keys({ ...dependencies, ...peerDependencies }).sort());
-  for (const path of ['dist/ui/index.html', 'dist/ui/icon.svg', 'README.md', 'LICENSE'])
+  for (const path of ['dist/ui/index.html', 'dist/ui/icon.svg', 'README.md', 'LICENSE', 'dist/library/LICENSES.txt'])
     assert.ok(files.has(path), path);
 });
 
@@ -126,6 +131,7 @@ Package('exports the same through import and require', async () => {
   assert.is(require('distributed-log/testing').testLog, kit.testLog);
   const { version } = require('distributed-log/package.json') as { readonly version: string };
   assert.match(version, /^\d+\.\d+\.\d+$/);
+  assert.is(release, version, 'update client/copies.ts');
 });
 
 Package('gives browsers a client without dependencies, of at most 30 KB', async () => {
@@ -149,13 +155,6 @@ Package('gives browsers a client without dependencies, of at most 30 KB', async 
 });
 
 Package('references only files that exist', () => {
-  const { exports, bin } = JSON.parse(textOf('package.json')) as {
-    readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
-    readonly bin: Readonly<Record<string, string>>;
-  };
-  const named = [...Object.values(exports), bin].flatMap((entry) =>
-    typeof entry === 'string' ? entry : Object.values(entry),
-  );
   assert.ok(named.length >= 7);
   for (const path of named) assert.ok(existsSync(join(root, path)), path);
 });

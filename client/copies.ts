@@ -1,0 +1,43 @@
+/**
+ * Lets several copies of the library work together in one process. An application has several if it loads the package both as an ES
+ * module and as CommonJS, or if each of its bundles contains one, as in Next.js. The copies find each other through global symbols.
+ */
+
+/** It must equal the version in package.json. A bundle cannot read that file. */
+export const release: string = '0.10.0';
+
+/** Makes `instanceof` accept the instances of every copy's class of this name. A subclass still accepts only its own instances. */
+export function shareClass(type: abstract new (...args: never) => object, name: string): void {
+  const mark = Symbol.for(`distributed-log.${name}`);
+  Object.defineProperty(type.prototype, mark, {});
+  Object.defineProperty(type, Symbol.hasInstance, {
+    configurable: true,
+    value(this: unknown, value: unknown): boolean {
+      return this === type ? mark in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
+}
+
+/** Returns the value that all copies of this release have under this name. The first copy that asks makes it. */
+export function sharedValue<T>(name: string, make: () => T): T {
+  const key = Symbol.for(`distributed-log@${release}.${name}`);
+  if (!(key in globalThis)) Object.defineProperty(globalThis, key, { value: make(), configurable: true });
+  return Reflect.get(globalThis, key);
+}
+
+/** A session has what its calls need under this key, for the parts of the library that are built on top of it. */
+export const sourceKey: unique symbol = /* @__PURE__ */ Symbol.for('distributed-log.source');
+
+/** A source consists of the library's internal parts, so only a copy of the same release can use it. */
+export function sourceOf<Source>(session: object): Source {
+  const found: { readonly release: string; readonly source: Source } | undefined = Object(session)[sourceKey];
+  if (found?.release === release) return found.source;
+  const advice = 'Run `npm ls distributed-log`, and install the same version everywhere';
+  if (found)
+    throw new TypeError(
+      `this client is from distributed-log ${found.release}, but was passed to ${release}. ${advice}`,
+    );
+  throw new TypeError(
+    `this needs a client or a session from distributed-log ${release}. If it is from an older one: ${advice}`,
+  );
+}

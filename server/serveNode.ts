@@ -1,0 +1,21 @@
+/** The part of `serve()` that contains the node. The build bundles it as `dist/library/serveNode.cjs`. */
+import type { Clock } from '../actors/ports.ts';
+import type { Config } from './config.ts';
+import type { Logger } from './logger.ts';
+import { StartFault } from './startFault.ts';
+import { type NodeListeners, type Serving, startNode } from './startNode.ts';
+import { untilWritable } from './writable.ts';
+
+export async function serveNode(config: Config, logger: Logger, on: NodeListeners, clock?: Clock): Promise<Serving> {
+  const { facade, stop, failure } = await startNode(config, logger, on, clock);
+  if (config.peers.length > 0) return { facade, stop };
+
+  const outcome = await untilWritable(facade, () => failure() !== undefined);
+  if (outcome === 'failed') {
+    await stop();
+    throw new StartFault('node_failed', failure() ?? '');
+  }
+  if (outcome === 'refuses' || outcome === 'late')
+    logger.write('warn', 'not_writable', `node ${config.nodeId} has started, but does not take writes: see /health`);
+  return { facade, stop };
+}
