@@ -31,7 +31,15 @@ export const ownUrlInCommonJs = {
   banner: { js: "'use strict';\nconst importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
 };
 
-/** Leaves all other packages outside, and turns each `require` of a built-in module into an import. */
+/**
+ * Stands in for a built-in module that `ws` requires. Importing it instead would run all its getters, and on Node 22 those of `http`
+ * load the whole of `fetch`. `Reflect.get` hides the call from applications' bundlers, which would rewrite it.
+ */
+const builtinModule = (name: string): string => `
+  import Module from 'node:module';
+  module.exports = Reflect.get(Module, 'createRequire')(process.execPath)('node:${name}');`;
+
+/** Leaves all other packages outside, and leaves no call of `require` in an ES module. */
 const dependencies: Plugin = {
   name: 'dependencies',
   setup: ({ onResolve, onLoad }) => {
@@ -39,9 +47,7 @@ const dependencies: Plugin = {
       if (kind === 'require-call' && isBuiltin(path)) return { path, namespace: 'builtin' };
       return kind === 'entry-point' || bundledPackages.includes(path) ? undefined : { external: true };
     });
-    onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-      contents: `import builtin from 'node:${path}'; module.exports = builtin;`,
-    }));
+    onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({ contents: builtinModule(path) }));
   },
 };
 
