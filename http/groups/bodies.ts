@@ -104,7 +104,7 @@ export function choiceIn(body: Buffer): Choice | HttpError {
 
 export interface ReceiptCall extends Failure, Pacing {
   /** Some fields turn a call into a request of another kind. */
-  readonly kind: Exclude<ReceiptRequest['kind'], 'postpone'>;
+  readonly kind: Exclude<ReceiptRequest['kind'], 'postpone' | 'expire'>;
   readonly receipt: Receipt;
   readonly restMs: number;
   readonly retryAfterMs: number | null;

@@ -322,6 +322,7 @@ const requests: Draws<StreamRequest> = {
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),
+  expire: record({ kind: kind('expire'), group: number, receipt }),
   linger: record({ kind: kind('linger'), group: number, receipt }),
   fail: sometimes(
     record({

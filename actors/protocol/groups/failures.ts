@@ -107,6 +107,13 @@ export function afterDeadline(settings: GroupSettings, position: Position, momen
   return backingOff(settings, crashed, lease.size, moment, waitMs);
 }
 
+/** The worker has been restarted since its crash. That was pause enough, unless the message is proven to be the cause. */
+export function afterKnownCrash(settings: GroupSettings, position: Position, moment: Moment): Position {
+  const crashed = afterDeadline(settings, position, moment);
+  const isBystander = crashed.isBackingOff === true && position.lease?.sharing !== 'alone';
+  return isBystander ? withoutBackoff(crashed, moment.now) : crashed;
+}
+
 /** The stream returns to its place in the ready queue (R72). A suspect that has run without a crash is a suspect no longer (R87). */
 export function givenBack(position: Position, { number, sharing, isSupervised }: Lease): Position {
   const hasCrashed = isSupervised && sharing !== 'shared' ? false : position.hasCrashed;

@@ -1,7 +1,7 @@
 /** How a lease begins and ends: granted, acknowledged, given back or failed (R52, R53, R88). failures.ts says what a failure costs. Pure. */
 import { defaultPriority, type StreamRow } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
-import { afterFailure, givenBack, hasUsedAllTries } from './failures.ts';
+import { afterFailure, afterKnownCrash, givenBack, hasUsedAllTries } from './failures.ts';
 import type { Group } from './group.ts';
 import type { GroupRefusalReason, PositionOperation } from './operations.ts';
 import type { ClaimRequest, Failure, Pacing, ReceiptRequest } from './requests.ts';
@@ -58,8 +58,8 @@ export function settle(table: StreamTable, group: Group, request: ReceiptRequest
   const decision = decideReceipt(table, group, position, request, moment);
   if (typeof decision === 'string' || !(group.hasRate || request.hold)) return decision;
   const handled = Math.min(lease.size, receipt.count - position.count);
-  const coversAll =
-    request.kind === 'renew' ? request.startedMsAgo !== undefined : request.kind === 'fail' && handled === 0;
+  const isFailure = request.kind === 'fail' || request.kind === 'expire';
+  const coversAll = request.kind === 'renew' ? request.startedMsAgo !== undefined : isFailure && handled === 0;
   return charged(group, stream, position, decision, coversAll ? lease.size : handled, moment, request);
 }
 
@@ -120,6 +120,8 @@ function decideReceipt(
     case 'linger':
       if (letter && namesMessage) return 'receiptInvalid';
       return placed({ ...movedTo(position, receipt), lease: { ...lease, isRevoked: true } });
+    case 'expire':
+      return namesMessage ? 'receiptInvalid' : placed(afterKnownCrash(group.row, position, moment));
     case 'postpone':
       return placed({ ...position, ...noLease, isBackingOff: 'forArchive' });
     case 'ack':

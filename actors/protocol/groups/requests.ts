@@ -119,6 +119,8 @@ export type ReceiptRequest = Pacing &
     | { readonly kind: 'rest'; readonly group: GroupId; readonly receipt: Receipt; readonly ms: number }
     /** Like `ack`, but the next message's handler may still be running, so the lease is revoked instead of ended (R88). */
     | { readonly kind: 'linger'; readonly group: GroupId; readonly receipt: Receipt }
+    /** The worker is known to have crashed, so its lease runs out now (R55). Only the host of an embedded node can know that. */
+    | { readonly kind: 'expire'; readonly group: GroupId; readonly receipt: Receipt }
     | ({ readonly kind: 'fail'; readonly group: GroupId; readonly receipt: Receipt } & Failure)
   );
 
@@ -150,7 +152,7 @@ function needsFormat8(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return (request.settings.backoffMs ?? 0) > groupLimits.maxWaitMs;
   if (request.kind === 'claim') return request.isSupervised === true;
   if (request.kind === 'fail') return request.thrown !== undefined;
-  return request.kind === 'beginSuspect' || request.kind === 'rest' || request.kind === 'linger';
+  return ['beginSuspect', 'rest', 'linger', 'expire'].includes(request.kind);
 }
 
 function needsFormat7(request: GroupRequest): boolean {
@@ -384,6 +386,11 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     code: 117,
     write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
     read: (from) => ({ kind: 'linger', group: from.varint(), receipt: readReceipt(from) }),
+  },
+  expire: {
+    code: 118,
+    write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
+    read: (from) => ({ kind: 'expire', group: from.varint(), receipt: readReceipt(from) }),
   },
 };
 

@@ -204,7 +204,7 @@ function noteTry(keeper: Keeper, { request }: Write, record: JobRow, before: Pos
 
 /** The leader ends a lease by itself only when that has run out. */
 function thrownBy(request: StreamRequest | undefined): string | undefined {
-  if (!request) return crashThrown;
+  if (!request || request.kind === 'expire') return crashThrown;
   if (request.kind !== 'fail' || request.hold) return undefined;
   return request.thrown ?? JSON.stringify({ name: 'Error', message: request.error ?? noReason });
 }

@@ -113,6 +113,28 @@ Suspects('a suspect does not begin during a pause', () => {
   assert.is(world.ask({ kind: 'beginSuspect' }), 'leaseLost');
 });
 
+Suspects('a known crash costs what a lease that runs out costs, but only a proven culprit backs off', () => {
+  const [told, waiting] = [new World({ tries: 3 }), new World({ tries: 3 })];
+  const backsOff = Array.from({ length: 5 }, () => {
+    assert.is(told.begin(), waiting.begin());
+    told.ask({ kind: 'expire' });
+    const { isBackingOff } = told.position;
+    assert.is(told.ask({ kind: 'expire' }), 'leaseLost');
+    told.passDeadlines();
+    waiting.crash();
+    for (const field of ['failures', 'unchargedCrashes', 'hasCrashed', 'error', 'isDead'] as const)
+      assert.is(told.position[field], waiting.position[field], field);
+    return isBackingOff;
+  });
+  assert.equal(backsOff, [false, false, false, false, 'forLetter']);
+  const patient = new World({ tries: 0 });
+  for (let crashes = 0; crashes < 5; crashes++) {
+    patient.begin();
+    patient.ask({ kind: 'expire' });
+  }
+  assert.is(patient.position.isBackingOff, true);
+});
+
 Suspects.run();
 
 const Revoked = suite('revoked leases');
