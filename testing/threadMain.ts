@@ -1,8 +1,8 @@
 /** The program of the kit's worker thread. It runs the nodes of all test logs, and the timers of their clients. See thread.ts. */
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { workerData } from 'node:worker_threads';
+import { answerCalls, notify } from '../server/thread/answerCalls.ts';
 import { KitNode, type StepRequest } from './kitNode.ts';
 
-const port = parentPort as MessagePort;
 const nodes = new Map<number, KitNode>();
 const timers = new Map<number, NodeJS.Timeout>();
 
@@ -30,42 +30,26 @@ const calls = {
     nodes.delete(nodeId);
     await node?.close();
   },
-};
-export type Calls = typeof calls;
-
-export type ToThread =
-  | { readonly kind: 'call'; readonly id: number; readonly name: keyof Calls; readonly args: readonly unknown[] }
-  | { readonly kind: 'setTimer'; readonly id: number; readonly ms: number }
-  | { readonly kind: 'clearTimer'; readonly id: number };
-/** A timer is `done` when it fires. */
-export type FromThread =
-  | { readonly kind: 'done'; readonly id: number; readonly value?: unknown }
-  | { readonly kind: 'failed'; readonly id: number; readonly error: unknown }
-  | { readonly kind: 'uncaught'; readonly error: unknown };
-
-const post = (message: FromThread): void => port.postMessage(message);
-
-port.on('message', (message: ToThread) => {
-  const { id } = message;
-  if (message.kind === 'call') {
-    Reflect.apply(calls[message.name], undefined, message.args).then(
-      (value: unknown) => post({ kind: 'done', id, value }),
-      (error: unknown) => post({ kind: 'failed', id, error }),
-    );
-  } else if (message.kind === 'setTimer') {
-    const fire = (): void => {
-      timers.delete(id);
-      post({ kind: 'done', id });
-    };
-    timers.set(id, setTimeout(fire, message.ms));
-  } else {
+  /** Resolves when the timer fires. */
+  setTimer: (id: number, ms: number) =>
+    new Promise<void>((resolve) => {
+      const fire = (): void => {
+        timers.delete(id);
+        resolve();
+      };
+      timers.set(id, setTimeout(fire, ms));
+    }),
+  async clearTimer(id: number) {
     clearTimeout(timers.get(id));
     timers.delete(id);
-  }
-});
+  },
+};
+export type KitCalls = typeof calls;
+
+answerCalls(calls);
 
 // A bug in one node must fail its test, but not end the nodes and timers of the others.
-process.on('uncaughtException', (error) => post({ kind: 'uncaught', error }));
+process.on('uncaughtException', notify);
 
 const loaded: Int32Array = workerData;
 Atomics.store(loaded, 0, 1);
