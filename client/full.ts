@@ -1,6 +1,7 @@
 /** Builds `connect` with all calls. Only the entry point for browsers leaves some out. */
 
 import { type Connect, connectBy } from './connect.ts';
+import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -12,15 +13,17 @@ import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
 import { groupOf } from './workers/group.ts';
 import type { StartWorkers } from './workers/plan.ts';
 
-/** `workerName` gives the default name of this process in consumer groups. The test kit passes `watching`, to follow the workers. */
+/** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (host.ts). */
 export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = (start: StartWorkers): StartWorkers => start,
+  locate?: Reach['locate'],
 ): Connect =>
   connectBy({
     runtime,
     transport: serverTransport,
+    locate,
     Set: TurnoverSet,
     full: {
       ...listings,

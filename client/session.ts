@@ -1,8 +1,7 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 
 import { Attempts } from './connection/attempts.ts';
-import type { Nodes } from './connection/nodes.ts';
-import type { Transport } from './connection/request.ts';
+import type { Nodes, Reach } from './connection/nodes.ts';
 import { SessionPosition } from './connection/sessionPosition.ts';
 import { release, sourceKey } from './copies.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
@@ -12,7 +11,6 @@ import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
 import { queueOf, type Work } from './queues/queue.ts';
 import type { workOnQueue } from './queues/worker.ts';
-import type { Runtime } from './runtime/runtime.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
 import { StreamReplica } from './state/replica.ts';
@@ -59,9 +57,7 @@ import type { groupOf } from './workers/group.ts';
 import type { StartWorkers, WorkerSource } from './workers/plan.ts';
 
 /** What differs between the entry points. A bundler leaves out what an entry point does not name. */
-export interface Platform {
-  readonly runtime: Runtime;
-  readonly transport: Transport;
+export interface Platform extends Reach {
   /** The kind of set for a client's calls in flight. A plain one is enough for the few calls of a page. */
   readonly Set?: new () => SetLike<Busy>;
   /** The calls that the entry point for browsers leaves out. */

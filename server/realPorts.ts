@@ -1,6 +1,6 @@
-/** The production ports that are too simple for an adapter of their own: clocks, randomness, and failpoints that do nothing. */
+/** The production ports that are too simple for an adapter of their own: clocks, randomness, and those that do nothing. */
 import { randomBytes } from 'node:crypto';
-import type { Clock, Failpoints, RandomSource, WallClock } from '../actors/ports.ts';
+import type { Clock, Failpoints, Links, RandomSource, WallClock } from '../actors/ports.ts';
 
 /** A delay of 0 means "after pending I/O". Node's setTimeout would round it up to a millisecond, so we use setImmediate. */
 export const realClock: Clock = {
@@ -26,3 +26,8 @@ export const realRandom: RandomSource = {
 };
 
 export const noFailpoints: Failpoints = { reach: () => {} };
+
+export const noLinks: Links = {
+  listen: () => {},
+  dial: (_peer, handlers) => setImmediate(() => handlers.closed({ byThisSide: true, reason: 'this node runs alone' })),
+};

@@ -3,18 +3,9 @@ import type { Clock } from '../actors/ports.ts';
 import type { Config } from './config.ts';
 import type { Logger } from './logger.ts';
 import { requirePackageFile } from './packageFile.ts';
+import { problemsOnStderr } from './problemsOnStderr.ts';
 import type { serveNode } from './serveNode.ts';
 import type { NodeListeners, Serving } from './startNode.ts';
-
-const problemsOnStderr: Logger = {
-  write: (level, _event, message) => {
-    if (level === 'warn' || level === 'error') process.stderr.write(`distributed-log: ${message}\n`);
-  },
-  module: () => problemsOnStderr,
-  fatal: (event, message) => problemsOnStderr.write('error', event, message),
-  drained: (done) => done(),
-  flushSync: () => {},
-};
 
 /**
  * Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`.

@@ -7,7 +7,7 @@ import { type NodeListeners, type Serving, startNode } from './startNode.ts';
 import { untilWritable } from './writable.ts';
 
 export async function serveNode(config: Config, logger: Logger, on: NodeListeners, clock?: Clock): Promise<Serving> {
-  const { facade, stop, failure } = await startNode(config, logger, on, clock);
+  const { facade, stop, failure } = await startNode(config, logger, on, { clock });
   if (config.peers.length > 0) return { facade, stop };
 
   const outcome = await untilWritable(facade, () => failure() !== undefined);

@@ -32,7 +32,7 @@ import { HistoryInFolder } from './historyFile.ts';
 import type { Logger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { roomForClients } from './openFiles.ts';
-import { noFailpoints, realClock, realRandom, realWallClock } from './realPorts.ts';
+import { noFailpoints, noLinks, realClock, realRandom, realWallClock } from './realPorts.ts';
 import { release } from './release.ts';
 import { StartFault } from './startFault.ts';
 
@@ -43,6 +43,8 @@ export interface Serving {
 }
 
 export interface StartedNode extends Serving {
+  /** The port for clients. The system has chosen it if the configuration says 0. */
+  readonly port: number;
   /** Why the node has failed, or undefined if it has not. */
   failure(): string | undefined;
 }
@@ -53,6 +55,12 @@ export interface NodeListeners {
   failed?(reason: string): void;
 }
 
+export interface StartOptions {
+  readonly clock?: Clock | undefined;
+  /** Without a port for peers, no other node can join. Default: true. */
+  readonly hasPeerPort?: boolean;
+}
+
 /**
  * Starts the node, and resolves as soon as it listens, before it has read its log. On failure it closes what it had opened, and
  * rejects with a `StartFault`.
@@ -61,7 +69,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  clock: Clock = realClock,
+  { clock = realClock, hasPeerPort = true }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -138,8 +146,10 @@ export async function startNode(
     tls: config.peerTls,
     onRefused: (refused) => logger.write('warn', 'greeting_refused', wordsOf(refused), { ...refused }),
   });
-  await step('peer_port_refused', () => links.start(), ' (PEER_HOST, PEER_PORT)');
-  closers.push(() => links.stop());
+  if (hasPeerPort) {
+    await step('peer_port_refused', () => links.start(), ' (PEER_HOST, PEER_PORT)');
+    closers.push(() => links.stop());
+  }
 
   const historyFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
   closers.push(() => historyFile?.close());
@@ -167,7 +177,7 @@ export async function startNode(
       random: realRandom,
       failpoints: noFailpoints,
       disk: config.memory ? logInMemory(disk) : disk,
-      links: cuttable ?? links,
+      links: hasPeerPort ? (cuttable ?? links) : noLinks,
       archive,
       log: incidentHistory.listening(logger),
     },
@@ -200,7 +210,7 @@ export async function startNode(
   });
   credentials.server = http;
   // Listen before the node starts, so that /health can report that it is not ready yet.
-  await step('client_port_refused', () => http.listen(), '');
+  const { port } = await step('client_port_refused', () => http.listen(), '');
   closers.push(() => http.stop());
   node.start();
   closers.push(() => node.stop());
@@ -215,7 +225,7 @@ export async function startNode(
     const { status, error } = node.root.getSnapshot();
     return status === 'error' ? messageOf(error) : undefined;
   };
-  return { facade: node.facade, stop, failure };
+  return { facade: node.facade, port, stop, failure };
 }
 
 /** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */

@@ -36,7 +36,17 @@ const rounds = 100;
 
 export class FolderLocked extends Error {
   override readonly name = 'FolderLocked';
+  /** The holder's `thisProcess`, if it has said so. */
+  readonly holder: string | undefined;
+
+  constructor(message: string, holder?: string) {
+    super(message);
+    this.holder = holder;
+  }
 }
+
+/** Tells this process from all others, including those with the same pid in other containers. It is the same in every thread. */
+export const thisProcess = `${process.pid}@${performance.timeOrigin}`;
 
 export interface FolderLock {
   /** Releases the lock, so that another process can take it. */
@@ -45,7 +55,7 @@ export interface FolderLock {
 
 type Holder =
   | { readonly kind: 'gone' }
-  | { readonly kind: 'alive'; readonly who: string }
+  | { readonly kind: 'alive'; readonly said: string }
   /** The socket belongs to another user, so we cannot check whether its holder is alive. */
   | { readonly kind: 'closed'; readonly error: Error };
 
@@ -68,11 +78,15 @@ export async function lockByFile(folder: string): Promise<FolderLock> {
   const full = resolve(folder);
   const lock = lockFile(full, introduction());
   if (lock.kind === 'held') return lock;
-  throw inUse(full, introductionOf(lock.holder));
+  throw inUse(full, lock.holder);
 }
 
-const inUse = (folder: string, who: string): FolderLocked =>
-  new FolderLocked(`${folder} is in use by another process (${who}); stop it, or give this node a folder of its own`);
+/** `said` is the holder's introduction. */
+function inUse(folder: string, said: string): FolderLocked {
+  const { who, id } = holderOf(said);
+  const message = `${folder} is in use by another process (${who}); stop it, or give this node a folder of its own`;
+  return new FolderLocked(message, id);
+}
 
 export async function lockBySocket(folder: string): Promise<FolderLock> {
   const full = resolve(folder);
@@ -90,7 +104,7 @@ export async function lockBySocket(folder: string): Promise<FolderLock> {
       const highest = generations(full).at(-1) ?? 0;
       if (highest > 0) {
         const holder = await ask(socketPath(prefix + highest));
-        if (holder.kind === 'alive') throw inUse(full, holder.who);
+        if (holder.kind === 'alive') throw inUse(full, holder.said);
         if (holder.kind === 'closed') {
           const error = Object.assign(holder.error, { path: join(full, prefix + highest) });
           throw new FolderLocked(
@@ -153,7 +167,7 @@ function removeOthers(folder: string, mine: number): void {
 }
 
 const introduction = (): string =>
-  JSON.stringify({ pid: process.pid, host: hostname(), since: new Date().toISOString() });
+  JSON.stringify({ pid: process.pid, host: hostname(), since: new Date().toISOString(), id: thisProcess });
 
 function listen(path: string): Promise<Server> {
   const who = introduction();
@@ -175,7 +189,7 @@ function ask(path: string): Promise<Holder> {
     let said = '';
     const alive = (): void => {
       socket.destroy();
-      resolved({ kind: 'alive', who: introductionOf(said) });
+      resolved({ kind: 'alive', said });
     };
     const timer = setTimeout(alive, introductionMs);
     socket.setEncoding('utf8');
@@ -194,11 +208,11 @@ function ask(path: string): Promise<Holder> {
   });
 }
 
-function introductionOf(said: string): string {
+function holderOf(said: string): { readonly who: string; readonly id?: string | undefined } {
   try {
-    const { pid, host, since } = JSON.parse(said) as Record<string, unknown>;
-    return `pid ${pid} on ${host}, since ${since}`;
+    const { pid, host, since, id } = JSON.parse(said) as Record<string, string>;
+    return { who: `pid ${pid} on ${host}, since ${since}`, id };
   } catch {
-    return 'it could not be identified';
+    return { who: 'it could not be identified' };
   }
 }

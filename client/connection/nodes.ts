@@ -77,6 +77,14 @@ interface Node {
   readonly failedAt: number[];
 }
 
+/** What a client's platform decides about its requests. */
+export interface Reach {
+  readonly runtime: Runtime;
+  readonly transport: Transport;
+  /** Returns the current address of a node that can move. It throws a LogError if the node is gone for good. */
+  readonly locate?: ((url: string) => string) | undefined;
+}
+
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
@@ -86,6 +94,7 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   readonly #transport: Transport;
+  readonly #locate: (url: string) => string;
   readonly #sockets: Sockets | undefined;
   readonly #closed = new Stop();
   #keyPrefix: string | undefined;
@@ -98,12 +107,13 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport }: { readonly runtime: Runtime; readonly transport: Transport },
+    { runtime, transport, locate = (url) => url }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
     this.#sockets = sockets;
     this.#transport = transport;
+    this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
@@ -176,7 +186,7 @@ export class Nodes {
   /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
   async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
     await this.#untilMet(maxWaitMs, signal);
-    return this.#best(tried).url;
+    return this.#locate(this.#best(tried).url);
   }
   async headersFor(memory: SessionPosition, more?: Call['headers']): Promise<Record<string, string>> {
     const { auth } = this.#options;
@@ -267,7 +277,7 @@ export class Nodes {
   }
 
   async #try<R>(
-    { url }: Node,
+    node: Node,
     question: RetriedCall<R, never>,
     tryMs: number,
     maySocket: boolean,
@@ -294,6 +304,7 @@ export class Nodes {
     );
     let isAccepted = false;
     try {
+      const url = this.#locate(node.url);
       if (this.#token === undefined && this.#options.auth !== undefined) {
         await within(this.runtime, Infinity, this.headersFor(memory), stop.signal);
         stop.signal.throwIfAborted();

@@ -26,6 +26,7 @@ const formatOfGaps = 3;
 
 export const restore = clientCommand({
   word: 'restore',
+  mayCreateLog: true,
   summary: 'load a backup into a new cluster',
   usage: 'FILE',
   help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is

@@ -14,7 +14,7 @@ import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
-import { type Target, targetOf, targetWords } from './target.ts';
+import { folderOf, type Target, targetOf, targetWords } from './target.ts';
 
 /** The context of a running command. */
 export interface CommandContext {
@@ -40,6 +40,8 @@ export interface ClientCommand extends Accepted {
   /** The arguments in the usage line, such as `[FILE …]`. */
   readonly usage: string;
   readonly help: string;
+  /** With `--dir`, the command may start a new log. For any other command, a folder without a log is a mistake. */
+  readonly mayCreateLog?: true;
   /** Reads the command's own options, and returns the function that does the work. */
   plan(given: Arguments): Work;
 }
@@ -58,9 +60,12 @@ export function clientCommand(one: ClientCommand): Command {
       };
       const given = new Arguments(args, accepted);
       const work = plan(given);
-      const target = targetOf(given, io.env, textIn);
-      if (target !== undefined) return run(work, { target, io, isJson: given.has('json') });
-      return reportFaults(name, given.faults, io.stderr);
+      const target = given.has('dir') ? folderOf(given) : targetOf(given, io.env, textIn);
+      if (target === undefined) return reportFaults(name, given.faults, io.stderr);
+      const runOn = (target: Target): Promise<number> => run(work, { target, io, isJson: given.has('json') });
+      if ('urls' in target) return runOn(target);
+      const { runInFolder } = await import('./folderTarget.ts');
+      return runInFolder({ ...target, mayCreate: one.mayCreateLog === true }, io, runOn);
     },
   };
 }

@@ -89,7 +89,9 @@ export function adviceFor(
   explained: readonly string[] = [],
 ): readonly string[] {
   if (nodes.every(({ health }) => health === undefined))
-    return [`No node answers. Give their addresses with --urls, or start three nodes on this machine: ${called} start`];
+    return [
+      `No node answers. Give their addresses with --urls or the folder of openLog() with --dir, or start three nodes on this machine: ${called} start`,
+    ];
   // A node that was left behind has an outdated view of the membership.
   if (!hasLeader(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
   const lead = hasLeader(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];

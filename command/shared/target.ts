@@ -14,6 +14,11 @@ export interface Target {
   readonly isOwnNode?: true;
 }
 
+/** The log of `openLog` in this folder. folderTarget.ts finds its address. */
+export interface Folder extends Pick<Target, 'timeoutMs'> {
+  readonly dir: string;
+}
+
 const variable = 'DISTRIBUTED_LOG_URLS';
 /** The image sets this, so that the command finds the node that the same environment describes. */
 const ownNodeVariable = 'DISTRIBUTED_LOG_OWN_NODE';
@@ -22,8 +27,9 @@ const defaultUrls = 'http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.
 const secondsMax = 86_400;
 
 export const targetWords = {
-  values: ['urls', 'timeout'],
+  values: ['urls', 'dir', 'timeout'],
   help: `  --urls URL,URL        node addresses (default: ${variable}, or ports 8001 to 8003 on this machine)
+  --dir FOLDER          use the log that openLog() keeps in this folder, whether or not its program is running
   --timeout SECONDS     timeout per call, including retries (default: 10)`,
   environment: 'The token is read from API_TOKEN, or from the file named by API_TOKEN_FILE.',
 } as const;
@@ -37,16 +43,28 @@ export function targetOf(given: Arguments, env: Environment, readText: ReadText)
   const text = named ?? (isOwnNode ? ownUrl(env) : defaultUrls);
   const urls = text.split(/[\s,]+/).filter((one) => one !== '');
   for (const fault of urls.flatMap((url) => faultOf(url) ?? [])) given.faults.push(`${name}: ${fault}`);
-  const seconds = given.text('timeout') ?? '10';
-  const timeoutMs = /^\d+(?:\.\d+)?$/.test(seconds) ? Number(seconds) * 1000 : 0;
-  if (timeoutMs < 1 || timeoutMs > secondsMax * 1000)
-    given.faults.push(`--timeout: ${seconds}; accepted: seconds, up to ${secondsMax}`);
+  const timeoutMs = timeoutOf(given);
   const token = tokenBy(reader);
   for (const { variable, value, accepted } of reader.faults)
     given.faults.push(`${variable}: ${value}; accepted: ${accepted}`);
   if (given.faults.length > 0) return undefined;
   const auth = (): string => tokenBy(new Reader(env, readText)) ?? '';
   return { urls: urls.map(addressOf), timeoutMs, ...(token !== null && { auth }), ...(isOwnNode && { isOwnNode }) };
+}
+
+/** Like `targetOf`, for a command line with `--dir`. */
+export function folderOf(given: Arguments): Folder | undefined {
+  given.exclude('urls', 'dir');
+  const folder = { dir: given.text('dir') ?? '', timeoutMs: timeoutOf(given) };
+  return given.faults.length > 0 ? undefined : folder;
+}
+
+function timeoutOf(given: Arguments): number {
+  const seconds = given.text('timeout') ?? '10';
+  const timeoutMs = /^\d+(?:\.\d+)?$/.test(seconds) ? Number(seconds) * 1000 : 0;
+  if (timeoutMs < 1 || timeoutMs > secondsMax * 1000)
+    given.faults.push(`--timeout: ${seconds}; accepted: seconds, up to ${secondsMax}`);
+  return timeoutMs;
 }
 
 const tokenBy = (reader: Reader): string | null => reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax);

@@ -1,6 +1,6 @@
 /**
  * The last step of the build: replaces the compiled `dist/scripts/serve.js` with a bundle of all the node's modules, and
- * does the same for the test kit's thread and for the node of `serve()`. It also builds the package's exports (library.ts).
+ * does the same for the nodes of `openLog()`, `serve()` and the test kit. It also builds the package's exports (library.ts).
  *
  * Node.js spends about a millisecond on each ES module that it loads, and a node has several hundred. The bundle halves the time
  * that a restarted node is away.
@@ -64,5 +64,6 @@ await buildLibrary();
 await Promise.all([
   bundle(built('../server/serveNode.js'), built('../library/serveNode.cjs')),
   bundle(built('../server/main.js'), built('serve.js')),
+  bundle(built('../server/embedded/threadMain.js'), built('../server/embedded/threadEntry.js')),
   bundle(built('../testing/threadMain.js'), built('../testing/threadEntry.js')),
 ]);

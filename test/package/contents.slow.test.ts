@@ -43,6 +43,7 @@ async function reachedByCode(): Promise<{ readonly code: readonly string[]; read
       ...named.filter((path) => /\.[cm]?js$/.test(path)),
       'dist/library/serveNode.cjs', // `serve()` loads it.
       'dist/testing/threadEntry.js', // The test kit starts it as a worker thread.
+      'dist/server/embedded/threadEntry.js', // So does openLog.
       ...begun,
     ],
     absWorkingDir: root,
@@ -119,7 +120,7 @@ Package('contains the guides, and everything that they link to', () => {
 Package('exports the same through import and require', async () => {
   const require = createRequire(import.meta.url);
   const [node, client] = [await import('distributed-log'), await import('distributed-log/client')];
-  assert.equal(Object.keys(node).sort(), ['StartFault', 'readConfig', 'serve']);
+  assert.equal(Object.keys(node).sort(), ['StartFault', 'openLog', 'readConfig', 'serve']);
   assert.equal(Object.keys(client).sort(), ['LogError', 'PermanentFailure', 'RetryLater', 'connect', 'json']);
   assert.is(require('distributed-log').serve, node.serve);
   assert.is(require('distributed-log/client').connect, client.connect);

@@ -85,7 +85,7 @@ Serve('a failure during recovery is reported, rejects, and frees the folder and 
 
 Serve('the wait ends for a node whose clock stands still', async (folder) => {
   const clock = new VirtualClock();
-  const node = await startNode(await configFor(folder), silent, {}, clock);
+  const node = await startNode(await configFor(folder), silent, {}, { clock });
   const outcome = await untilWritable(node.facade, () => false, { recoveryMs: 200, electionMs: 20 });
   const ticker = setInterval(() => clock.advance(100), 1);
   await node.stop().finally(() => clearInterval(ticker));

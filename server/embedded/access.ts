@@ -1,0 +1,54 @@
+/**
+ * The file `access.json` in the folder of an embedded node. It says where the node listens and which token it wants, so the right to
+ * read this file is the right to use the log. The node picks a new token at each start. The file stays when the node stops.
+ */
+import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface Access {
+  /** The `thisProcess` of the node's host. */
+  readonly host: string;
+  readonly url: string;
+  /** It is missing if the option `port` has opened the node to everyone on the machine. */
+  readonly token?: string | undefined;
+  /** It tells the node from whatever else may listen at `url` by now. */
+  readonly logId: string | null;
+}
+/** A node that is still reading its log has only said whose it is. */
+export type Starting = Pick<Access, 'host'>;
+export const isReady = (access: Starting | undefined): access is Access => access !== undefined && 'url' in access;
+
+export const accessFileIn = (dir: string): string => join(dir, 'access.json');
+
+const ownerOnly = 0o600;
+/** The file is overwritten in place and always has this size, so that a node can start on a full disk. */
+const fileBytes = 512;
+
+export function writeAccess(dir: string, access: Access | Starting): void {
+  const fd = openSync(accessFileIn(dir), constants.O_WRONLY | constants.O_CREAT, ownerOnly);
+  try {
+    restrict(fd);
+    writeSync(fd, `${JSON.stringify(access).padEnd(fileBytes - 1)}\n`, 0);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** A copy of the folder may have given the file wider permissions. Some shared folders have none to change. */
+function restrict(fd: number): void {
+  try {
+    fchmodSync(fd, ownerOnly);
+  } catch (error) {
+    if (!['EPERM', 'ENOTSUP'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+}
+
+/** Returns undefined if the file is missing or half written. Throws if it may not be read. */
+export function readAccess(dir: string): Access | Starting | undefined {
+  try {
+    return Object(JSON.parse(readFileSync(accessFileIn(dir), 'utf8')));
+  } catch (error) {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}

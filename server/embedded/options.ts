@@ -1,0 +1,67 @@
+/** The options of `openLog`, and their checks. Pure. */
+import type { Keep } from '../../actors/protocol/membership/changes.ts';
+import type { Options } from '../../client/node.ts';
+import { blockedPortWarning } from '../portAdvice.ts';
+
+export interface OpenLogOptions extends Omit<Options, 'auth' | 'fetch'> {
+  /** The folder of the log. It is created if it is missing. */
+  readonly dir: string;
+  /**
+   * Serves the API and the dashboard on this port of 127.0.0.1, to everyone on this machine. Without it, the node takes a free port,
+   * and lets in only those who can read the token in its folder.
+   */
+  readonly port?: number | undefined;
+  /**
+   * Sets both retention limits, as `distributed-log keep` does, so `{}` removes them. Retention deletes old messages, but no jobs,
+   * timers, workflows or other kept streams. Without this option, the stored limits stay, and a new log has none.
+   */
+  readonly keep?: { readonly days?: number | undefined; readonly gb?: number | undefined } | undefined;
+}
+
+const names = ['dir', 'port', 'keep', 'codec', 'bookmark', 'timeoutMs', 'bufferBytes', 'notice'];
+/** The smallest size limit is a little above what the node accepts, and the largest values are those of the command. */
+const ranges = { days: [1, 100_000], gb: [0.27, 1_000_000] } as const;
+
+const shown = (value: unknown): string => (typeof value === 'string' ? JSON.stringify(value) : String(value));
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+/** Throws a TypeError that names the first mistake. */
+export function checkOptions(options: OpenLogOptions): void {
+  if (!isObject(options)) throw new TypeError("openLog takes its options as an object, such as { dir: 'data' }");
+  checkNames('openLog', options, names);
+  const { dir, port, keep } = options;
+  if (typeof dir !== 'string' || dir.trim() === '')
+    throw new TypeError(`dir must be the path of a folder, but it is ${shown(dir)}`);
+  if (port !== undefined) checkPort(port);
+  if (keep !== undefined) checkKeep(keep);
+}
+
+function checkNames(owner: string, options: object, known: readonly string[]): void {
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new TypeError(`${owner} has no option ${shown(unknown)}. Its options are ${known.join(', ')}`);
+}
+
+function checkPort(port: number): void {
+  if (!Number.isInteger(port) || port < 1 || port > 65_535)
+    throw new TypeError(`port must be an integer from 1 to 65535, but it is ${shown(port)}`);
+  const warning = blockedPortWarning(port);
+  if (warning !== undefined) throw new TypeError(warning);
+}
+
+function checkKeep(keep: NonNullable<OpenLogOptions['keep']>): void {
+  if (!isObject(keep) || Array.isArray(keep))
+    throw new TypeError(`keep must be an object such as { days: 30, gb: 10 }, but it is ${shown(keep)}`);
+  checkNames('keep', keep, Object.keys(ranges));
+  for (const name of ['days', 'gb'] as const) {
+    const value = keep[name];
+    const [min, max] = ranges[name];
+    if (value !== undefined && !(typeof value === 'number' && value >= min && value <= max))
+      throw new TypeError(`keep.${name} must be a number from ${min} to ${max}, but it is ${shown(value)}`);
+  }
+}
+
+export const limitsOf = ({ days = 0, gb = 0 }: NonNullable<OpenLogOptions['keep']>): Keep => ({
+  bytes: Math.round(gb * 1e9),
+  seconds: Math.round(days * 86_400),
+});

@@ -1,0 +1,168 @@
+/** Opening, sharing and closing a log in this process, and the commands that reach it with `--dir`. */
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import * as assert from 'uvu/assert';
+import { connect, json } from '../../../client/node.ts';
+import { type Access, accessFileIn } from '../../../server/embedded/access.ts';
+import { openLog } from '../../../server/index.ts';
+import { all, failureOf } from '../../client/outcomes.ts';
+import { freePort } from '../../support/ports.ts';
+import { embeddedSuite, hostScript } from './world.ts';
+
+const accessIn = (dir: string): Access => JSON.parse(readFileSync(accessFileIn(dir), 'utf8'));
+const test = embeddedSuite('openLog');
+
+test('keeps its data, and lets in only those who can read its token', async ({ open, dir }) => {
+  const first = await open();
+  await first.queue('q').add('kept', { id: 'a' });
+  const { url, token } = accessIn(dir);
+  assert.is(statSync(accessFileIn(dir)).mode & 0o777, 0o600);
+  for (const method of ['GET', 'POST']) assert.is((await fetch(`${url}/messages`, { method })).status, 401);
+  await first.close();
+
+  const second = await openLog({ dir, codec: json<{ n: number }>() });
+  await second.append({ n: 1 }).finally(() => second.close());
+  const third = await open();
+  assert.is.not(accessIn(dir).token, token);
+  third.queue('q').work(({ value }) => value);
+  assert.equal([await third.queue('q').job('a').result(), (await third.get(1))?.value], ['kept', '{"n":1}']);
+});
+
+test('openings share a node under any name of the folder, until the last is closed', async (world) => {
+  const { open, dir, parent, host } = world;
+  symlinkSync(parent, join(parent, 'link'));
+  const [a, b] = await Promise.all([open(), open({ dir: join(parent, 'link', 'data') })]);
+  await a.append('a');
+  await a.close();
+  await a.close();
+  assert.is((await b.append('b')).id, 2);
+
+  const refused = host('idle');
+  assert.is((await refused.ended)[0], 1);
+  assert.match(refused.output, `${dir} is in use by another process (pid ${process.pid} `);
+  assert.match(refused.output, 'FOLDER_IN_USE');
+
+  // This opening arrives while the node is stopping.
+  const [, c] = await Promise.all([b.close(), new Promise(setImmediate).then(() => open())]);
+  await c.close();
+  const idle = host('idle');
+  assert.equal([await idle.ended, idle.output.split('\n').at(-2)], [[0, null], '3']);
+});
+
+test('another thread shares the node, and takes it over when the first closes', async ({ open, dir }) => {
+  const log = await open();
+  const thread = new Worker(hostScript, { argv: [dir, 'relay'] });
+  const append = (text: string) => {
+    thread.postMessage(text);
+    return once(thread, 'message');
+  };
+  try {
+    assert.equal([await append('a'), (await log.append('b')).id], [[1], 2]);
+    await log.close();
+    assert.equal(await append('c'), [3]);
+    // Now this thread is the guest, and the other one ends without closing.
+    const guest = await open();
+    await thread.terminate();
+    assert.is((await guest.append('d')).id, 4);
+  } finally {
+    await thread.terminate();
+  }
+});
+
+test('`port` opens the API and the dashboard, and `keep` sets retention', async ({ open, parent }) => {
+  const port = await freePort();
+  const keepNow = async () => Object(await (await fetch(`http://127.0.0.1:${port}/cluster`)).json()).keep;
+  const log = await open({ port, keep: { days: 7, gb: 0.5 } });
+  const outside = connect(`http://127.0.0.1:${port}`);
+  await outside.append('a').finally(() => outside.close());
+  assert.is((await log.append('b')).id, 2);
+  assert.match(await (await fetch(`http://127.0.0.1:${port}/dashboard`)).text(), '<html');
+  await open();
+  assert.equal(await keepNow(), { bytes: 5e8, seconds: 604_800 });
+  await open({ keep: {} });
+  assert.equal(await keepNow(), { bytes: 0, seconds: 0 });
+
+  assert.is((await failureOf(open({ port: await freePort() }))).code, 'FOLDER_IN_USE');
+  const other = join(parent, 'other');
+  assert.is((await failureOf(open({ dir: other, port }))).code, 'PORT_IN_USE');
+  await open({ dir: other });
+});
+
+test('bad options are named, and nothing is created', async ({ dir, parent }) => {
+  const cases: [unknown, RegExp][] = [
+    [dir, /as an object/],
+    [{ path: dir }, /no option "path"/],
+    [{ dir: undefined }, /dir must be the path of a folder, but it is undefined/],
+    [{ dir, port: '8080' }, /port must be an integer .* "8080"/],
+    [{ dir, port: 6000 }, /refuse port 6000/],
+    [{ dir, keep: 7 }, /keep must be an object/],
+    [{ dir, keep: { day: 7 } }, /keep has no option "day"/],
+    [{ dir, keep: { gb: Number.NaN } }, /keep.gb must be a number from 0.27/],
+  ];
+  for (const [options, words] of cases) assert.match((await failureOf(openLog(options as never))).message, words);
+  assert.not.ok(existsSync(dir));
+  writeFileSync(join(parent, 'file'), '');
+  assert.match(
+    (await failureOf(openLog({ dir: join(parent, 'file') }))).message,
+    /a file with this name already exists/,
+  );
+});
+
+test('a node that fails rejects the calls, and the folder can be opened again', async ({ open, dir, parent }) => {
+  const log = await open({ notice: () => {} });
+  const worker = log.queue('q').work(() => {});
+  const job = await log.queue('idle').add(1);
+  const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
+  // The node cannot create its next segment once the folder has another name.
+  renameSync(dir, join(parent, 'moved'));
+  let acknowledged = 0;
+  const failure = await failureOf(
+    (async () => {
+      while (acknowledged < 500) acknowledged = (await log.append('x'.repeat(1_000_000))).id;
+    })(),
+  );
+  const later = await failureOf(log.append('late'));
+  const codes = [failure, later, ...(await Promise.all(waiting))].map(({ code }) => code);
+  assert.equal([...new Set(codes)], ['NODE_FAILED']);
+  assert.is(later.outcome, 'not_done');
+  renameSync(join(parent, 'moved'), dir);
+  assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
+});
+
+test('a damaged folder is refused with the reason', async ({ open, dir }) => {
+  await (await open()).close();
+  rmSync(join(dir, 'identity'));
+  mkdirSync(join(dir, 'identity'));
+  const { code, message } = await failureOf(open());
+  assert.equal([code, /identity/.test(message)], ['NODE_FAILED', true]);
+});
+
+test('commands reach an open log, open a closed one, and restore into a new one', async (world) => {
+  const { open, command, parent, dir } = world;
+  const file = join(parent, 'backup.ndjson');
+  const log = await open();
+  await log.queue('q').add(1, { id: 'a' });
+  assert.is((await command(['backup', file])).code, 0);
+  await log.close();
+
+  // Something else listens at the old address by now.
+  const stranger = createServer((socket) => socket.destroy()).listen(
+    Number(new URL(accessIn(dir).url).port),
+    '127.0.0.1',
+  );
+  stranger.on('error', () => {}); // Then something else has taken the port already.
+  const status = await command(['jobs', 'q', 'a']).finally(() => stranger.close());
+  assert.match(status.out, 'The job a is waiting');
+
+  const restored = join(parent, 'restored');
+  const typo = await command(['status'], restored);
+  assert.equal([typo.code, /There is no log in/.test(typo.err), existsSync(restored)], [1, true, false]);
+  assert.is((await command(['restore', file], restored)).code, 0);
+  assert.is((await (await open({ dir: restored })).queue('q').counts()).waiting, 1);
+  assert.is((await command(['status', '--urls', 'http://127.0.0.1:1'])).code, 2);
+});
+
+test.run();

@@ -1,0 +1,81 @@
+/** What becomes of the running jobs when the process of an embedded log ends. Their leases last ten minutes (host.ts). */
+import * as assert from 'uvu/assert';
+import { connect, type Log } from '../../../client/node.ts';
+import { freePort } from '../../support/ports.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { embeddedSuite } from './world.ts';
+
+const test = embeddedSuite('restarts of an embedded log');
+
+async function attemptsOf(log: Log): Promise<readonly string[]> {
+  const { attempts = [] } = await log.queue('q').job('a').status();
+  return attempts.map(({ error }) => `${error?.message}`);
+}
+
+test('a signal still ends the program, and costs its jobs nothing', async ({ open, host }) => {
+  const log = await open();
+  await log.queue('q').add(1, { id: 'a' });
+  await log.close();
+  const ends = [];
+  for (const [mode, signal] of [
+    ['hang', 'SIGTERM'],
+    ['hang', 'SIGINT'],
+    ['hang', 'SIGUSR2'],
+    ['listen', 'SIGTERM'],
+  ] as const) {
+    const running = host(mode);
+    await running.says('began a');
+    ends.push(await running.end(signal));
+  }
+  assert.equal(ends, [
+    [null, 'SIGTERM'],
+    [null, 'SIGINT'],
+    [null, 'SIGUSR2'],
+    [7, null],
+  ]);
+  const last = await open();
+  assert.equal([(await last.queue('q').job('a').status()).state, await attemptsOf(last)], ['waiting', []]);
+});
+
+test('kill -9 is a crash, and a job that is running at five of them is dead', async ({ open, host }) => {
+  const log = await open();
+  await log.queue('q').add(1, { id: 'a' });
+  await log.close();
+  for (let crashes = 0; crashes < 5; crashes++) {
+    const running = host('hang');
+    await running.says('began a');
+    await running.end('SIGKILL');
+  }
+  const last = await open();
+  await untilTrue('the death', async () => (await last.queue('q').job('a').status()).state === 'dead');
+  assert.is((await attemptsOf(last)).filter((message) => /lease/.test(message)).length, 5);
+});
+
+test('a worker in another process keeps its lease', async ({ open, host }) => {
+  const port = await freePort();
+  const log = await open({ port });
+  await log.queue('q').add(1, { id: 'a' });
+  const outside = connect(`http://127.0.0.1:${port}`, { notice: () => {} });
+  try {
+    let finish: ((result: string) => void) | undefined;
+    const options = { worker: 'outside', leaseMs: 600_000 };
+    outside.queue('q').work(({ id }) => id === 'a' && new Promise((resolve) => (finish = resolve)), options);
+    await untilTrue('the job to begin', () => finish !== undefined);
+    await log.close();
+    // This log has no port, so only the host's worker can take the second job.
+    const closed = await open();
+    await closed.queue('q').add(2, { id: 'b' });
+    await closed.close();
+    const running = host('hang');
+    await running.says('began b');
+    await running.end('SIGKILL');
+
+    const last = await open({ port });
+    finish?.('done outside');
+    assert.is(await last.queue('q').job('a').result(), 'done outside');
+  } finally {
+    await outside.close({ timeoutMs: 0 });
+  }
+});
+
+test.run();

@@ -1,0 +1,63 @@
+/** Each test of `openLog` gets a new folder. The logs that it opens and the processes that it starts end with it. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Log } from '../../../client/node.ts';
+import { type OpenLogOptions, openLog } from '../../../server/index.ts';
+import { type Ran, run } from '../../command/running.ts';
+import { untilTrue } from '../../support/waiting.ts';
+import { worldSuite } from '../../support/worldSuite.ts';
+
+export const hostScript = fileURLToPath(new URL('host.js', import.meta.url));
+
+export class Host {
+  readonly child: ChildProcess;
+  readonly ended: Promise<unknown[]>;
+  output = '';
+
+  constructor(dir: string, mode: string) {
+    this.child = spawn(process.execPath, [hostScript, dir, mode]);
+    for (const stream of [this.child.stdout, this.child.stderr]) stream?.on('data', (text) => (this.output += text));
+    this.ended = once(this.child, 'close');
+  }
+
+  says(text: string): Promise<void> {
+    return untilTrue(`the host to say ${text}`, () => this.output.includes(text));
+  }
+  /** Resolves with the exit code and the signal. */
+  end(signal: NodeJS.Signals): Promise<unknown[]> {
+    this.child.kill(signal);
+    return this.ended;
+  }
+}
+
+class World {
+  readonly parent = realpathSync(mkdtempSync(join(tmpdir(), 'embedded-')));
+  readonly dir = join(this.parent, 'data');
+  readonly #logs: Log[] = [];
+  readonly #hosts: Host[] = [];
+
+  open = async (options: Partial<OpenLogOptions> = {}): Promise<Log> => {
+    const log = await openLog({ dir: this.dir, ...options });
+    this.#logs.push(log);
+    return log;
+  };
+  host = (mode: string): Host => this.#hosts[this.#hosts.push(new Host(this.dir, mode)) - 1] as Host;
+  /** `--dir` must win over the addresses in the environment, at which nothing listens. */
+  command = (words: readonly string[], dir = this.dir): Promise<Ran> =>
+    run(['http://127.0.0.1:1'], [...words, '--dir', dir]);
+
+  async end(): Promise<void> {
+    await Promise.all(this.#hosts.map((host) => host.end('SIGKILL')));
+    await Promise.all(this.#logs.map((log) => log.close({ timeoutMs: 100 })));
+    rmSync(this.parent, { recursive: true });
+  }
+}
+
+export const embeddedSuite = worldSuite((test: (world: World) => Promise<void>) => () => {
+  const world = new World();
+  return test(world).finally(() => world.end());
+});
