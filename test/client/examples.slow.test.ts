@@ -28,7 +28,7 @@ const examplesAtOnce = 6;
 async function compile(folder: string, cluster: TestCluster): Promise<void> {
   mkdirSync(join(folder, 'node_modules', '@types'), { recursive: true });
   symlinkSync(root, join(folder, 'node_modules', 'distributed-log'));
-  for (const name of ['@types/node', 'undici-types', 'xstate', 'zod'])
+  for (const name of ['@opentelemetry', '@types/node', 'undici-types', 'xstate', 'zod'])
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
 

@@ -15,11 +15,23 @@ export interface Example {
   readonly output: string | RegExp | undefined;
 }
 
+/** A block that starts with a comment such as `// src/main.ts` is a file of the reader's project, and not a whole program. */
+const fileNameOf = (code: string): string | undefined => /^\/\/ (\S+\.ts)\n/.exec(code)?.[1];
+
+/** The files that a page shows below one of its headings, by their paths. */
+export function filesIn(page: string, heading: string): Record<string, string> {
+  const sections = readFileSync(new URL(page, root), 'utf8').split(/^## /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`${page} has no heading "${heading}"`);
+  const blocks = [...section.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = '']) => code);
+  return Object.fromEntries(blocks.map((code) => [fileNameOf(code), code]).filter(([name]) => name !== undefined));
+}
+
 /** The manual shows a program's output in the `text` block after it, and the README in a comment. */
 export function examplesIn(page: string, text = readFileSync(new URL(page, root), 'utf8')): Example[] {
   const blocks = [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)];
   return blocks.flatMap(([, language, code = ''], i) => {
-    if (language !== 'ts') return [];
+    if (language !== 'ts' || fileNameOf(code) !== undefined) return [];
     const [, nextLanguage, next] = blocks[i + 1] ?? [];
     const inBlock = nextLanguage === 'text' ? next : undefined;
     const shown = page.startsWith('README') ? /console\.log\(.*\); \/\/ (.*\n)/.exec(code)?.[1] : inBlock;
