@@ -109,6 +109,10 @@ export class Pipeline {
     this.role.receive(event);
   }
 
+  stop(): void {
+    this.role.stop();
+  }
+
   #replaceRole(next: Role): void {
     this.role.end();
     this.#donor.serves = 0;

@@ -52,6 +52,9 @@ export class Role {
   /** Called when another role replaces this one. */
   end(): void {}
 
+  /** The node stops in this role. A timer that is left would keep its process alive. */
+  stop(): void {}
+
   protected answerHello({ peer, hello }: PeerConnected, epoch: Epoch, appended: number): void {
     this.core.noteHello(peer, hello);
     this.core.send(peer, { kind: 'greeted', epoch, appended, last: this.core.log.last.index });

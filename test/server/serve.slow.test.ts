@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { NodeFacade } from '../../actors/facade.ts';
+import type { Clock } from '../../actors/ports.ts';
+import { connect } from '../../client/node.ts';
 import { type Config, type Logger, readConfig, StartFault, serve } from '../../server/index.ts';
+import { realClock } from '../../server/realPorts.ts';
 import { startNode } from '../../server/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
@@ -105,5 +108,38 @@ Serve('the wait ends at once if the log has other voters than the configuration'
   const grown: NodeFacade = { ...facade, cluster: () => ({ ...cluster, nodes }) };
   assert.is(await untilWritable(grown, () => false).finally(stop), 'hasPeers');
 });
+
+Serve(
+  'a node that has a delayed job leaves no timer that would keep the program alive after it has stopped',
+  async (folder) => {
+    const delays = new Map<unknown, number>();
+    const clock: Clock = {
+      now: realClock.now,
+      setTimeout: (callback, delayMs) => {
+        const timer = realClock.setTimeout(() => {
+          delays.delete(timer);
+          callback();
+        }, delayMs);
+        delays.set(timer, delayMs);
+        return timer;
+      },
+      clearTimeout: (timer) => {
+        delays.delete(timer);
+        realClock.clearTimeout(timer);
+      },
+    };
+    const config = await configFor(folder);
+    const node = await serve(config, silent, {}, clock);
+    const log = connect(`http://127.0.0.1:${config.port}`);
+    await log.queue('later').add(1, { afterMs: 3_600_000 });
+    await log.queue('later').add(2);
+    await log.close();
+    await node.stop();
+    assert.equal(
+      [...delays.values()].filter((ms) => ms > 1_000),
+      [],
+    );
+  },
+);
 
 Serve.run();

@@ -522,12 +522,16 @@ export class Leader {
   end(): void {
     this.followers.end();
     this.changes.end();
-    this.#nextTurn.cancel();
-    this.#nextDue.cancel();
+    this.cancelTimers();
     const forming = this.#forming?.writes ?? [];
     this.#forming = null;
     const queued = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
     this.#answers.refuseAll([...forming, ...queued, ...this.#keys.waiting, ...this.#recall.waiting], 'notLeader');
     for (const { peer, nonce } of this.reads.abandon()) if (nonce !== adminNonce) this.#noRead(peer, nonce);
+  }
+
+  cancelTimers(): void {
+    this.#nextTurn.cancel();
+    this.#nextDue.cancel();
   }
 }

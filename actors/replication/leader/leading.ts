@@ -109,6 +109,10 @@ export class Leading extends Role {
     for (const peer of this.#near) this.#setNear(peer, false);
   }
 
+  override stop(): void {
+    this.leader.cancelTimers();
+  }
+
   /** Runs on each heartbeat. */
   #watch(timing: Timing, quorumConnected: boolean): void {
     const { leader } = this;
