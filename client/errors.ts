@@ -10,7 +10,9 @@ import { shareClass } from './copies.ts';
  */
 export type Outcome = 'done' | 'not_done' | 'unknown';
 
-export interface LogErrorDetails extends ErrorOptions {
+export interface LogErrorDetails {
+  // Projects with a target before ES2022 lack the type ErrorOptions.
+  readonly cause?: unknown;
   readonly outcome?: Outcome | undefined;
   readonly hint?: string | undefined;
   readonly firstId?: number | undefined;

@@ -4,7 +4,7 @@ import { shareClass } from '../client/copies.ts';
 export class StartFault extends Error {
   readonly event: string;
 
-  constructor(event: string, message: string, options?: ErrorOptions) {
+  constructor(event: string, message: string, options?: { readonly cause?: unknown }) {
     super(message, options);
     this.event = event;
   }

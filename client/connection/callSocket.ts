@@ -6,13 +6,12 @@
 import { InvalidAnswer } from '../errors.ts';
 import { foregroundSocketIdleMs, frameLength, handshakeWaitMs, socketIdleMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { soon } from '../runtime/soon.ts';
 import { setPatientTimer } from '../runtime/waiting.ts';
 import type { Socket } from '../runtime/webSocket.ts';
 import { type Settle, SocketRecord, type SocketRequest } from './socketRecord.ts';
 
 const separator = '\x1e';
-/** On Node, this waits until all promises of the tick have run. */
-const soon = (globalThis as { process?: { nextTick?(run: () => void): void } }).process?.nextTick ?? queueMicrotask;
 
 export class CallSocket {
   takesCalls = true;

@@ -1,5 +1,7 @@
 /** Checks what applications give to a queue, so that a mistake is an error instead of a lost option or a damaged value. */
+
 import { LogError } from '../errors.ts';
+import { isDate, tagOf } from '../runtime/realms.ts';
 import type { StandardSchema, Validation } from './types.ts';
 
 /** The options of BullMQ that have another name here. */
@@ -37,13 +39,10 @@ export function checkHeaders(headers: unknown): void {
     throw new TypeError('headers must be a plain object of strings');
 }
 
-const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
-
 /** Throws if JSON would lose a part of the value without a word, as it does with a `Map`, bytes or NaN. */
 export function checkJson(value: unknown, path: string, parents: unknown[] = []): void {
   if (value == null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return;
-  if (value instanceof Date && Number.isNaN(+value))
-    throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
+  if (isDate(value) && Number.isNaN(+value)) throw new TypeError(`${path} is an invalid date, which JSON cannot store`);
   if (typeof Object(value).toJSON === 'function' && !ArrayBuffer.isView(value)) return;
   const tag = tagOf(value);
   if (tag !== 'Object' && tag !== 'Array')

@@ -1,5 +1,13 @@
 /** The runtime on Node. Its WebSockets come from the `ws` package and can carry headers. */
 import { socketOpener } from './nodeSocket.ts';
 import { bufferedRandom, type Runtime, standardRuntime } from './runtime.ts';
+import type { OpenSocket } from './webSocket.ts';
 
-export const nodeRuntime: Runtime = { ...standardRuntime, random: bufferedRandom, openSocket: socketOpener() };
+/** Bun's own WebSocket takes headers. Its older releases cannot run `ws`, because their HTTP client reports no upgrade. */
+const openBunSocket: OpenSocket = (url, headers) => Reflect.construct(WebSocket, [url, { headers }]);
+
+export const nodeRuntime: Runtime = {
+  ...standardRuntime,
+  random: bufferedRandom,
+  openSocket: 'Bun' in globalThis ? openBunSocket : socketOpener(),
+};

@@ -23,7 +23,7 @@ export const socketOpener =
       handshakeTimeout: 5_000,
     });
     webSocket.once('upgrade', ({ socket }) => {
-      if (!socket) return; // Bun has its own `ws`, which does not hand over the socket.
+      if (!socket) return; // Bun replaces a `ws` that is not bundled with its own, which does not hand over the socket.
       // Each call has a timer that keeps the program alive, and the calls of a tick share a frame already.
       if (isShared) {
         socket.unref();

@@ -19,6 +19,7 @@ import {
   modificationChecks,
   repeatWindow,
 } from '../limits.ts';
+import { isBytes } from '../runtime/realms.ts';
 import { onAbort, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import { appendAll, hashOf, isOvertaken, noOffset, type StreamSource, unreachedOffset } from '../streams/calls.ts';
 import { forAllPages, type Page, readPages } from '../streams/reader.ts';
@@ -308,4 +309,4 @@ export class StreamReplica<S, E> implements Replica<S, E> {
 }
 
 /** An event is tried as readers will get it. Otherwise one with a Date, say, could pass at its sender and fail every replica. */
-const asRead = <E>(event: E): E => (event instanceof Uint8Array ? event : JSON.parse(json().encode(event)));
+const asRead = <E>(event: E): E => (isBytes(event) ? event : JSON.parse(json().encode(event)));

@@ -1,4 +1,5 @@
 /** Protects the states of replicas from changes, and compares them. Pure. */
+import { isDate, prototypeOf } from '../runtime/realms.ts';
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
@@ -21,7 +22,7 @@ export function frozen<S>(value: S): S {
   const left: unknown[] = [value];
   while (left.length > 0) {
     const next = left.pop();
-    const methods = isObject(next) && !frozenObjects.has(next) && mutators.get(Object.getPrototypeOf(next));
+    const methods = isObject(next) && !frozenObjects.has(next) && mutators.get(prototypeOf(next));
     if (!methods) continue;
     for (const name of methods) Reflect.defineProperty(next, name, { value: refuseChange });
     frozenObjects.add(Object.freeze(next));
@@ -30,8 +31,11 @@ export function frozen<S>(value: S): S {
   return value;
 }
 
-const partsOf = <T>(value: object, otherwise: (value: object) => T): T | unknown[] =>
-  value instanceof Map ? [...value].flat() : value instanceof Set ? [...value] : otherwise(value);
+function partsOf<T>(value: object, otherwise: (value: object) => T): T | unknown[] {
+  const prototype = prototypeOf(value);
+  if (value instanceof Map || prototype === Map.prototype) return [...(value as Map<unknown, unknown>)].flat();
+  return value instanceof Set || prototype === Set.prototype ? [...(value as Set<unknown>)] : otherwise(value);
+}
 
 /** Says where two values first differ, or returns undefined if they are equal. A property that is undefined counts as missing. */
 export function differenceOf(one: unknown, other: unknown, path = 'state'): string | undefined {
@@ -39,7 +43,7 @@ export function differenceOf(one: unknown, other: unknown, path = 'state'): stri
   if (!isObject(one) || !isObject(other) || classOf(one) !== classOf(other))
     return `${path} changes from ${shown(one)} to ${shown(other)}`;
   const [these, those] = [one, other].map((value) =>
-    value instanceof Date ? { time: +value } : partsOf(value, (same) => same),
+    isDate(value) ? { time: +value } : partsOf(value, (same) => same),
   ) as [Record<string, unknown>, Record<string, unknown>];
   for (const key of new Set([...Object.keys(these), ...Object.keys(those)])) {
     const difference = differenceOf(these[key], those[key], `${path}.${key}`);
@@ -48,7 +52,7 @@ export function differenceOf(one: unknown, other: unknown, path = 'state'): stri
   return undefined;
 }
 
-const classOf = (value: object): { readonly name: string } => Object.getPrototypeOf(value)?.constructor ?? Object;
+const classOf = (value: object): { readonly name: string } => prototypeOf(value)?.constructor ?? Object;
 const shown = (value: unknown): string => (isObject(value) ? classOf(value).name : String(value).slice(0, 40));
 
 /**

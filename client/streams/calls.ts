@@ -8,6 +8,7 @@ import { InvalidAnswer, LogError, type Outcome, withOutcome } from '../errors.ts
 import type { Source } from '../messages/reader.ts';
 import { keyHeaders } from '../messages/write.ts';
 import type { Busy } from '../messages/writer.ts';
+import { isBytes } from '../runtime/realms.ts';
 import type { SetLike } from '../runtime/turnoverSet.ts';
 import { Stop, whenAborted } from '../runtime/waiting.ts';
 import type { Append, AppendOptions, CallOptions, TruncateOptions } from '../types.ts';
@@ -223,7 +224,7 @@ export function encodeAppend({
   finish,
   unique,
 }: Append): EncodedAppend {
-  const base64 = values.filter((value) => value instanceof Uint8Array).map(base64Of);
+  const base64 = values.filter(isBytes).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');
   const fields = JSON.stringify({

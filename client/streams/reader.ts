@@ -13,6 +13,7 @@ import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
+import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
@@ -132,7 +133,7 @@ function read<V, Item>(
 }
 
 const timeParameter = (name: string, time: Date | string | undefined): string =>
-  time === undefined ? '' : `&${name}=${encodeURIComponent(time instanceof Date ? time.toJSON() : time)}`;
+  time === undefined ? '' : `&${name}=${encodeURIComponent(isDate(time) ? time.toJSON() : time)}`;
 
 /** Throws unless all messages belong to the stream or prefix, and their offsets increase between `after` and `before`. */
 async function pageIn<V>(response: Reply, name: string, after?: string, before?: string): Promise<Page<V>> {

@@ -1,6 +1,7 @@
 /** Joins the results of a lease by stream, so that they go into the one write that acknowledges it. */
 
 import { byteLength } from '../messages/write.ts';
+import { isBytes } from '../runtime/realms.ts';
 import { type EncodedAppend, encodeAppend } from '../streams/calls.ts';
 import { flatten, isConditional } from '../streams/conditional.ts';
 import type { Append } from '../types.ts';
@@ -60,7 +61,7 @@ export class Results {
       const { values, tenant, priority } = append;
       const expected = append.ifNew ? '-1' : (append.expected ?? append.expectedTimers);
       const { head, items, timers } = encoded;
-      const isBinary = values?.[0] instanceof Uint8Array;
+      const isBinary = isBytes(values?.[0]);
       const isNew = !this.#isBinary.has(stream);
       // The joined values have one tenant and one priority.
       const routing = `${priority} ${tenant}`;

@@ -4,6 +4,7 @@
  * An event is stored as plain JSON with a `type`, so any program can read and append events. The library's own data is in fields that
  * begin with `$`. A message without a `type` is not an event. Readers of 0.9.0 ignore both.
  */
+import { isError } from '../runtime/realms.ts';
 import type { Effect, Instance, Setbacks } from './instance.ts';
 import { type Answers, isMismatch } from './mismatch.ts';
 import { diff, type Patch, patched } from './patches.ts';
@@ -133,7 +134,7 @@ function plainJsonOf(event: Event, hasBytes = false): Message {
   function plain(this: Record<string, unknown>, key: string, value: unknown): unknown {
     if (!hasBytes && ArrayBuffer.isView(this[key])) return null;
     if (typeof value === 'bigint') return `${value}`;
-    return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
+    return isError(value) ? { ...value, name: value.name, message: value.message } : value;
   }
   try {
     return JSON.parse(JSON.stringify(event, plain));

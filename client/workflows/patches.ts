@@ -1,4 +1,5 @@
 /** The difference between two JSON values, so that a small change to a large state is stored as a small patch. Pure. */
+import { prototypeOf } from '../runtime/realms.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -19,7 +20,7 @@ type Edit = number | { readonly insert: unknown } | { readonly change: Patch };
 const minPatchedLength = 200;
 
 const isFields = (value: unknown): value is Fields =>
-  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+  typeof value === 'object' && value !== null && prototypeOf(value) === Object.prototype;
 
 /** Returns undefined if the values are equal. A field that is undefined counts as missing, as it does in JSON. */
 export function diff(before: unknown, after: unknown): Patch | undefined {

@@ -1,16 +1,20 @@
-/** A program that uses the client, bundled for Node and run where no packages are installed. */
+/** Programs that use the client, bundled for Node or for an edge runtime, and run where no packages are installed. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { WebSocket } from 'ws';
+import type { Connect } from '../../../client/connect.ts';
 import { inWorld } from '../../support/httpWorld.ts';
+import { withTestCluster } from '../../support/testCluster.ts';
 
-const Bundle = suite('client: bundled for Node');
+const Bundle = suite('client: bundled');
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
@@ -64,5 +68,32 @@ for (const [format, name] of [
     }),
   );
 }
+
+Bundle('adds a job over a socket where `process.nextTick` exists but throws, as in the Edge runtime of Next.js', () =>
+  withTestCluster({}, async ({ urls }) => {
+    const { outputFiles } = await build({
+      stdin: { contents: "export * from 'distributed-log/client';", resolveDir: root },
+      bundle: true,
+      conditions: ['edge-light', 'worker'],
+      globalName: 'client',
+      write: false,
+    });
+    let refusals = 0;
+    const nextTick = (): never => {
+      refusals++;
+      throw new Error('process.nextTick is not supported in the Edge runtime');
+    };
+    const web = { AbortController, AbortSignal, TextDecoder, TextEncoder, URL, WebSocket, crypto, fetch, performance };
+    const edge = { ...web, clearTimeout, queueMicrotask, setTimeout, process: { env: {}, nextTick } };
+    const connect: Connect = runInNewContext(`${outputFiles[0]?.text}; client.connect`, edge);
+    const log = connect(urls);
+    try {
+      for (const value of [1, 2, 3]) await log.queue('mails').add(value);
+    } finally {
+      await log.close();
+    }
+    assert.is(refusals, 0);
+  }),
+);
 
 Bundle.run();

@@ -29,7 +29,7 @@ Runtimes('are installed', () => {
 });
 
 const program = `
-  import { connect } from ${JSON.stringify(join(root, 'dist/client/node.js'))};
+  import { connect } from ${JSON.stringify(join(root, 'dist/library/client.mjs'))};
   const [nowhere, ...urls] = process.argv.slice(2);
   const log = connect(urls);
   const { count } = await log.appendFrom(['a', 'b'], { session: 's' });
