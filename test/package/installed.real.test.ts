@@ -1,38 +1,17 @@
 /** The package as users get it: npm installs its tarball in an empty folder, with dependencies from the registry. */
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { captureOutput, freePort } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
 import { heavy } from '../support/seeds.ts';
-
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-/** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */
-const env = {
-  ...process.env,
-  npm_config_ignore_scripts: 'false',
-  npm_config_update_notifier: 'false',
-  npm_config_audit: 'false',
-};
-
-/** Runs a command and returns its stdout. Fails unless it exits with 0. */
-function said(cwd: string, command: string, ...args: readonly string[]): string {
-  const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: 'utf8' });
-  assert.is(status, 0, `${command} ${args.join(' ')}\n${stdout}${stderr}`);
-  return stdout;
-}
-
-const emptyFolder = (): string => mkdtempSync(join(tmpdir(), 'package-'));
-/** The only install script would compile an optional part of the logger, which is not needed. */
-const install = (folder: string, ...packages: readonly string[]): string =>
-  said(folder, 'npm', 'install', '--ignore-scripts', ...packages);
+import { testModuleSystems } from './moduleSystems.ts';
+import { emptyFolder, env, install, root, said, setUpProject } from './project.ts';
 
 const Installed = suite('installed package');
 
@@ -40,13 +19,7 @@ const folder = emptyFolder();
 let tarball = '';
 
 Installed('installs from the tarball that npm run package builds, as instructed', () => {
-  const told = said(root, 'npm', 'run', 'package', '--', folder);
-  tarball = /^ {2}npm install (\S+\.tgz)$/m.exec(told)?.[1] ?? '';
-  assert.ok(existsSync(tarball), told);
-  const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    readonly devDependencies: Readonly<Record<string, string>>;
-  };
-  install(folder, tarball, `@types/node@${devDependencies['@types/node']}`);
+  tarball = setUpProject(folder);
 });
 
 Installed('brings XState along for a project that has none, and shares the one that the project installs', () => {
@@ -97,19 +70,7 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
   assert.match(told.text(), /npx distributed-log append --urls \S+ --from 1 lines\.txt/);
 });
 
-Installed('provides all entry points through import and require', () => {
-  const names =
-    "Object.keys(node).includes('serve') && Object.keys(client).includes('connect') && 'fromMachine' in machines && 'workflows' in machines && 'testLog' in kit";
-  writeFileSync(
-    join(folder, 'imports.mjs'),
-    `import * as node from 'distributed-log';\nimport * as client from 'distributed-log/client';\nimport * as machines from 'distributed-log/xstate';\nimport * as kit from 'distributed-log/testing';\nconsole.log(${names});\n`,
-  );
-  writeFileSync(
-    join(folder, 'requires.cjs'),
-    `const node = require('distributed-log');\nconst client = require('distributed-log/client');\nconst machines = require('distributed-log/xstate');\nconst kit = require('distributed-log/testing');\nconsole.log(${names});\n`,
-  );
-  for (const program of ['imports.mjs', 'requires.cjs']) assert.is(said(folder, process.execPath, program), 'true\n');
-});
+testModuleSystems(Installed, folder, () => tarball);
 
 const nodeProgram = `
 import { type Config, type Logger, readConfig, type Serving, serve } from 'distributed-log';
