@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
-import type { Clock } from '../actors/ports.ts';
+import type { Clock, Disk } from '../actors/ports.ts';
 import { IncidentHistory } from '../http/incidents/incidentHistory.ts';
 import { historyResponder } from '../http/incidents/recalled.ts';
 import { createHttpServer } from '../http/server.ts';
@@ -59,6 +59,8 @@ export interface StartOptions {
   readonly clock?: Clock | undefined;
   /** Without a port for peers, no other node can join. Default: true. */
   readonly hasPeerPort?: boolean;
+  /** Wraps the real disk. */
+  readonly guarded?: (disk: Disk) => Disk;
 }
 
 /**
@@ -69,7 +71,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true, guarded = (disk) => disk }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -158,7 +160,7 @@ export async function startNode(
   const flushLog = (): void => logger.flushSync();
   const chaos =
     cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
-  const disk = fileDisk(dataDir, fileSystem);
+  const disk = guarded(fileDisk(dataDir, fileSystem));
   const node = createNode({
     nodeId: config.nodeId,
     voters: config.voters,

@@ -7,7 +7,7 @@ import { formatOfTrims } from '../actors/protocol/membership/changes.ts';
 export interface WaitLimits {
   /** For reading the log, which takes longer the larger it is. */
   readonly recoveryMs: number;
-  /** For the election and the first commits, which only a stuck disk delays. */
+  /** For the election, and again for the first commits, which only a stuck disk delays. */
   readonly electionMs: number;
 }
 const defaultLimits: WaitLimits = { recoveryMs: 300_000, electionMs: 10_000 };
@@ -31,24 +31,42 @@ function outcomeNow(facade: NodeFacade): WaitOutcome | undefined {
   return hasAgreed && takesWrites ? 'writable' : undefined;
 }
 
+/** Resolves with undefined once the node leads, or else with the reason why it will not. */
+export async function untilLeading(
+  facade: NodeFacade,
+  hasFailed = (): boolean => false,
+  limits: WaitLimits = defaultLimits,
+): Promise<WaitOutcome | undefined> {
+  const isLeading = (): boolean => facade.status().role === 'leading';
+  const ending =
+    (await waitWhile(() => facade.status().logBytes === null, hasFailed, limits.recoveryMs)) ??
+    (await waitWhile(() => !isLeading() && outcomeNow(facade) === undefined, hasFailed, limits.electionMs));
+  return ending ?? (isLeading() ? undefined : outcomeNow(facade));
+}
+
 export async function untilWritable(
   facade: NodeFacade,
   hasFailed: () => boolean,
   limits: WaitLimits = defaultLimits,
 ): Promise<WaitOutcome> {
-  const waitWhile = async (isInPhase: () => boolean, limitMs: number): Promise<WaitOutcome | undefined> => {
-    // Polls are counted instead of the time that passes, so that a stalled process does not use up the limit.
-    for (let waitedMs = 0; waitedMs < limitMs; waitedMs += pollMs) {
-      if (hasFailed()) return 'failed';
-      if (!isInPhase()) return undefined;
-      await sleep(pollMs);
-    }
-    return 'late';
-  };
   return (
-    (await waitWhile(() => facade.status().logBytes === null, limits.recoveryMs)) ??
-    (await waitWhile(() => outcomeNow(facade) === undefined, limits.electionMs)) ??
+    (await untilLeading(facade, hasFailed, limits)) ??
+    (await waitWhile(() => outcomeNow(facade) === undefined, hasFailed, limits.electionMs)) ??
     outcomeNow(facade) ??
     'late'
   );
+}
+
+async function waitWhile(
+  isInPhase: () => boolean,
+  hasFailed: () => boolean,
+  limitMs: number,
+): Promise<WaitOutcome | undefined> {
+  // Polls are counted instead of the time that passes, so that a stalled process does not use up the limit.
+  for (let waitedMs = 0; waitedMs < limitMs; waitedMs += pollMs) {
+    if (hasFailed()) return 'failed';
+    if (!isInPhase()) return undefined;
+    await sleep(pollMs);
+  }
+  return 'late';
 }

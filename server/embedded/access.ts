@@ -1,5 +1,5 @@
 /**
- * The file `access.json` in the folder of an embedded node. It says where the node listens and which token it wants, so the right to
+ * The file `access` in the folder of an embedded node. It says where the node listens and which token it wants, so the right to
  * read this file is the right to use the log. The node picks a new token at each start. The file stays when the node stops.
  */
 import { closeSync, constants, fchmodSync, openSync, readFileSync, writeSync } from 'node:fs';
@@ -18,7 +18,10 @@ export interface Access {
 export type Starting = Pick<Access, 'host'>;
 export const isReady = (access: Starting | undefined): access is Access => access !== undefined && 'url' in access;
 
-export const accessFileIn = (dir: string): string => join(dir, 'access.json');
+/** It holds JSON, but with that extension, watchers such as nodemon would restart the program each time that it is written. */
+export const accessFileIn = (dir: string): string => join(dir, 'access');
+/** A running node's folder always has the file. */
+export const folderRemoved = 'its folder has been deleted while it was open';
 
 const ownerOnly = 0o600;
 /** The file is overwritten in place and always has this size, so that a node can start on a full disk. */

@@ -15,6 +15,9 @@ export function openLog<T>(options: OpenLogOptions & { readonly codec: Codec<T> 
 export function openLog(options: OpenLogOptions): Promise<Log<string>>;
 export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
   checkOptions(options);
+  // Jest's fake timers hold back these callbacks too, so no call would ever end.
+  if ('clock' in queueMicrotask)
+    throw new TypeError('openLog does not work under fake timers. Use testLog from distributed-log/testing instead');
   const { dir, port, keep, ...clientOptions } = options;
   const node = await SharedNode.join({ dir: folderAt(dir), port });
   try {

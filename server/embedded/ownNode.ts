@@ -1,14 +1,16 @@
 /** Starts the node of a folder in the current thread. It is the only voter of its cluster, and has no port for peers. */
 import { randomBytes } from 'node:crypto';
+import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { FolderLocked, thisProcess } from '../../storage/folderLock.ts';
 import { type Config, readConfig } from '../config.ts';
 import { messageOf } from '../messageOf.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
-import { untilWritable } from '../writable.ts';
-import { type Access, writeAccess } from './access.ts';
+import { untilLeading, untilWritable } from '../writable.ts';
+import { type Access, accessFileIn, writeAccess } from './access.ts';
 import { endLeasesOf } from './goneLeases.ts';
 import { forgetWorkers, goneWorkersIn } from './hostWorkers.ts';
+import { RemovalGuard } from './removal.ts';
 
 export interface Place {
   /** An absolute path without links. */
@@ -33,16 +35,20 @@ const clusterHint = 'Start its node with `distributed-log node`, and use connect
 /** `failed` is called if the node cannot go on, and must end the thread. */
 export async function startOwnNode(place: Place, failed: (reason: string) => void): Promise<StartOutcome> {
   const token = place.port === undefined ? randomBytes(24).toString('base64url') : undefined;
+  const removal = new RemovalGuard();
   let node: StartedNode | undefined;
   try {
-    node = await startNode(configOf(place, token), problemsOnStderr, { failed }, { hasPeerPort: false });
+    const options = { hasPeerPort: false, guarded: removal.guarded };
+    node = await startNode(configOf(place, token), problemsOnStderr, { failed }, options);
     writeAccess(place.dir, { host: thisProcess });
+    removal.watch(accessFileIn(place.dir));
     await prepare(node, place.dir);
     const access = { host: thisProcess, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
     writeAccess(place.dir, access);
     return { kind: 'started', access, stop: node.stop };
   } catch (error) {
     await node?.stop();
+    removal.close();
     return outcomeOf(error, place);
   }
 }
@@ -58,7 +64,12 @@ function configOf({ dir, port = 0 }: Place, token: string | undefined): Config {
 class PartOfCluster extends Error {}
 
 async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
-  const outcome = await untilWritable(facade, () => false);
+  const ending = await untilLeading(facade);
+  // A node that was killed during its first start has no format for jobs, and would wait for an operator's `upgrade` (R40).
+  const { format } = facade.cluster();
+  if (!ending && format.agreed < formatOfTrims && facade.status().lastId === 0)
+    await facade.order({ revision: null, change: { format: format.known } });
+  const outcome = ending ?? (await untilWritable(facade, () => false));
   if (outcome === 'hasPeers') throw new PartOfCluster('it is the folder of a node that has peers');
   if (outcome === 'late') throw new Error('the node did not become writable in time. Check the disk');
   // Its calls say why. Reads work meanwhile, and so do the commands that make room on a full disk.

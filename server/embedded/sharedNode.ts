@@ -3,14 +3,14 @@
  *
  * They find each other through `globalThis`, which outlives a hot reload and is the same for every copy of this library.
  */
-import { mkdirSync, realpathSync } from 'node:fs';
+import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { LogError } from '../../client/node.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { messageOf } from '../messageOf.ts';
 import { packageFile } from '../packageFile.ts';
 import { Thread } from '../thread/thread.ts';
-import type { Access } from './access.ts';
+import { type Access, accessFileIn, folderRemoved } from './access.ts';
 import { addNote } from './hostWorkers.ts';
 import type { Place } from './ownNode.ts';
 import { onStopSignal } from './stopSignals.ts';
@@ -56,6 +56,7 @@ export class SharedNode {
   /** Resolves with the folder's node, once that has read its log. The caller must `leave` it. */
   static async join(place: Place): Promise<SharedNode> {
     const nodes = registry();
+    nodes.get(place.dir)?.checkFolder();
     while (nodes.get(place.dir)?.ending) await nodes.get(place.dir)?.ending;
     const node = nodes.get(place.dir) ?? new SharedNode(place);
     nodes.set(place.dir, node);
@@ -75,6 +76,11 @@ export class SharedNode {
   locate(): string {
     if (this.#failure) throw this.#failure;
     return this.access.url;
+  }
+
+  /** A node whose folder has been deleted must make way for a new one. */
+  checkFolder(): void {
+    if (this.#access && !existsSync(accessFileIn(this.#dir))) this.#fail(new Error(folderRemoved));
   }
 
   async enter(): Promise<void> {
@@ -119,9 +125,9 @@ export class SharedNode {
 
   #fail(cause: unknown): void {
     const [reason] = messageOf(cause).split('\n');
-    this.#failure = new LogError('NODE_FAILED', `the node of the log in ${this.#dir} has failed: ${reason}`, {
+    this.#failure ??= new LogError('NODE_FAILED', `the node of the log in ${this.#dir} has failed: ${reason}`, {
       outcome: 'not_done',
-      hint: 'Remove the cause, and then call openLog() again or restart the program. Nothing that was acknowledged is lost.',
+      hint: 'Remove the cause, and then call openLog() again or restart the program.',
       cause,
     });
     void this.#end();
@@ -130,7 +136,7 @@ export class SharedNode {
   #end(): Promise<void> {
     this.#ending ??= (async () => {
       this.#stopListening?.();
-      await this.#thread.call('stop').catch(() => {}); // A thread that has failed has nothing left to stop.
+      if (!this.#failure) await this.#thread.call('stop').catch(() => {}); // It may still fail, and then ends all the same.
       await this.#thread.end();
       registry().delete(this.#dir);
     })();

@@ -9,14 +9,31 @@
 const signals: readonly NodeJS.Signals[] =
   process.platform === 'win32' ? ['SIGINT'] : ['SIGINT', 'SIGHUP', 'SIGTERM', 'SIGUSR2'];
 
+/** It marks our listeners, which need not go before each other. */
+const ownMark = Symbol.for('distributed-log.stopListener');
+
 /** `hear` must finish its work before it returns. Returns the function that stops listening. */
 export function onStopSignal(hear: () => void): () => void {
   const listener = (signal: NodeJS.Signals): void => {
+    process.off(signal, listener);
     hear();
     if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
   };
-  for (const signal of signals) process.prependOnceListener(signal, listener);
+  const goFirst = (signal: NodeJS.Signals): void => {
+    if (process.listeners(signal).indexOf(listener) > 0)
+      process.off(signal, listener).prependListener(signal, listener);
+  };
+  // A listener that ran before ours might have removed itself already, and we would end the program in the middle of its shutdown.
+  const stayFirst = (event: string, added: object): void => {
+    const signal = signals.find((each) => each === event);
+    if (signal && !(ownMark in added)) void Promise.resolve(signal).then(goFirst);
+  };
+
+  Object.assign(listener, { [ownMark]: true });
+  for (const signal of signals) process.prependListener(signal, listener);
+  process.on('newListener', stayFirst);
   return () => {
+    process.off('newListener', stayFirst);
     for (const signal of signals) process.off(signal, listener);
   };
 }

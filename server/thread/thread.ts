@@ -21,6 +21,12 @@ interface Pending {
   reject?(error: unknown): void;
 }
 
+/** A thread would run what NODE_OPTIONS preloads a second time. Yarn's Plug'n'Play needs that, because it resolves packages that way. */
+function environment(): NodeJS.ProcessEnv {
+  const { NODE_OPTIONS: _, ...rest } = process.env;
+  return process.versions.pnp ? { ...process.env } : rest;
+}
+
 export class Thread<Offered extends Calls, Notice> {
   readonly #worker: Worker;
   readonly #options: ThreadOptions<Notice>;
@@ -33,7 +39,7 @@ export class Thread<Offered extends Calls, Notice> {
   constructor(file: string, options: ThreadOptions<Notice>) {
     this.#options = options;
     // The flags of this process may preload code that is not meant for a node, such as a setup file that fakes the timers.
-    this.#worker = new Worker(file, { execArgv: [], workerData: options.workerData });
+    this.#worker = new Worker(file, { execArgv: [], env: environment(), workerData: options.workerData });
     this.#worker.on('message', (message: FromThread) => this.#receive(message));
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', (code) => this.#fail(new Error(`its thread has exited with code ${code}`)));

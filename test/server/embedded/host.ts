@@ -11,7 +11,6 @@ import { openLog } from '../../../server/index.ts';
 
 const [dir = '', mode] = process.argv.slice(2);
 const say = (text: string): boolean => process.stdout.write(`${text}\n`);
-if (mode === 'listen') process.once('SIGTERM', () => setTimeout(() => process.exit(7), 50));
 
 const log = await openLog({ dir });
 if (mode === 'idle') say(`${(await log.append('hello')).id}`);
@@ -26,3 +25,4 @@ else
     // No test waits this long, so a job that runs again has not waited for its lease.
     { leaseMs: 600_000, tries: 1, ...(mode === 'listen' && { worker: 'named' }) },
   );
+if (mode === 'listen') process.prependOnceListener('SIGTERM', () => setTimeout(() => process.exit(7), 50));

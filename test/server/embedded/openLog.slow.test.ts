@@ -132,6 +132,25 @@ test('a node that fails rejects the calls, and the folder can be opened again', 
   assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
 });
 
+test('no write is acknowledged into a deleted folder, and the next opening starts afresh', async ({ open, dir }) => {
+  const first = await open();
+  await first.append('old');
+  rmSync(dir, { recursive: true });
+  const second = await open();
+  assert.match((await failureOf(first.append('lost'))).message, 'has been deleted');
+  assert.is((await second.append('new')).id, 1);
+  rmSync(dir, { recursive: true });
+  const { code, message } = await failureOf(second.append('lost'));
+  assert.equal([code, message.includes('has been deleted')], ['NODE_FAILED', true]);
+});
+
+test("the node's thread does not run what NODE_OPTIONS preloads", async ({ host, parent }) => {
+  const preload = join(parent, 'preload.cjs');
+  writeFileSync(preload, "if (!require('node:worker_threads').isMainThread) throw new Error('loaded twice');");
+  const idle = host('idle', { NODE_OPTIONS: `--require "${preload}"` });
+  assert.equal(await idle.ended, [0, null], idle.output);
+});
+
 test('a damaged folder is refused with the reason', async ({ open, dir }) => {
   await (await open()).close();
   rmSync(join(dir, 'identity'));

@@ -18,8 +18,8 @@ export class Host {
   readonly ended: Promise<unknown[]>;
   output = '';
 
-  constructor(dir: string, mode: string) {
-    this.child = spawn(process.execPath, [hostScript, dir, mode]);
+  constructor(dir: string, mode: string, env: NodeJS.ProcessEnv = {}) {
+    this.child = spawn(process.execPath, [hostScript, dir, mode], { env: { ...process.env, ...env } });
     for (const stream of [this.child.stdout, this.child.stderr]) stream?.on('data', (text) => (this.output += text));
     this.ended = once(this.child, 'close');
   }
@@ -45,7 +45,11 @@ class World {
     this.#logs.push(log);
     return log;
   };
-  host = (mode: string): Host => this.#hosts[this.#hosts.push(new Host(this.dir, mode)) - 1] as Host;
+  host = (mode: string, env?: NodeJS.ProcessEnv): Host => {
+    const host = new Host(this.dir, mode, env);
+    this.#hosts.push(host);
+    return host;
+  };
   /** `--dir` must win over the addresses in the environment, at which nothing listens. */
   command = (words: readonly string[], dir = this.dir): Promise<Ran> =>
     run(['http://127.0.0.1:1'], [...words, '--dir', dir]);
