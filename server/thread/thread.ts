@@ -4,7 +4,7 @@
  * A node there is out of reach of the application's busy event loop and of a test's fake timers, and its failure does not end the
  * program. The thread keeps the program alive only while a call in the foreground is pending.
  */
-import { Worker } from 'node:worker_threads';
+import { Worker, type WorkerOptions } from 'node:worker_threads';
 import type { Calls, FromThread, ToThread } from './messages.ts';
 
 export interface ThreadOptions<Notice> {
@@ -39,7 +39,9 @@ export class Thread<Offered extends Calls, Notice> {
   constructor(file: string, options: ThreadOptions<Notice>) {
     this.#options = options;
     // The flags of this process may preload code that is not meant for a node, such as a setup file that fakes the timers.
-    this.#worker = new Worker(file, { execArgv: [], env: environment(), workerData: options.workerData });
+    const workerOptions: WorkerOptions = { execArgv: [], env: environment(), workerData: options.workerData };
+    // Given `new Worker(file)`, Turbopack compiles every file below this module's folder as a possible thread, and its build fails.
+    this.#worker = Reflect.construct(Worker, [file, workerOptions]);
     this.#worker.on('message', (message: FromThread) => this.#receive(message));
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', (code) => this.#fail(new Error(`its thread has exited with code ${code}`)));
