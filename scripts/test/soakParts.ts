@@ -46,6 +46,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
       'rolling back to each release, its programs with all seeds, and installing from git and with other package managers',
     files: /\/(?:upgrade\.real|programs\/programs\.real|installed\.real|managers\.soak)\./,
   },
+  frameworks: { about: 'the recipes for NestJS and Next.js, in real projects', files: /\/frameworks\.soak\./ },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },
   kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },
   bench: { about: 'short runs of the benchmarks', files: /^test\/bench\/.*\.soak\./ },

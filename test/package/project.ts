@@ -47,11 +47,17 @@ export const emptyFolder = (): string => mkdtempSync(join(tmpdir(), 'package-'))
 export const install = (folder: string, ...packages: readonly string[]): string =>
   said(folder, 'npm', 'install', '--ignore-scripts', ...packages);
 
-/** Packs the package, installs it as `npm run package` instructs, and adds the programs. Returns the path of the tarball. */
-export function setUpProject(folder: string): string {
+/** Packs the package into a folder, and returns the path that `npm run package` says to install. */
+export function packInto(folder: string): string {
   const told = said(root, 'npm', 'run', 'package', '--', folder);
   const tarball = /^ {2}npm install (\S+\.tgz)$/m.exec(told)?.[1] ?? '';
   assert.ok(existsSync(tarball), told);
+  return tarball;
+}
+
+/** Packs the package, installs it, and adds the programs. Returns the path of the tarball. */
+export function setUpProject(folder: string): string {
+  const tarball = packInto(folder);
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
     readonly devDependencies: Readonly<Record<string, string>>;
   };
