@@ -11,6 +11,9 @@ export const keptReleases: readonly string[] = readdirSync(folder)
   .map((name) => name.slice(0, -'.mjs'.length))
   .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 
+/** The release that the benchmarks compare the current build with. */
+export const lastRelease = '0.10.0';
+
 /** Stands for the current build as separate modules, which a preloaded script can patch and a profile can tell apart. */
 export const unbundled = 'unbundled';
 

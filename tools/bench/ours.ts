@@ -9,6 +9,7 @@ import {
   type RealNode,
   until,
 } from '../../test/support/realCluster.ts';
+import { lastRelease } from '../../test/support/releases.ts';
 import { said } from './machine.ts';
 import { conditional, toStreams } from './streams/ways.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
@@ -213,3 +214,5 @@ export const ours = {
 
 /** This log as a cluster of one, for scenarios that measure a node's own disk or memory. */
 export const oneNode: System = { ...ours, start: (folder) => startOurs(folder, { nodes: 1 }) };
+
+export const lastReleaseNodes: System = { ...ours, start: (folder) => startOurs(folder, { release: lastRelease }) };

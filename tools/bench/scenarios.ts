@@ -14,6 +14,7 @@ import { keyed } from './keyed.ts';
 import { learner } from './learner.ts';
 import { longScenarios } from './longScenarios.ts';
 import { million } from './million.ts';
+import { ordinary } from './ordinary/contests.ts';
 import { firstViews, page } from './page.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
@@ -35,6 +36,7 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...[failover, million],
   ...presets.filter(({ isLong }) => isLong),
   steady,
+  ordinary,
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],

@@ -11,9 +11,10 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { median, type Row } from '../book.ts';
+import { type Aim, median, type Row } from '../book.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { LoadProcess } from '../load.ts';
+import { VerdictBuilder } from '../own.ts';
 import type { OpenShop } from '../shop/shop.ts';
 import {
   type Bench,
@@ -77,6 +78,36 @@ export interface Entrant extends Cluster {
 /** The first side's sample divided by this side's, in each round of turns. */
 const ratiosTo = (samples: readonly (readonly number[])[], side: number): number[] =>
   samples[0]!.map((first, turn) => first / samples[side]![turn]!);
+
+/** The median of the ratios between two sides in a saved row, round by round. Returns nothing if one of them did not take part. */
+export function ratioIn({ book }: Bench, row: string, side: string, divisor: string): number | undefined {
+  const { figures } = book.measured();
+  const samples = [side, divisor].flatMap((name) => figures.filter((each) => each.row === row && each.system === name));
+  return samples.length < 2
+    ? undefined
+    : median(
+        ratiosTo(
+          samples.map((each) => each.samples),
+          1,
+        ),
+      );
+}
+
+/** Judges the ratio between two sides in a saved row, if both took part. */
+export function judgeRatio(
+  bench: Bench,
+  { id, words }: Pick<Row, 'id' | 'words'>,
+  [side, divisor]: readonly [string, string],
+  limit: Pick<Aim, 'least' | 'most'>,
+): void {
+  const ratio = ratioIn(bench, id, side, divisor);
+  if (ratio === undefined) return;
+  const judge = new VerdictBuilder();
+  const target = limit.least === undefined ? `at most ${limit.most}` : `at least ${limit.least}`;
+  const line = `${words}: ${side} ÷ ${divisor} = ${ratio.toFixed(2)}, target ${target}`;
+  judge.aim(`${id}: ${side} ÷ ${divisor}`, ratio, limit, line);
+  bench.book.verdicts.push(judge.verdict(bench.scenario, side));
+}
 
 /** Saves and prints each side's samples, one from each turn, with the ratio of the first side to it. */
 export function record(

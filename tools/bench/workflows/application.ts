@@ -3,12 +3,14 @@
  * AsyncLocalStorage, which slows down every promise in a process.
  */
 import { once } from 'node:events';
+import { Agent, type IncomingMessage, request } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import type { WorkflowContext } from '@restatedev/restate-sdk';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { connect } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
+import { lastRelease, libraryOf } from '../../../test/support/releases.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
 
@@ -29,7 +31,7 @@ const checked =
     if (result !== input + 3) throw new Error(`the workflow ${id} returned ${result} instead of ${input + 3}`);
   };
 
-function onOurLog(): RunWorkflow {
+function onOurLog(library = { connect, workflows }): RunWorkflow {
   const base = setup({
     types: { context: {} as { n: number }, input: {} as number },
     actors: { task: fromPromise(({ input }: { input: number }) => task(input)) },
@@ -48,7 +50,7 @@ function onOurLog(): RunWorkflow {
     states: { first: step('second'), second: step('third'), third: step('done'), done: { type: 'final' } },
     output: ({ context }) => context.n,
   });
-  const flows = workflows(connect(`http://${address}`), 'steps', machine, { version: 'v1' });
+  const flows = library.workflows(library.connect(`http://${address}`), 'steps', machine, { version: 'v1' });
   flows.work();
   return checked((id, input) => flows.start(id, input).then(() => flows.result(id)));
 }
@@ -72,17 +74,16 @@ function withResolvers(): object {
 }
 
 /** Restate's nodes call the workflow's code, which this process serves over HTTP/2. */
-async function onRestate(): Promise<RunWorkflow> {
+async function serveToRestate(name: string): Promise<void> {
   if (!('withResolvers' in Promise)) Object.assign(Promise, { withResolvers });
   process.env.RESTATE_LOGGING = 'ERROR'; // By default, the SDK prints two lines for each workflow.
   const sdk = await import('@restatedev/restate-sdk');
-  const clients = await import('@restatedev/restate-sdk-clients');
   const run = async (context: WorkflowContext, input: number): Promise<number> => {
     const first = await context.run('first', () => task(input));
     const second = await context.run('second', () => task(first));
     return context.run('third', () => task(second));
   };
-  const steps = sdk.workflow({ name: 'steps', handlers: { run } });
+  const steps = sdk.workflow({ name, handlers: { run } });
   // The SDK's own `serve` would listen on every interface.
   const service = createServer(sdk.createEndpointHandler({ services: [steps] })).listen(0, server.host);
   await once(service, 'listening');
@@ -92,9 +93,37 @@ async function onRestate(): Promise<RunWorkflow> {
     body: JSON.stringify({ uri: `http://${server.host}:${(service.address() as AddressInfo).port}` }),
   });
   if (!registered.ok) throw new Error(`Restate did not register the workflow: ${await registered.text()}`);
+}
+
+async function onRestate(): Promise<RunWorkflow> {
+  await serveToRestate('steps');
+  const clients = await import('@restatedev/restate-sdk-clients');
   const ingress = clients.connect({ url: `http://${address}` });
   // One call that starts the workflow and awaits its result is faster than `workflowSubmit` followed by `workflowAttach`.
-  return checked((key, parameter) => ingress.call({ service: steps.name, handler: 'run', key, parameter }));
+  return checked((key, parameter) => ingress.call({ service: 'steps', handler: 'run', key, parameter }));
+}
+
+/** Makes the same call as Restate's official client, but without `fetch`, which costs much more CPU time than `node:http`. */
+async function onRestateOverHttp(): Promise<RunWorkflow> {
+  await serveToRestate('plainSteps');
+  const options = {
+    method: 'POST',
+    agent: new Agent({ keepAlive: true }),
+    headers: { 'content-type': 'application/json' },
+  };
+  return checked(async (key, input) => {
+    const call = request(`http://${address}/plainSteps/${key}/run`, options).end(JSON.stringify(input));
+    const [response] = (await once(call, 'response')) as [IncomingMessage];
+    let body = '';
+    await once(
+      response.on('data', (chunk) => {
+        body += chunk;
+      }),
+      'end',
+    );
+    if (response.statusCode !== 200) throw new Error(`Restate answered ${response.statusCode}: ${body}`);
+    return JSON.parse(body);
+  });
 }
 
 /** These instances are only started. Each then waits for a day. */
@@ -106,7 +135,14 @@ function waiting(): RunWorkflow {
   return (id) => flows.start(id);
 }
 
-const roles = { ours: onOurLog, restate: onRestate, dbos: onDbos, waiting };
+const roles = {
+  ours: onOurLog,
+  lastRelease: async () => onOurLog(await libraryOf(lastRelease)),
+  restate: onRestate,
+  restateOverHttp: onRestateOverHttp,
+  dbos: onDbos,
+  waiting,
+};
 const ready = roles[role]();
 let started = 0;
 

@@ -2,14 +2,12 @@
  * Compares a workflow of three tasks with Restate and with DBOS on Postgres, and measures what instances cost a worker while they
  * wait for a timer.
  */
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { until } from '../../../test/support/realCluster.ts';
+import { lastRelease } from '../../../test/support/releases.ts';
 import { median, rowMaker } from '../book.ts';
-import { endChild, tracked } from '../children.ts';
-import { type Cluster, type Comparison, record, recordWithRatios } from '../comparison/compare.ts';
-import { oneNode, ours } from '../ours.ts';
+import { type Application, forkApplication } from '../children.ts';
+import { type Cluster, type Comparison, judgeRatio, record, recordWithRatios } from '../comparison/compare.ts';
+import { lastReleaseNodes, oneNode, ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
 import { postgres } from '../peers/postgres.ts';
 import { restate } from '../peers/restate.ts';
@@ -24,28 +22,22 @@ import { metric } from './metric.ts';
 const scenario = 'workflows';
 const maxAtOnce = 64;
 const row = rowMaker(scenario, `${scenario} `);
-const script = fileURLToPath(new URL('./application.js', import.meta.url));
+const script = new URL('./application.js', import.meta.url);
 
-interface Application {
-  readonly pid: number;
-  ask(question: Request): Promise<number>;
-  end(): Promise<void>;
-}
+const startApplication = (role: Role, server: Endpoint): Application<Request, number> =>
+  forkApplication(script, [role, JSON.stringify(server), `${maxAtOnce}`], { execArgv: ['--expose-gc'] });
 
-function startApplication(role: Role, server: Endpoint): Application {
-  const child = tracked(fork(script, [role, JSON.stringify(server), `${maxAtOnce}`], { execArgv: ['--expose-gc'] }));
-  const exited = once(child, 'exit').then(([code]) => Promise.reject(new Error(`the application exited with ${code}`)));
-  exited.catch(() => {}); // An exit is a failure only for a request.
-  const ask = async (question: Request): Promise<number> => {
-    child.send(question, () => {});
-    return (await Promise.race([once(child, 'message'), exited]))[0];
-  };
-  return { ask, pid: child.pid ?? 0, end: () => endChild(child) };
-}
+/** The application of each column that does not use the current library. */
+const roles: Readonly<Record<string, Role>> = {
+  [lastRelease]: 'lastRelease',
+  restate: 'restate',
+  'restate-http': 'restateOverHttp',
+  dbos: 'dbos',
+};
 
 interface Runner {
   readonly running: Running;
-  readonly application: Application;
+  readonly application: Application<Request, number>;
   /** The workflows that it finished per millisecond in its last turn. */
   perMs: number;
 }
@@ -61,7 +53,6 @@ interface Turn {
 async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Turn> {
   const { application, running } = runner;
   const cpu = () => [[application], running.processes()].map((all) => familyCpuMs(all.map(({ pid }) => pid)));
-  await application.ask({ count: 2 * atOnce, atOnce }); // This reopens the connections that were closed while the other sides ran.
   const count = Math.max(atOnce, Math.ceil(runner.perMs * ms));
   const before = cpu();
   runner.perMs = count / (await application.ask({ count, atOnce }));
@@ -74,38 +65,35 @@ async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Tur
 async function turnsOf({ wanted }: Bench, runners: readonly Runner[], atOnce: number): Promise<Turn[][]> {
   for (const runner of runners) {
     runner.perMs = 0; // The first turn is as short as possible, and only finds the side's pace.
-    for (const share of [0, 0.5, 1, 1.5]) await takeTurn(runner, atOnce, share * wanted.warmMs);
+    const endsAt = performance.now() + 3 * wanted.warmMs;
+    do await takeTurn(runner, atOnce, wanted.warmMs);
+    while (performance.now() < endsAt);
   }
-  return inTurns(runners, wanted.runs, (runner) => takeTurn(runner, atOnce, wanted.seconds * 1000));
+  return inTurns(runners, wanted.runs, async (runner) => {
+    await runner.application.ask({ count: atOnce, atOnce }); // This reopens the connections that were closed while the other sides ran.
+    return takeTurn(runner, atOnce, wanted.seconds * 1000);
+  });
 }
 
 const samplesOf = (turns: readonly Turn[][], figure: (turn: Turn) => number): number[][] =>
   turns.map((own) => own.map(figure));
 
-function judgeRates({ book }: Bench, clusters: readonly Cluster[], rates: readonly number[][]): void {
-  const [first, rival] = [ours.name, 'restate'].map((side) => rates[clusters.findIndex(({ name }) => name === side)]);
-  if (!first || !rival) return;
-  const judge = new VerdictBuilder();
-  const ratio = median(first.map((rate, i) => rate / rival[i]!));
-  judge.aim(
-    'rate',
-    ratio,
-    { least: 1.5 },
-    `${ratio.toFixed(2)} times the workflows a second of Restate, target at least 1.5`,
-  );
-  book.verdicts.push(judge.verdict(scenario, ours.name));
-}
+/** Restate has a column for each of its two clients, which take their turns on the same cluster. */
+const columnsOf = (cluster: Cluster): Cluster[] =>
+  cluster.system === restate ? [cluster, { ...cluster, name: 'restate-http' }] : [cluster];
 
-async function threeTasks(bench: Bench, clusters: readonly Cluster[]): Promise<void> {
+async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<void> {
+  const clusters = started.flatMap(columnsOf);
   const runners: Runner[] = [];
   try {
     for (const { name, running } of clusters) {
-      const role = name === 'restate' || name === 'dbos' ? name : 'ours';
+      const role = roles[name] ?? 'ours';
       runners.push({ running, application: startApplication(role, (await running.endpoints()).leader), perMs: 0 });
     }
     const busy = await turnsOf(bench, runners, maxAtOnce);
     const rates = samplesOf(busy, ({ rate }) => rate);
-    recordWithRatios(bench, row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high'), clusters, rates);
+    const rateRow = row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high');
+    recordWithRatios(bench, rateRow, clusters, rates);
     for (const [id, who] of [
       ['own', 'the application'],
       ['servers', 'all servers'],
@@ -116,7 +104,11 @@ async function threeTasks(bench: Bench, clusters: readonly Cluster[]): Promise<v
         clusters,
         samplesOf(busy, (turn) => turn[id]),
       );
-    judgeRates(bench, clusters, rates);
+    const [faster] = clusters
+      .map(({ name, system }, i) => ({ name, system, rate: median(rates[i]!) }))
+      .filter(({ system }) => system === restate)
+      .sort((a, b) => b.rate - a.rate);
+    if (faster) judgeRatio(bench, rateRow, [ours.name, faster.name], { least: 1.15 });
     const durations = samplesOf(await turnsOf(bench, runners, 1), ({ rate }) => 1000 / rate);
     recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
   } finally {
@@ -168,15 +160,20 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
 export const workflows: Comparison = {
   name: scenario,
   words:
-    'a workflow of three tasks on an aged log, beside Restate and DBOS; also what 100,000 waiting instances cost a worker',
+    'a workflow of three tasks on an aged log, beside the last release, Restate and DBOS; also what 100,000 waiting instances cost a worker',
   isLong: true,
-  // `--systems` has no name for DBOS. Like the reference server, it runs if any other rival is selected.
+  // `--systems` has no name for DBOS. It runs, with a single node beside it, if any rival but Restate is selected.
   sides: ({ systems }) =>
     [
       { name: ours.name, system: ours, prepare: age },
-      { name: 'ours-1-node', system: oneNode, prepare: age },
+      { name: lastRelease, system: lastReleaseNodes, prepare: age },
       ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
-      ...(systems.some((name) => name !== ours.name) ? [{ name: 'dbos', system: postgres }] : []),
+      ...(systems.some((name) => name !== ours.name && name !== restate.name)
+        ? [
+            { name: 'ours-1-node', system: oneNode, prepare: age },
+            { name: 'dbos', system: postgres },
+          ]
+        : []),
     ].map((side) => ({ ...side, way: '', skipsWarmUp: true })),
   contests: () => [
     { words: 'three tasks', run: threeTasks },

@@ -1,0 +1,79 @@
+/** The process that adds jobs, runs them and awaits their results. It uses each library with its default settings. */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Log } from '../../../client/node.ts';
+import { lastRelease, libraryOf } from '../../../test/support/releases.ts';
+import { inParallel } from '../shop/shop.ts';
+import type { Endpoint } from '../systems.ts';
+
+export type Role = keyof typeof roles;
+/** Asks for `count` jobs, either at a fixed rate or as fast as possible. */
+export interface Request {
+  readonly count: number;
+  readonly perSecond?: number;
+}
+/** The milliseconds from the call of `add` until it resolved, and until the job's result arrived. */
+export interface Timing {
+  readonly addMs: number;
+  readonly resultMs: number;
+}
+
+interface Mail {
+  readonly to: string;
+}
+type Add = (mail: Mail) => Promise<{ result(): Promise<unknown> }>;
+
+const role = process.argv[2] as Role;
+const servers: readonly [Endpoint, ...Endpoint[]] = JSON.parse(process.argv[3]!);
+const urls = servers.map(({ host, port }) => `http://${host}:${port}`);
+const send = async ({ to }: Mail): Promise<string> => `sent to ${to}`;
+
+function onOurLog(log: Log<string>): Add {
+  const mails = log.queue<Mail, string>('mails');
+  mails.work(({ value }) => send(value));
+  return (mail) => mails.add(mail);
+}
+
+async function onBull(): Promise<Add> {
+  const { Queue, QueueEvents, Worker } = await import('bullmq');
+  const options = { connection: servers[0] };
+  const mails = new Queue<Mail>('mails', options);
+  const events = new QueueEvents('mails', options);
+  const worker = new Worker<Mail>('mails', ({ data }) => send(data), options);
+  mails.setMaxListeners(0); // Each waiting job adds a listener.
+  await Promise.all([mails, events, worker].map((each) => each.waitUntilReady()));
+  return async (mail) => {
+    const job = await mails.add('mail', mail);
+    return { result: () => job.waitUntilFinished(events) };
+  };
+}
+
+const roles = {
+  ours: async () => onOurLog((await import('../../../client/node.ts')).connect(urls)),
+  [lastRelease]: async () => onOurLog((await libraryOf(lastRelease)).connect(urls)),
+  openLog: async () =>
+    onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
+  bullmq: onBull,
+};
+const ready = roles[role]();
+
+async function answer({ count, perSecond }: Request): Promise<Timing[]> {
+  const add = await ready;
+  const timings: Timing[] = [];
+  const startedAt = performance.now();
+  await inParallel(64, count, async (n) => {
+    if (perSecond) await pause(Math.max(0, startedAt + (1000 * n) / perSecond - performance.now()));
+    const mail = { to: `user${n}@example.com` };
+    const beganAt = performance.now();
+    const job = await add(mail);
+    const addMs = performance.now() - beganAt;
+    const result = await job.result();
+    timings.push({ addMs, resultMs: performance.now() - beganAt });
+    if (result !== (await send(mail))) throw new Error(`the job for ${mail.to} returned ${result}`);
+  });
+  // The turn lasts its full time, so that it includes the work that follows the last result.
+  if (perSecond) await pause(Math.max(0, startedAt + (1000 * count) / perSecond - performance.now()));
+  return timings;
+}
+// A failure is an unhandled rejection, which prints the error and ends this process.
+process.on('message', async (request: Request) => process.send!(await answer(request)));
+process.on('disconnect', () => process.exit());

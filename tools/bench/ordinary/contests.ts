@@ -1,0 +1,141 @@
+/**
+ * What a job costs at an ordinary rate, where little is batched and V8 is still compiling. Each run restarts the nodes and the
+ * applications on their data. The sides then take turns of one second, and every job counts, from the first one on.
+ *
+ * If IMAGE_NODE names another executable of Node.js, every run is also made with that one.
+ */
+import { lastRelease } from '../../../test/support/releases.ts';
+import { median, rowMaker } from '../book.ts';
+import { type Application, forkApplication } from '../children.ts';
+import { type Cluster, type Comparison, judgeRatio, recordWithRatios } from '../comparison/compare.ts';
+import { said } from '../machine.ts';
+import { lastReleaseNodes, type OwnRunning, ours } from '../ours.ts';
+import { loneRedis } from '../peers/redis.ts';
+import { type Bench, inTurns, pause, settleDisk, settleMs } from '../stage.ts';
+import type { System } from '../systems.ts';
+import { familyCpuMs } from '../usage.ts';
+import type { Request, Role, Timing } from './application.ts';
+
+const scenario = 'ordinary';
+const perSecond = 25;
+const script = new URL('./application.js', import.meta.url);
+
+/** The node runs inside the application, so all that this system provides is a folder. */
+const embedded: System = {
+  ...ours,
+  ackMeans: 'its one node has it on disk (fdatasync); no replica, no failover',
+  start: async (dir) => ({
+    version: said('git', 'rev-parse', '--short', 'HEAD') || 'unknown',
+    settings: {},
+    folders: [dir],
+    endpoints: async () => ({ leader: { host: '', port: 0, more: { dir } }, others: [] }),
+    processes: () => [],
+    stop: async () => {},
+  }),
+};
+
+/** The client gets all addresses in the order of the nodes' ids, as in the README, so the leader's comes last. */
+async function startApplication({ name, running }: Cluster, execPath: string): Promise<Application<Request, Timing[]>> {
+  const { leader, others } = await running.endpoints();
+  return forkApplication(script, [name, JSON.stringify([...others, leader])], { execPath });
+}
+
+async function fill({ wanted }: Bench, clusters: readonly Cluster[]): Promise<void> {
+  for (const cluster of clusters) {
+    const application = await startApplication(cluster, process.execPath);
+    await application.ask({ count: wanted.isQuick ? 200 : 2_000 }).finally(application.end);
+  }
+}
+
+/** Only this log's nodes are restarted. Redis has no compiler to warm up. */
+async function restart({ running }: Cluster, executable: string): Promise<void> {
+  if (!('cluster' in running)) return;
+  for (const node of (running as OwnRunning).cluster.nodes) node.executable = executable;
+  await running.reopen!();
+}
+
+/** The CPU time of all processes for one job, and the medians of the timings. */
+interface Cost extends Timing {
+  readonly cpuMs: number;
+}
+
+/** Returns what a job costs each side after a fresh start. */
+async function costsOn(executable: string, { wanted }: Bench, clusters: readonly Cluster[]): Promise<Cost[]> {
+  const { jobs = wanted.isQuick ? 100 : 250 } = wanted;
+  const sides: { readonly application: Application<Request, Timing[]>; readonly pids: number[] }[] = [];
+  try {
+    await Promise.all(clusters.map((cluster) => restart(cluster, executable)));
+    for (const cluster of clusters) {
+      const application = await startApplication(cluster, executable);
+      sides.push({ application, pids: [application, ...cluster.running.processes()].map(({ pid }) => pid) });
+    }
+    await Promise.all(sides.map(({ application }) => application.ask({ count: 0 })));
+    settleDisk();
+    await pause(settleMs);
+    const turns = await inTurns(sides, Math.ceil(jobs / perSecond), async ({ application, pids }) => {
+      const before = familyCpuMs(pids);
+      const timings = await application.ask({ count: perSecond, perSecond });
+      return { timings, cpuMs: familyCpuMs(pids) - before };
+    });
+    return turns.map((own) => {
+      const timings = own.flatMap((turn) => turn.timings);
+      return {
+        cpuMs: own.reduce((sum, turn) => sum + turn.cpuMs, 0) / timings.length,
+        addMs: median(timings.map(({ addMs }) => addMs)),
+        resultMs: median(timings.map(({ resultMs }) => resultMs)),
+      };
+    });
+  } finally {
+    for (const { application } of sides) await application.end();
+  }
+}
+
+function majorOf(executable: string): string {
+  const major = /^v(\d+)\./.exec(said(executable, '--version'))?.[1];
+  if (!major) throw new Error(`${executable} is not an executable of Node.js. Correct IMAGE_NODE, or unset it.`);
+  return major;
+}
+
+async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promise<void> {
+  const executables = [process.execPath, process.env.IMAGE_NODE].flatMap((path) => path || []);
+  const nodes = [...new Map(executables.map((path) => [majorOf(path), path]))];
+  const found = await inTurns(nodes, bench.wanted.runs, ([, path]) => costsOn(path, bench, clusters));
+  for (const [i, [major]] of nodes.entries()) {
+    const save = (id: string, text: string, part: keyof Cost) => {
+      const row = rowMaker(scenario, `${scenario} node ${major} `, `Node ${major}: `)(id, text, 'ms');
+      recordWithRatios(
+        bench,
+        row,
+        clusters,
+        clusters.map((_, side) => found[i]!.map((run) => run[side]![part])),
+      );
+      return row;
+    };
+    const cpu = save('cpu', 'CPU time for a job, all processes', 'cpuMs');
+    save('add', 'time for add, p50', 'addMs');
+    const result = save('result', 'time to the result, p50', 'resultMs');
+    for (const row of [cpu, result]) judgeRatio(bench, row, [ours.name, lastRelease], { most: 0.85 });
+    judgeRatio(bench, result, ['openLog', 'bullmq'], { most: 1.5 });
+  }
+}
+
+const systems: Readonly<Record<Role, System>> = {
+  ours,
+  [lastRelease]: lastReleaseNodes,
+  openLog: embedded,
+  bullmq: loneRedis,
+};
+
+export const ordinary: Comparison = {
+  name: scenario,
+  words: '25 jobs a second after a fresh start: three nodes, the last release, openLog and BullMQ; also on IMAGE_NODE',
+  isLong: true,
+  sides: (wanted) =>
+    Object.entries(systems)
+      .filter(([, system]) => system !== loneRedis || wanted.systems.includes(loneRedis.name))
+      .map(([name, system]) => ({ name, system, way: '', skipsWarmUp: true })),
+  contests: () => [
+    { words: 'filling the queues', run: fill },
+    { words: 'the ordinary rate', run: atOrdinaryRate },
+  ],
+};
