@@ -11,23 +11,40 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { minBytesPerSecond } from '../request/body.ts';
-import { bytesUnderWay } from './plainFrames.ts';
+import type { ServerSocket } from './upgrades.ts';
 
 export interface LivenessTimeouts {
   readonly heartbeatMs: number;
   readonly stallMs: number;
 }
 
-/** Whether the client's close frame has arrived. ws has no public API for this. */
-const hasReceivedClose = (webSocket: WebSocket): boolean =>
-  (webSocket as unknown as { readonly _closeFrameReceived: boolean })._closeFrameReceived;
+/** The private state of ws about a partly received message. package.json pins the version of ws because of it. */
+interface Receiver {
+  readonly _state?: unknown;
+  readonly _fragmented?: unknown;
+  readonly _bufferedBytes?: unknown;
+  readonly _messageLength?: unknown;
+}
+
+/**
+ * The bytes received of the current message, or undefined between messages. ws has no public API for this. If its fields are
+ * missing, no message counts as stalled, and only the checks for silent and non-reading clients remain.
+ */
+function bytesUnderWay(webSocket: WebSocket): number | undefined {
+  const { _state, _fragmented, _bufferedBytes, _messageLength } =
+    (webSocket as { _receiver?: Receiver })._receiver ?? {};
+  if (typeof _state !== 'number' || typeof _fragmented !== 'number') return undefined;
+  if (typeof _bufferedBytes !== 'number' || typeof _messageLength !== 'number') return undefined;
+  const isBetween = _state === 0 && _fragmented === 0 && _bufferedBytes === 0;
+  return isBetween ? undefined : _messageLength + _bufferedBytes;
+}
 
 /**
  * Calls `onGone` if the client is silent or does not read, and `onStalled` if a message arrives too slowly. Returns a function
  * that stops watching.
  */
 export function watch(
-  webSocket: WebSocket,
+  webSocket: ServerSocket,
   socket: Socket,
   { heartbeatMs, stallMs }: LivenessTimeouts,
   { onGone, onStalled }: { onGone(detail: string): void; onStalled(detail: string): void },
@@ -42,7 +59,7 @@ export function watch(
   webSocket.on('message', () => messages++);
 
   const beat = (): void => {
-    if (webSocket.isPaused || hasReceivedClose(webSocket)) {
+    if (webSocket.isPaused || webSocket.hasReceivedClose) {
       heardAtPing = undefined;
       return;
     }

@@ -102,25 +102,13 @@ export function serveUpgrades(server: Server, onRequest: (req: IncomingMessage, 
 export class ServerSocket extends WebSocket {
   /** Called when the client's close frame arrives. Invalid frames are reported by 'error' instead. */
   onLast: (() => void) | undefined;
+  hasReceivedClose = false;
 
   /** Only ws calls this. For a client's close frame, it passes either a reason or no arguments. */
   override close(code?: number, reason?: string | Buffer): void {
-    if (reason !== undefined || code === undefined) this.onLast?.();
-  }
-  /**
-   * Sends ASCII text with its frame header in a single write (RFC 6455 §5.2), where ws would use two. If the data has to wait for
-   * the client, `taken` is called once it has been flushed.
-   */
-  say(text: string, taken: () => void): void {
-    const { length } = text;
-    const socket = (this as unknown as { readonly _socket: Socket })._socket;
-    if (this.readyState !== WebSocket.OPEN || length > 0xffff) return this.send(text, taken);
-    const head =
-      length < 126 ? String.fromCharCode(0x81, length) : String.fromCharCode(0x81, 126, length >> 8, length & 0xff);
-    // A write callback costs a tick, but TLS takes that tick anyway.
-    const isLate = 'encrypted' in socket;
-    socket.write(head + text, 'latin1', isLate ? taken : undefined);
-    if (!isLate && socket.writableLength > 0) socket.write('', 'latin1', taken);
+    if (reason === undefined && code !== undefined) return;
+    this.hasReceivedClose = true;
+    this.onLast?.();
   }
   /** Closes the WebSocket. The reason may quote client input, so it is truncated to fit. */
   end(code: number, reason: string): void {

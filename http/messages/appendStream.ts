@@ -8,14 +8,12 @@
  *   acknowledgements, and while the node is overloaded. One frame always gets through, with any others from the same socket read.
  * - A stream submits and acknowledges at most once per turn of the event loop, and submits a bounded amount. There is no timer or
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
- * - The exception is a stream's only pending frame. It has nothing to wait for, so it is submitted and acknowledged immediately.
  */
 import { type Appended, isError, type RequestError, type RunOutcomes } from '../../actors/facade.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
-import { takePlainFrames } from '../connections/plainFrames.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
@@ -97,7 +95,7 @@ export class AppendStream {
     this.#settings = settings;
     this.#next = settings.from;
     this.#lamportTime = settings.lamportTime;
-    takePlainFrames(webSocket, (data, isLast) => this.#take(data, isLast));
+    webSocket.on('message', (data) => this.#take(data as Buffer));
     webSocket.on('error', (error) => this.refuse(this.#refusalOfBroken(error)));
     webSocket.onLast = () => this.#endAt({ n: this.#next, refusal: undefined });
     this.closed = new Promise((resolve) => {
@@ -133,7 +131,7 @@ export class AppendStream {
 
   // ------------------------------------------------------------------------------------------------- frames in
 
-  #take(data: Buffer, isLast: boolean): void {
+  #take(data: Buffer): void {
     if (this.#ending) return;
     this.#edge.metrics.framesReceived++;
     const refusal = this.#settings.format === 'text' ? this.#gatherMessage(data) : this.#gatherBatch(data);
@@ -141,8 +139,7 @@ export class AppendStream {
     this.#next++;
     this.#frames++;
     if (this.#isFull) this.#webSocket.pause();
-    if (isLast) this.#turnNowIfAlone();
-    else this.#turnSoon();
+    this.#turnSoon();
   }
 
   #gatherMessage(frame: Buffer): HttpError | undefined {
@@ -195,13 +192,6 @@ export class AppendStream {
     this.#turnIsDue = true;
     this.#edge.turns.runSoon(this.#turn);
   };
-
-  /** A single pending frame has nothing to be batched with, so it does not wait for the end of the turn. */
-  #turnNowIfAlone(): void {
-    if (this.#turnIsDue || this.#frames > 1) return this.#turnSoon();
-    this.#turnIsDue = true;
-    void this.#edge.turns.run(this.#turn);
-  }
 
   readonly #turn = (): void => {
     this.#turnIsDue = false;
@@ -278,7 +268,7 @@ export class AppendStream {
       for (let more = parts.length - 1; more > 0; more--) this.#edge.incidentHistory.waits.writes.begin(arrivedAt);
       this.#asked.splice(this.#asked.indexOf(asked), 1, ...parts);
     }
-    this.#turnNowIfAlone();
+    this.#turnSoon();
   }
 
   // ----------------------------------------------------------------------------------------------- answers out
@@ -310,7 +300,7 @@ export class AppendStream {
       this.#asked.splice(0, place);
       this.#edge.eventLoop.answered(now, this);
       this.#edge.metrics.framesSent++;
-      this.#webSocket.say(lines + lineOf(last, firstId, count, firstLamport), this.#taken);
+      this.#webSocket.send(lines + lineOf(last, firstId, count, firstLamport), this.#taken);
     }
     const failed = this.#asked[0];
     if (isError(failed?.outcome)) this.#endFor(failed.first, failed.outcome);

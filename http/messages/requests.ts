@@ -49,24 +49,12 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | HttpError {
   if (bytes.length === 0) return new HttpError('MESSAGE_MISSING');
   if (type === 'text') return bounded(bytes);
   if (type === 'ndjson') return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'send batches to /messages');
-  const plain = plainMessage(bytes);
-  if (plain) return bounded(plain);
   const text = bytes.toString('utf8');
   // `curl -d` labels every body as a form. A valid form never starts with a brace, so such a body is parsed as JSON.
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
   if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
   return value instanceof HttpError ? value : messageOf(value);
-}
-
-/** Matches `{"message":"…"}` as libraries write it, without escapes. It is applied to UTF-8 bytes decoded as Latin-1. */
-const plainObject = /^\{"message": ?"[ !#-[\]-\xff]*"\}$/;
-const plainHead = '{"message":'.length;
-
-/** A fast path that slices an unescaped message out of the body. For anything else it returns undefined, never an error. */
-function plainMessage(bytes: Buffer): Buffer | undefined {
-  const text = bytes.toString('latin1');
-  return plainObject.test(text) ? bytes.subarray(text.indexOf('"', plainHead) + 1, -2) : undefined;
 }
 
 /** A form encodes a line break as %0A, so a literal one at the end comes from the file that was posted, and is dropped. */

@@ -10,7 +10,7 @@ import * as assert from 'uvu/assert';
 import { allowed } from '../support/needs.ts';
 
 const files = [
-  ...['admissionControl', 'plainPosts', 'plainFrames', 'tls', 'connections'].map((name) => `http/connections/${name}`),
+  ...['admissionControl', 'plainPosts', 'tls', 'connections'].map((name) => `http/connections/${name}`),
   ...[
     'http/server',
     'http/request/bodies',

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { HttpError } from '../../../http/answer/errors.ts';
-import { parseBatch, parseMessage } from '../../../http/messages/requests.ts';
+import { parseBatch } from '../../../http/messages/requests.ts';
 import { isFull } from '../../support/seeds.ts';
 
 const Lines = suite('fast path for unescaped messages');
@@ -24,20 +24,6 @@ Lines('gives the same results and errors as the parser for NDJSON', () => {
 Lines('enforces the same limits', () => {
   for (const count of [10_000, 10_001]) assertSame('"a"\n'.repeat(count));
   for (const bytes of [2 ** 20 - 3, 2 ** 20, 2 ** 20 + 1]) assertSame(`"${'a'.repeat(bytes)}"\n`);
-});
-
-Lines('gives the same results as the parser for a single message object', () => {
-  const readOne = (type: 'json' | 'form', body: string): string => {
-    const said = parseMessage(type, Buffer.from(body));
-    return said instanceof HttpError ? said.code : `"${said}`;
-  };
-  const unit = fc.constantFrom(...'an :{},é中😀\x7f\ufeff"\\\n\x1f', '","message":"', '"}');
-  const texts = fc.sample(fc.string({ unit, maxLength: 4 }), { seed: 1, numRuns: isFull ? 1000 : 200 });
-  const sizes = isFull ? [2 ** 20, 2 ** 20 + 1, 6 * 2 ** 20] : [];
-  for (const text of [...texts, ...sizes.map((bytes) => 'a'.repeat(bytes))])
-    for (const body of [`{"message":"${text}"}`, `{"message": "${text}"}`])
-      for (const type of ['json', 'form'] as const)
-        assert.ok(readOne(type, body) === readOne(type, ` ${body}`), body.slice(0, 80));
 });
 
 Lines.run();
