@@ -216,7 +216,7 @@ function waitsFor({ waits }: IncidentHistory, { method, url = '' }: IncomingMess
 const isDone = (status: number): boolean | null => (status < 400 ? true : status >= 499 ? false : null);
 
 /** The route's path pattern, which keeps the number of metrics labels bounded. */
-const routeOf = (ctx: Context): string => ctx._matchedRoute ?? ctx.state.route ?? 'other';
+const routeOf = (ctx: Context): string => ctx.routerPath ?? ctx.state.route ?? 'other';
 
 /** Responds when no route matched: the path is unknown, or does not support the method. */
 function answerUnrouted(ctx: Context): void {

@@ -24,9 +24,10 @@ import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
 import { AdmissionControl, isHealth } from './connections/admissionControl.ts';
 import type { Certificate } from './connections/certificate.ts';
-import { answerDue, ClientResponse, Connections } from './connections/connections.ts';
+import { ClientResponse, Connections } from './connections/connections.ts';
+import { answerDue } from './connections/pendingResponses.ts';
 import { PlainPosts } from './connections/plainPosts.ts';
-import { Listener, plainSocketOf } from './connections/tls.ts';
+import { Listener } from './connections/tls.ts';
 import { Turns } from './connections/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './connections/upgrades.ts';
 import { version } from './docs/openapi/document.ts';
@@ -237,7 +238,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     broken.add(given);
     const socket = given as Socket;
     const isPlain = error.code === 'ERR_SSL_HTTP_REQUEST';
-    answerAfterPending((isPlain && plainSocketOf(socket)) || socket, codeOf(error));
+    answerAfterPending((isPlain && listener.plainSocketOf(socket)) || socket, codeOf(error));
   });
 
   const listen = (): Promise<AddressInfo> =>

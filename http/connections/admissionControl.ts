@@ -167,7 +167,7 @@ export class AdmissionControl {
     this.#clients.set(socket, client);
     // Node also pauses a connection when its responses pile up, and would end our pause together with its own.
     socket.on('resume', () => {
-      if (client.isStopped) handleOf(socket)?.readStop?.();
+      if (client.isStopped) handleOf(socket)?.readStop();
     });
     socket.once('close', () => {
       this.#stopped.delete(socket);
@@ -214,13 +214,14 @@ export class AdmissionControl {
   }
 
   #stop(socket: Socket, client: Client): void {
-    if (client.isStopped || socket.destroyed) return;
+    const handle = handleOf(socket);
+    if (client.isStopped || socket.destroyed || !handle) return;
     client.isStopped = true;
     const now = performance.now();
     const isSoon = now - client.wentOnAt < this.#limits.holdMs / 2;
     if (!isSoon || socket.bytesRead - client.bytesRead < readBytes) client.behindSince = now;
     this.#stopped.add(socket);
-    handleOf(socket)?.readStop?.();
+    handle.readStop();
     this.#waitOn();
   }
 
@@ -259,7 +260,7 @@ export class AdmissionControl {
     client.mayBegin = initialWindow;
     this.#stopped.delete(socket);
     const handle = handleOf(socket);
-    if (handle?.reading) handle.readStart?.();
+    if (handle?.reading) handle.readStart();
   }
 
   #waitOn(): void {
@@ -284,14 +285,21 @@ export class AdmissionControl {
 
 interface Handle {
   /** Whether Node wants to read. Only Node changes this. */
-  readonly reading?: boolean;
-  readStart?(): void;
-  readStop?(): void;
+  readonly reading: boolean;
+  readStart(): void;
+  readStop(): void;
 }
 
 /**
  * The native handle of a socket. `socket.pause()` is not enough, because Node's HTTP server resumes a socket by itself when a
  * body is read or a response has drained. It does not restart a handle that it did not stop. In turn, we must not restart one
  * that Node stopped because the client is not reading responses: its parser would treat new data as an error.
+ *
+ * The handle is private to Node. If it lacks a member that we need, the connection is never paused, and therefore never shed,
+ * because shedding promises that nothing more is read. `maxRequests` and `maxPipelined` still bound the load.
  */
-const handleOf = (socket: Socket): Handle | undefined => (socket as { _handle?: Handle })._handle ?? undefined;
+function handleOf(socket: Socket): Handle | undefined {
+  const handle = (socket as { _handle?: Partial<Handle> | null })._handle;
+  const isUsable = typeof handle?.reading === 'boolean' && handle.readStart && handle.readStop;
+  return isUsable ? (handle as Handle) : undefined;
+}

@@ -9,9 +9,10 @@
  * - After the last response we keep reading until the client closes (lingering close). Closing a socket with unread data sends a
  *   reset, which would discard the part of the response that is still in flight.
  */
-import { type IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { isWrite } from '../auth/access.ts';
+import { answerDue, TrackedResponse } from './pendingResponses.ts';
 import { ClientRequest, isDeclinedUpgrade } from './upgrades.ts';
 
 /** The activity of a connection, which other modules update. */
@@ -97,10 +98,7 @@ function usualBytesOf({ method, url, rawHeaders, headers }: IncomingMessage): nu
   return `${method} ${url} HTTP/1.1\r\n\r\n`.length + headerBytes + Number(headers['content-length'] ?? 0);
 }
 
-export const answerDue = (socket: Socket): ServerResponse | undefined =>
-  (socket as { _httpMessage?: ServerResponse | null })._httpMessage ?? undefined;
-
-export class ClientResponse<Request extends IncomingMessage = IncomingMessage> extends ServerResponse<Request> {
+export class ClientResponse<Request extends IncomingMessage = IncomingMessage> extends TrackedResponse<Request> {
   client: Connection | undefined;
   /** The position of the request on its connection, counting from 1. */
   place = 0;

@@ -15,8 +15,8 @@ export class Listener {
   /** The validity of the certificate in use; null without HTTPS. */
   validity: Validity | null = null;
   readonly #secure: TlsServer | undefined;
-  /** Connections that have not finished the TLS handshake. */
-  readonly #handshaking = new Set<Socket>();
+  /** The TCP sockets of the connections that have not finished the TLS handshake, by `addressesOf`. */
+  readonly #handshaking = new Map<string, Socket>();
 
   constructor(options: ServerOptions, certificate: Certificate | undefined) {
     if (certificate === undefined) {
@@ -28,8 +28,11 @@ export class Listener {
     this.validity = validityOf(certificate);
     this.server = secure as unknown as Server; // It has every member of a plain server.
     secure.on('connection', (socket: Socket) => {
-      this.#handshaking.add(socket);
-      socket.on('close', () => this.#handshaking.delete(socket));
+      const addresses = addressesOf(socket);
+      this.#handshaking.set(addresses, socket);
+      socket.on('close', () => {
+        if (this.#handshaking.get(addresses) === socket) this.#handshaking.delete(addresses);
+      });
     });
   }
 
@@ -42,11 +45,15 @@ export class Listener {
     const [take] = this.server.listeners(event) as [(socket: Socket) => void];
     this.server.off(event, take);
     this.server.on(event, (socket: Socket) => {
-      const plain = plainSocketOf(socket);
-      if (plain) this.#handshaking.delete(plain);
+      if (this.#secure) this.#handshaking.delete(addressesOf(socket));
       enter(socket);
     });
     return (socket) => take.call(this.server, socket);
+  }
+
+  /** The TCP socket underneath a TLS socket whose handshake has not finished. */
+  plainSocketOf(socket: Socket): Socket | undefined {
+    return this.#handshaking.get(addressesOf(socket));
   }
 
   /** Uses this certificate for new connections. Open connections are not affected. */
@@ -58,13 +65,13 @@ export class Listener {
 
   /** Closes connections that are still in the TLS handshake, for shutdown. They cannot have sent a request. */
   closeHandshakes(): void {
-    for (const socket of this.#handshaking) socket.destroy();
+    for (const socket of this.#handshaking.values()) socket.destroy();
   }
 }
 
-/** The TCP socket underneath a TLS socket. */
-export const plainSocketOf = (socket: Socket): Socket | undefined =>
-  (socket as { _parent?: Socket })._parent ?? undefined;
+/** Identifies a connection to our port. Node offers no other public link between a TLS socket and its TCP socket. */
+const addressesOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
 
 /** Whether this server itself speaks TLS with the client. */
 export const isEncrypted = ({ socket }: IncomingMessage): boolean => (socket as Partial<TLSSocket>).encrypted === true;

@@ -15,6 +15,7 @@ import type { Socket } from 'node:net';
 import type { Context } from 'koa';
 import { type Server as AnyWebSocketServer, WebSocket, WebSocketServer } from 'ws';
 import type { Grant } from '../auth/rights.ts';
+import { answerDue } from './pendingResponses.ts';
 
 /** Whether opening each path counts as a read or a write. The guards treat a write like a POST. */
 const webSocketPaths: ReadonlyMap<string, 'read' | 'write'> = new Map([
@@ -60,9 +61,8 @@ const pathOf = (url = ''): string => url.split('?', 1)[0] as string;
 
 /** Whether this is a valid opening handshake (RFC 6455 §4.2.1) on a connection with no pending response. */
 function isHandshake({ method, headers, socket }: IncomingMessage): boolean {
-  const { _httpMessage: due } = socket as { _httpMessage?: ServerResponse | null };
   return (
-    !due &&
+    answerDue(socket) === undefined &&
     method === 'GET' &&
     headers.upgrade?.toLowerCase() === 'websocket' &&
     headers['sec-websocket-version'] === '13' &&

@@ -25,6 +25,8 @@ interface Terminal extends Writable {
  *
  * Non-blocking mode alone is not enough. If the user may not open the terminal by its name, as after `su`, libuv retries a
  * refused write in a busy loop. So we write to the file descriptor ourselves, except on Windows, whose console needs libuv.
+ *
+ * Only Node's private handle can switch the mode. Without it, all output still arrives, but a paused terminal blocks the process.
  */
 export function neverWaitFor(...streams: readonly Terminal[]): void {
   for (const stream of streams) {

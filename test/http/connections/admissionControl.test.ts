@@ -1,4 +1,5 @@
 /** Admission control: which connections a node pauses, which it resumes, and which it turns away. */
+import type { IncomingMessage } from 'node:http';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import { type HttpWorld, httpSuite, RawClient, until } from '../../support/httpWorld.ts';
@@ -45,6 +46,25 @@ AdmissionControl(
     await Promise.all(clients.map((client) => client.hears(/200 OK/)));
     await until(() => node.appends.length === 11, 'all are taken');
     assert.equal(contents(world).slice(8), ['a2', 'b2', 'c2']);
+  },
+);
+AdmissionControl(
+  "neither pauses nor sheds a connection if Node's private handle cannot stop reading, and refuses the surplus instead",
+  { limits: { maxWaiting: 1, maxRequests: 2, holdMs: 0 } },
+  async (world) => {
+    const [first] = await busy(world, 1);
+    world.http.server.prependListener('request', ({ socket }: IncomingMessage) => {
+      Object(socket)._handle.readStop = undefined;
+    });
+    const client = new RawClient(world.port).say(read);
+    await until(() => answers(client) === 1, 'the read is answered');
+    await aWhile(); // A connection that counted as paused would be shed now.
+    client.say(write('taken') + write('surplus'));
+    await until(() => world.node.appends.length === 2, 'the connection is still read');
+    world.node.release();
+    await client.hears(/200 OK.*200 OK.*503 .*requests from all clients/s);
+    await first?.hears(/200 OK/);
+    assert.equal(contents(world), ['busy0', 'taken']);
   },
 );
 AdmissionControl(
