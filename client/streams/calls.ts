@@ -224,6 +224,8 @@ export function encodeAppend({
   finish,
   unique,
 }: Append): EncodedAppend {
+  if (!Array.isArray(values))
+    throw new TypeError('the values of an append must be an array, also if there is only one');
   const base64 = values.filter(isBytes).map(base64Of);
   const isBinary = base64.length > 0;
   if (isBinary && base64.length < values.length) throw new TypeError('use JSON values or Uint8Arrays, not both');

@@ -104,6 +104,8 @@ Streams('sends nothing for values or names that would change on the way', async 
   const { log, asked } = clientOf(never);
   for (const values of [[undefined], [1, new Uint8Array(1)]])
     assert.instance(await failureOf(log.stream('a').append(values)), TypeError);
+  for (const values of ['abc', Buffer.from('abc')])
+    assert.match((await failureOf(log.stream('a').append(values as never))).message, 'must be an array');
   for (const name of ['', '..', 'a/../b']) assert.instance(await failureOf(log.stream(name).delete()), TypeError);
   const { code, outcome } = await failureOf(log.stream('a').append([1], { signal: AbortSignal.abort() }));
   assert.equal([code, outcome, asked], ['ABORTED', 'not_done', []]);
