@@ -18,12 +18,12 @@ export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = (start: StartWorkers): StartWorkers => start,
-  locate?: Reach['locate'],
+  reach?: Pick<Reach, 'locate' | 'fetch'>,
 ): Connect =>
   connectBy({
     runtime,
     transport: serverTransport,
-    locate,
+    ...reach,
     Set: TurnoverSet,
     full: {
       ...listings,

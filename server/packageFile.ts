@@ -36,7 +36,8 @@ export function packageFile(relativePath: string): string {
   throw new Error(
     `distributed-log ${release} needs its file ${relativePath} to run a node, but ${problem}. A bundle cannot contain a node. ` +
       'Install the whole package where the program runs, and mark it as external: `--external:distributed-log` in esbuild, ' +
-      "`externals` in webpack, or `serverExternalPackages: ['distributed-log']` in Next.js.",
+      "`externals` in webpack, or `serverExternalPackages: ['distributed-log']` in Next.js. " +
+      "A build that copies only some files of a package, such as Next's `output: 'standalone'`, cannot run a node.",
   );
 }
 

@@ -82,7 +82,9 @@ export interface Reach {
   readonly runtime: Runtime;
   readonly transport: Transport;
   /** Returns the current address of a node that can move. It throws a LogError if the node is gone for good. */
-  readonly locate?: ((url: string) => string) | undefined;
+  readonly locate?: (url: string) => string;
+  /** Replaces the runtime's. Unlike the application's own `fetch`, it leaves the WebSocket on. */
+  readonly fetch?: typeof fetch;
 }
 
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
@@ -94,6 +96,7 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   readonly #transport: Transport;
+  readonly #send: typeof fetch | undefined;
   readonly #locate: (url: string) => string;
   readonly #sockets: Sockets | undefined;
   readonly #closed = new Stop();
@@ -107,12 +110,13 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url }: Reach,
+    { runtime, transport, locate = (url) => url, fetch }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
     this.#sockets = sockets;
     this.#transport = transport;
+    this.#send = options.fetch ?? fetch;
     this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
@@ -340,7 +344,7 @@ export class Nodes {
 
   async #fetch(url: string, call: Call, memory: SessionPosition, signal: AbortSignal): Promise<Response> {
     const headers = await this.headersFor(memory, call.headers);
-    return this.#transport.request(this.#options.fetch ?? this.runtime.fetch, url + call.path, {
+    return this.#transport.request(this.#send ?? this.runtime.fetch, url + call.path, {
       ...call,
       headers,
       signal,

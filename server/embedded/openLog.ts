@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import { connectIn, LogError, nodeRuntime, type StartWorkers } from '../../client/host.ts';
 import type { Codec, Log } from '../../client/node.ts';
+import { Loopback } from './loopback.ts';
 import { checkOptions, limitsOf, type OpenLogOptions } from './options.ts';
 import { folderAt, SharedNode } from './sharedNode.ts';
 
@@ -24,17 +25,19 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
     const { url, token } = node.access;
     if (port !== undefined && (token !== undefined || url !== `http://127.0.0.1:${port}`)) throw otherPort(dir, port);
     const auth = (): string => node.access.token ?? '';
-    const connect = connectIn(
-      nodeRuntime,
-      workerName,
-      (start) => notingWorkers(node, start),
-      () => node.locate(),
-    );
+    const loopback = new Loopback();
+    const reach = { locate: () => node.locate(), fetch: loopback.fetch };
+    const connect = connectIn(nodeRuntime, workerName, (start) => notingWorkers(node, start), reach);
     const log = connect(url, { ...clientOptions, auth });
     if (keep) await node.keep(limitsOf(keep));
     const close = log.close.bind(log);
     let leaving: Promise<void> | undefined;
-    log.close = (options) => close(options).finally(() => (leaving ??= node.leave()));
+    log.close = (options) =>
+      close(options).finally(() => {
+        loopback.close();
+        leaving ??= node.leave();
+        return leaving;
+      });
     return log;
   } catch (error) {
     await node.leave();

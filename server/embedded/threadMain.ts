@@ -10,6 +10,7 @@ import type { Keep } from '../../actors/protocol/membership/changes.ts';
 import { thisProcess } from '../../storage/folderLock.ts';
 import { answerCalls, notify } from '../thread/answerCalls.ts';
 import { type Access, isReady, readAccess } from './access.ts';
+import { Loopback } from './loopback.ts';
 import { type Place, type Refusal, startOwnNode } from './ownNode.ts';
 
 /** A stuck disk must not block `close()`. */
@@ -69,8 +70,9 @@ const calls = {
   async keep(keep: Keep): Promise<void> {
     const { url, token } = access as Access;
     const headers = { 'Content-Type': 'application/json', ...(token && { Authorization: `Bearer ${token}` }) };
-    const answer = await fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify({ keep }) });
-    const { error, detail } = Object(await answer.json());
+    const loopback = new Loopback();
+    const answer = await loopback.fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify({ keep }) });
+    const { error, detail } = Object(await answer.json().finally(() => loopback.close()));
     if (!answer.ok) throw new Error(detail ?? error);
   },
   async stop(): Promise<void> {

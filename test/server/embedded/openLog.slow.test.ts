@@ -151,6 +151,26 @@ test("the node's thread does not run what NODE_OPTIONS preloads", async ({ host,
   assert.equal(await idle.ended, [0, null], idle.output);
 });
 
+test("its calls do not go through the application's fetch", async ({ open }) => {
+  const { fetch } = globalThis;
+  globalThis.fetch = () => Promise.reject(new Error('the proxy refuses this address'));
+  try {
+    const log = await open();
+    const large = 'é'.repeat(100_000);
+    const queue = log.queue('q');
+    queue.work(({ value }) => value);
+    assert.is(await (await queue.add(large)).result(), large);
+    await log.append(large);
+    for await (const { value } of log.follow({ after: 0 })) {
+      assert.is(value, large);
+      break;
+    }
+    assert.is(await log.get(2), undefined);
+  } finally {
+    globalThis.fetch = fetch;
+  }
+});
+
 test('a damaged folder is refused with the reason', async ({ open, dir }) => {
   await (await open()).close();
   rmSync(join(dir, 'identity'));
