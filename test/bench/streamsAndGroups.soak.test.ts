@@ -26,6 +26,7 @@ const sizes = {
   warmMs: 100,
   streams: 10,
   events: 20,
+  jobs: 25,
   logMb: 1,
   rounds: 1,
   million: 1_000,
@@ -50,7 +51,9 @@ async function eachRecordsFigures(system: System, names: readonly string[]): Pro
     rmSync(folder, { recursive: true, force: true });
   }
   assert.equal(book.failures, []);
-  assert.equal([...new Set(book.measured().rows.map(({ scenario }) => scenario))], names);
+  // The rows for delivery belong to that panel of the chart, whichever scenario measures them.
+  const panels = book.measured().rows.flatMap(({ scenario }) => (scenario === 'delivery' ? [] : [scenario]));
+  assert.equal([...new Set(panels)], names);
 }
 
 Scenarios('each scenario for streams records its figures', () =>
@@ -80,6 +83,8 @@ Scenarios('each variant of the application records its figures', () =>
     'application-limits',
     'application-steady',
     'versus-release',
+    'release-times',
+    'ordinary',
   ]),
 );
 

@@ -13,6 +13,7 @@ export const keptReleases: readonly string[] = readdirSync(folder)
 
 /** The release that the benchmarks compare the current build with. */
 export const lastRelease = '0.10.0';
+export const lastReleaseCommit = 'c5cc2f80';
 
 /** Stands for the current build as separate modules, which a preloaded script can patch and a profile can tell apart. */
 export const unbundled = 'unbundled';

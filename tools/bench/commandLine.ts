@@ -31,11 +31,11 @@ export interface BenchOptions {
   readonly logMb?: number;
   /** Selects the long part of `archive`, and says how much it writes. */
   readonly gb?: number;
-  /** Overrides the duration of `application-steady`. */
+  /** Overrides the duration of `application-steady` and `memory-cap`. */
   readonly minutes?: number;
-  /** Overrides the smaller number of jobs in the `jobs-…` scenarios. */
+  /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary` and `queue`. */
   readonly jobs?: number;
-  /** Selects the small sizes of `bad-days` and the `jobs-…` scenarios. */
+  /** Selects the small sizes of `bad-days`, `ordinary`, `queue` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -80,9 +80,10 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
-  --minutes N     duration of application-steady (default: 10, or 0.1 with --quick)
+  --minutes N     duration of application-steady (default: 10) and memory-cap (20); with --quick, 0.1
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
-                  also the jobs that each side of ordinary runs after a start (default: 250, or 100 with --quick)
+                  also the jobs that each side of ordinary runs after a start (default: 250, or 100 with --quick),
+                  and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
   --out FOLDER    where to write bench-<time>.json and bench-<time>.svg (default: results)
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.

@@ -94,6 +94,6 @@ export const inRegions = {
   words:
     'three regions: writes, linearizable reads and delivery at each node, compared with the round trip to the leader',
   isLong: true,
-  systems: regions.map(clusterLedFrom),
+  systems: regions.map((region) => clusterLedFrom(region)),
   run: measure,
 };

@@ -18,6 +18,8 @@ import { ordinary } from './ordinary/contests.ts';
 import { firstViews, page } from './page.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
+import { releaseTimes } from './release/times.ts';
+import { memoryCap } from './shop/memoryCap.ts';
 import { steady } from './shop/steady.ts';
 import type { Scenario } from './stage.ts';
 import { strangers } from './strangers.ts';
@@ -37,6 +39,8 @@ export const scenarios: readonly (Comparison | Scenario)[] = [
   ...presets.filter(({ isLong }) => isLong),
   steady,
   ordinary,
+  memoryCap,
+  releaseTimes,
   ...longScenarios,
   ...[keyed, client, learner, voters, keep, catchUp, wan, inRegions, profile, strangers, changeover],
   ...[viewers, page, firstViews],

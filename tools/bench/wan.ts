@@ -28,12 +28,12 @@ const nodeIn = (region: Region): number => regions.indexOf(region) + 1;
 const regionOf = (node: number): Region => regions[node - 1] as Region;
 
 /** The cluster with its leader in the given region. Each such system is one column in the results. */
-export const clusterLedFrom = (leader: Region): System => ({
+export const clusterLedFrom = (leader: Region, release?: string): System => ({
   ...ours,
   name: `led from ${leader}`,
   start: (folder) => {
     const envOf = (id: number): NodeJS.ProcessEnv => ({ NODE_PRIORITY: id === nodeIn(leader) ? '1' : '0' });
-    return startOurs(folder, { cables: true, envOf }, nodeIn(leader), (cluster) => {
+    return startOurs(folder, { cables: true, envOf, ...(release && { release }) }, nodeIn(leader), (cluster) => {
       for (const cable of cluster.cables) {
         const delayMs = rttMs(publishedLinks, regionOf(cable.from), regionOf(cable.to)) / 2;
         cable.impose({ delayMs, jitterMs, lossPart });
@@ -182,7 +182,7 @@ export const wan = {
   words:
     'three regions, with the leader in each in turn: commit latency and its lower bound, throughput, elections, failover',
   isLong: true,
-  systems: regions.map(clusterLedFrom),
+  systems: regions.map((region) => clusterLedFrom(region)),
   run: async (stage: Stage): Promise<void> => {
     const place = placeOf(stage);
     await latency(place);

@@ -19,7 +19,7 @@ const read = (file: string): string => readFileSync(new URL(`../../../../${file}
 const saved = JSON.parse(read(savedFile)) as Saved;
 
 /** The saved result, with other findings for one scenario. */
-const changed = (name: string, findings: Partial<Findings & { isTrial: boolean }>): Saved => ({
+const changed = (name: string, findings: Partial<Findings & { isTrial: boolean; method: number }>): Saved => ({
   ...saved,
   scenarios: { ...saved.scenarios, [name]: { ...saved.scenarios.failover!, ...nothingFound, ...findings } },
 });
@@ -68,7 +68,7 @@ Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   assert.match(page, 'extra start time | not measured |');
   assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
   assert.equal(faultsOf('stream-table', changed('stream-table', {})), [
-    'no figure for memoryMiB, startMs, killedStartMs, trimmedStartMs, gapMs, pauseMs',
+    'no figure for memoryMiB, startMs, killedStartMs, gapMs, pauseMs',
   ]);
   const figures = { memory: { ours: [0, 0, 0] } } as const;
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
@@ -92,6 +92,36 @@ Pages('compare workflows with Restate, and the wake of a long instance with that
     'workflows-wake send ratio': { short: [1.5, 0, 0] },
   } as const;
   assert.match(pagesOf(changed('workflows-wake', { figures }), read)['docs/speed.md']!, '| 30 ms | 20 ms | 1.50 |');
+});
+
+Pages('show Restate with its faster client in each row', () => {
+  const figures = {
+    'workflows rate': { ours: [300, 0, 0], restate: [200, 0, 0], 'restate-http': [400, 0, 0] },
+    'workflows alone': { ours: [20, 0, 0], restate: [16, 0, 0], 'restate-http': [30, 0, 0] },
+  } as const;
+  const readme = pagesOf(changed('workflows', { figures }), read)['README.md']!;
+  assert.match(readme, '| 300/s | | **400/s** | | | loses |');
+  assert.match(readme, '| 20 ms | | **16 ms** | | | loses |');
+});
+
+Pages("begin the README's table with the queue, and count its rows", () => {
+  const readmeWith = (rate: number): string => {
+    const figures = { 'queue place 64': { ours: [rate, 0, 0], rabbitmq: [80, 0, 0], bullmq: [30, 0, 0] } } as const;
+    return pagesOf(changed('queue', { figures }), read)['README.md']!;
+  };
+  const winsWith = (rate: number): number => Number(/wins (\d+) rows/.exec(readmeWith(rate))?.[1]);
+  assert.match(readmeWith(50), 'one node | |\n| `add` jobs, 64 callers | 50/s | **80/s** | | | 30/s | loses |');
+  assert.is(winsWith(100), winsWith(50) + 1);
+});
+
+Pages('say which figures are older than their method, and excuse only those for being incomplete', () => {
+  const { method } = steps.find(({ scenario }) => scenario === 'queue')!;
+  const older = changed('queue', {});
+  const current = changed('queue', { method: method! });
+  assert.match(pagesOf(older, read)['README.md']!, /`queue`.* an earlier version of the method/);
+  assert.not.match(pagesOf(current, read)['README.md']!, /`queue`.* an earlier version of the method/);
+  assert.equal(faultsOf('queue', older), []);
+  assert.match(faultsOf('queue', current).join(), 'no figure for');
 });
 
 Pages('mark a time of a bad day that had not ended at its limit', () => {

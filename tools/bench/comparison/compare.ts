@@ -79,35 +79,32 @@ export interface Entrant extends Cluster {
 const ratiosTo = (samples: readonly (readonly number[])[], side: number): number[] =>
   samples[0]!.map((first, turn) => first / samples[side]![turn]!);
 
-/** The median of the ratios between two sides in a saved row, round by round. Returns nothing if one of them did not take part. */
-export function ratioIn({ book }: Bench, row: string, side: string, divisor: string): number | undefined {
-  const { figures } = book.measured();
-  const samples = [side, divisor].flatMap((name) => figures.filter((each) => each.row === row && each.system === name));
-  return samples.length < 2
-    ? undefined
-    : median(
-        ratiosTo(
-          samples.map((each) => each.samples),
-          1,
-        ),
-      );
-}
+type Pair = readonly [side: string, divisor: string];
+type Limit = Pick<Aim, 'least' | 'most'>;
 
-/** Judges the ratio between two sides in a saved row, if both took part. */
-export function judgeRatio(
-  bench: Bench,
-  { id, words }: Pick<Row, 'id' | 'words'>,
-  [side, divisor]: readonly [string, string],
-  limit: Pick<Aim, 'least' | 'most'>,
-): void {
-  const ratio = ratioIn(bench, id, side, divisor);
-  if (ratio === undefined) return;
-  const judge = new VerdictBuilder();
+/** Judges the median ratio between two sides in a saved row, if both took part. */
+export function judgeRatio({ book, scenario }: Bench, id: string, [side, divisor]: Pair, limit: Limit): void {
+  const { rows, figures } = book.measured();
+  const samples = [side, divisor].flatMap((name) =>
+    figures.filter(({ row, system }) => row === id && system === name).map((figure) => figure.samples),
+  );
+  if (samples.length < 2) return;
+  const ratio = median(ratiosTo(samples, 1));
+  const { words } = rows.find((row) => row.id === id)!;
   const target = limit.least === undefined ? `at most ${limit.most}` : `at least ${limit.least}`;
+  const judge = new VerdictBuilder();
   const line = `${words}: ${side} ÷ ${divisor} = ${ratio.toFixed(2)}, target ${target}`;
   judge.aim(`${id}: ${side} ÷ ${divisor}`, ratio, limit, line);
-  bench.book.verdicts.push(judge.verdict(bench.scenario, side));
+  book.verdicts.push(judge.verdict(scenario, side));
 }
+
+/** Judges rows that the earlier contests have measured. */
+export const judging = (ids: readonly string[], pair: Pair, limit: Limit): Contest => ({
+  words: 'judging the ratios',
+  run: async (bench) => {
+    for (const id of ids) judgeRatio(bench, id, pair, limit);
+  },
+});
 
 /** Saves and prints each side's samples, one from each turn, with the ratio of the first side to it. */
 export function record(

@@ -3,7 +3,7 @@ import type { Row } from '../book.ts';
 import { VerdictBuilder } from '../own.ts';
 import { type Bench, inTurns, restMs, textBytes, words } from '../stage.ts';
 import { type Load, peakLoads } from '../systems.ts';
-import { type Cluster, type Contest, type Entrant, ratesOf, record } from './compare.ts';
+import { type Cluster, type Contest, type Entrant, ratesOf, record, recordWithRatios } from './compare.ts';
 
 // -------------------------------------------------------------------------------------------------------- throughput
 
@@ -161,7 +161,7 @@ export function delivery(...chosen: readonly (keyof typeof paces)[]): readonly C
         for (const part of percentiles) {
           const row = { id: `delivery ${id} ${part}`, scenario: 'delivery', words: `${what}, ${part}` };
           const samples = turns.map((own) => own.map((turn) => turn[part]));
-          record(bench, { ...row, unit: 'ms', best: 'low' }, clusters, samples);
+          recordWithRatios(bench, { ...row, unit: 'ms', best: 'low' }, clusters, samples);
         }
       },
     };

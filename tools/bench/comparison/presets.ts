@@ -1,6 +1,7 @@
 /** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
 
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
+import { lastRelease } from '../../../test/support/releases.ts';
 import { badDayContests } from '../badDays/index.ts';
 import { scaledComparisons } from '../badDays/scale/index.ts';
 import type { BenchOptions } from '../commandLine.ts';
@@ -15,12 +16,12 @@ import { bullShop } from '../shop/bullShop.ts';
 import { bill, billing, billWithLimits, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
 import { natsShop } from '../shop/natsShop.ts';
 import { buryingShop } from '../shop/ourShop.ts';
-import { queueShop } from '../shop/queueShop.ts';
+import { bullQueueShop, fillQueue, queueShop } from '../shop/queueShop.ts';
 import { rabbitShop } from '../shop/rabbitShop.ts';
 import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
-import { type Comparison, recordWithRatios, type Side } from './compare.ts';
+import { type Comparison, judging, recordWithRatios, type Side } from './compare.ts';
 import {
   alike,
   atFollower,
@@ -34,7 +35,7 @@ import {
   single,
   throughput,
 } from './contests.ts';
-import { failoverGap, logSize, memoryAfterAgeing, memoryAfterMessages } from './costs.ts';
+import { logSize, memoryAfterAgeing, memoryAfterMessages } from './costs.ts';
 
 // ------------------------------------------------------------------------------------------------------------- sides
 
@@ -83,6 +84,15 @@ const onBull = inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop });
 /** Only this log is aged. The others begin empty. */
 const shops = (wanted: BenchOptions): Side[] =>
   among(wanted, [aged, onRabbit, inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }), onBull]);
+const queues: readonly Side[] = [
+  {
+    ...aged,
+    openShop: queueShop,
+    prepare: (leader, bench) => age(leader, bench).then(() => fillQueue(queueShop, leader, bench)),
+  },
+  onRabbit,
+  { ...onBull, openShop: bullQueueShop, prepare: (leader, bench) => fillQueue(bullQueueShop, leader, bench) },
+];
 const plainAppends = (clients: number) =>
   throughput(
     'versus-release',
@@ -174,10 +184,15 @@ export const presets: readonly Comparison[] = [
   },
   {
     name: 'queue',
-    words: "a queue's add and work with default settings, on an aged log, beside RabbitMQ",
+    words: "a queue's add and work with default settings, on an aged log and with cleanup, beside RabbitMQ and BullMQ",
     isLong: true,
-    sides: (wanted) => among(wanted, [{ ...aged, openShop: queueShop }, onRabbit]),
-    contests: () => [warmUp, place(64), bill(10)],
+    sides: (wanted) => among(wanted, queues),
+    contests: () => [
+      warmUp,
+      place(64),
+      bill(10),
+      judging(['queue place 64', 'queue bill 10'], ['ours', 'rabbitmq'], { least: 1.1 }),
+    ],
   },
   {
     name: 'bad-days',
@@ -219,9 +234,9 @@ export const presets: readonly Comparison[] = [
   },
   {
     name: 'versus-release',
-    words: 'the time to an idle handler, memory, plain appends and the failover gap, beside the nodes of release 0.9.0',
+    words: 'the time to an idle handler, memory and plain appends, beside the nodes of the last release',
     isLong: true,
-    sides: () => [own, release('0.9.0')].map(inShop),
+    sides: () => [own, release(lastRelease)].map(inShop),
     // Memory comes before the plain appends, of which the faster side would store more.
     contests: ({ messages, million }) => [
       warmUp,
@@ -230,7 +245,6 @@ export const presets: readonly Comparison[] = [
       memoryAfterAgeing,
       wake('wake aged', ', aged log'),
       ...[64, 1].map(plainAppends),
-      failoverGap,
     ],
   },
   {

@@ -101,15 +101,16 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
   const nodes = [...new Map(executables.map((path) => [majorOf(path), path]))];
   const found = await inTurns(nodes, bench.wanted.runs, ([, path]) => costsOn(path, bench, clusters));
   for (const [i, [major]] of nodes.entries()) {
+    const prefix = i === 0 ? `${scenario} ` : `${scenario} node ${major} `;
     const save = (id: string, text: string, part: keyof Cost) => {
-      const row = rowMaker(scenario, `${scenario} node ${major} `, `Node ${major}: `)(id, text, 'ms');
+      const row = rowMaker(scenario, prefix, `Node ${major}: `)(id, text, 'ms');
       recordWithRatios(
         bench,
         row,
         clusters,
         clusters.map((_, side) => found[i]!.map((run) => run[side]![part])),
       );
-      return row;
+      return row.id;
     };
     const cpu = save('cpu', 'CPU time for a job, all processes', 'cpuMs');
     save('add', 'time for add, p50', 'addMs');

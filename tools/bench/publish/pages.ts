@@ -1,9 +1,10 @@
 /** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
 
-import { steps } from './plan.ts';
+import { outdatedIn, steps } from './plan.ts';
 import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
-import { readmeTable, Sheet, speedParts } from './tables.ts';
+import { Sheet } from './sheet.ts';
+import { readmeTable, speedParts } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -43,7 +44,9 @@ export function faultsIn(saved: Saved): readonly { readonly scenario: string; re
     if (!found) return isOptional ? [] : [{ scenario, words: 'it has not run' }];
     const lacking = sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row);
     const all =
-      found.failures.length > 0 || lacking.length === 0 ? found.failures : [`no figure for ${lacking.join(', ')}`];
+      found.failures.length > 0 || lacking.length === 0 || outdatedIn(saved).includes(scenario)
+        ? found.failures
+        : [`no figure for ${lacking.join(', ')}`];
     return [...all, ...(found.isTrial ? [] : zerosIn(saved, scenario))].map((words) => ({ scenario, words }));
   });
 }

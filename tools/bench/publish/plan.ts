@@ -1,5 +1,5 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
-import type { Findings } from './saved.ts';
+import type { Findings, Saved } from './saved.ts';
 
 export const limitSeconds = 100 * 60;
 
@@ -8,6 +8,8 @@ export interface Step {
   readonly options: string;
   /** Its expected duration on a quiet machine with two cores. */
   readonly seconds: number;
+  /** Raise this when the method changes. Until the scenario is measured again, the pages say that its figures are older. */
+  readonly method?: number;
   /** It is left out if the time does not allow it. */
   readonly isOptional?: boolean;
   /** The systems and programs that must be installed. */
@@ -22,14 +24,23 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-batches', options: '--runs 5 --seconds 0.6', seconds: 230, needs: rivals },
   { scenario: 'versus-delivery', options: '--runs 3 --seconds 1', seconds: 130, needs: rivals },
   { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 200, needs: ['etcd', 'nats'] },
-  { scenario: 'million', options: '--runs 3', seconds: 330, needs: rivals },
+  { scenario: 'million', options: '--runs 3', seconds: 220, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
   { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
-  { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 160, isOptional: true, needs: ['rabbitmq'] },
+  {
+    scenario: 'queue',
+    options: '--runs 5 --seconds 1',
+    seconds: 220,
+    method: 2,
+    isOptional: true,
+    needs: ['rabbitmq', 'redis'],
+  },
+  { scenario: 'ordinary', options: '--runs 3 --jobs 150', seconds: 210, isOptional: true, needs: ['redis'] },
+  { scenario: 'release-times', options: '--runs 5 --seconds 0.5', seconds: 130, isOptional: true },
   { scenario: 'bad-days', options: '--systems ours,redis', seconds: 930, isOptional: true, needs: ['redis'] },
-  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 170, isOptional: true },
+  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 140, isOptional: true },
   { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, isOptional: true },
   { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
   { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 110, isOptional: true },
@@ -37,17 +48,18 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
-    options: '--runs 5 --seconds 2 --instances 5000',
-    seconds: 400,
+    options: '--runs 5 --seconds 1.5 --instances 5000',
+    seconds: 320,
+    method: 2,
     isOptional: true,
     needs: ['restate', 'postgres'],
   },
   { scenario: 'workflows-wake', options: '--runs 9', seconds: 120, isOptional: true },
   { scenario: 'timers', options: '--systems ours', seconds: 70, isOptional: true },
-  { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 360, isOptional: true, needs: ['weed'] },
+  { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 320, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
-  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 340, isOptional: true },
+  { scenario: 'stream-table', options: '--runs 1 --seconds 1 --streams 1000000', seconds: 220, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
   { scenario: 'tls', options: '--runs 11 --seconds 0.3', seconds: 100, isOptional: true },
 ];
@@ -62,7 +74,7 @@ const secondsWithManyJobs = {
   memory: 300,
 };
 
-/** `--publish --only` also accepts those with many jobs, which a whole run has no time for, and `post`, which appears in no table. */
+/** `--publish --only` also accepts `memory-cap` and those with many jobs, which a whole run has no time for, and `post`, which appears in no table. */
 export const allSteps: readonly Step[] = [
   ...steps,
   ...Object.entries(secondsWithManyJobs).map(([name, seconds]) => ({
@@ -71,8 +83,15 @@ export const allSteps: readonly Step[] = [
     seconds,
     needs: ['redis'],
   })),
+  { scenario: 'memory-cap', options: '--minutes 20', seconds: 1_220 },
   { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
+
+/** The saved scenarios that were measured with an earlier method. They may lack some of today's figures. */
+export const outdatedIn = ({ scenarios }: Saved): string[] =>
+  allSteps.flatMap(({ scenario, method }) =>
+    scenarios[scenario] && scenarios[scenario].method !== method ? [scenario] : [],
+  );
 
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
 export function optionsOf({ options }: Step, isTrial: boolean): string {

@@ -104,6 +104,7 @@ export async function publish({ only, isTrial, dir, out }: PublishOptions): Prom
     save: (step, found) => {
       scenarios[step.scenario] = {
         options: optionsOf(step, isTrial),
+        ...(step.method && { method: step.method }),
         commit,
         began: new Date(stepBeganAt).toISOString(),
         seconds: Math.round((Date.now() - stepBeganAt) / 1000),

@@ -74,6 +74,29 @@ export const streamRows: readonly PublishedRow[] = [
   inStreams('stream-conditional')('stream-conditional 64', 'conditional appends', { systems: ['ours', 'etcd'] }),
 ];
 
+const queue = rowsOf('queue', 'A job queue');
+const queues = { systems: ['ours', 'rabbitmq', 'bullmq'] } as const;
+
+export const queueRows: readonly PublishedRow[] = [
+  queue('queue place 64', 'add jobs, 64 callers', {
+    ...queues,
+    readme: ['`add` jobs, 64 callers', 'añadir trabajos con `add`, 64 clientes'],
+  }),
+  queue('queue bill 10', 'work jobs off', { ...queues, readme: ['`work` them off', 'procesarlos con `work`'] }),
+];
+
+const ordinary = rowsOf('ordinary', '25 jobs a second', 'ms');
+const besideBull = { systems: ['ours', 'bullmq'] } as const;
+
+export const ordinaryRows: readonly PublishedRow[] = [
+  ordinary('ordinary add', 'time for add', besideBull),
+  ordinary('ordinary result', 'time to the result', {
+    ...besideBull,
+    readme: ['from `add` to the result, at 25 jobs a second', 'de `add` al resultado, a 25 trabajos por segundo'],
+  }),
+  ordinary('ordinary cpu', 'CPU time for a job', besideBull),
+];
+
 const shop = rowsOf('application', 'An application');
 const libraries = { systems: ['ours', 'rabbitmq', 'nats', 'bullmq'] } as const;
 
@@ -111,13 +134,28 @@ export const workflowRows: readonly PublishedRow[] = [
   }),
 ];
 
-export const publishedRows: readonly PublishedRow[] = [...applicationRows, ...workflowRows, ...logRows, ...streamRows];
+export const publishedRows: readonly PublishedRow[] = [
+  ...queueRows,
+  ...ordinaryRows,
+  ...applicationRows,
+  ...workflowRows,
+  ...logRows,
+  ...streamRows,
+];
 
-export const figureOf = (
+/** The columns in which a scenario may have saved a system. Restate has one for each of its clients. */
+const columnsOf = (system: SystemName): string[] => (system === 'restate' ? [system, 'restate-http'] : [system]);
+
+/** A system with several columns is represented by its best. */
+export function figureOf(
   saved: Saved,
-  { scenario, row, systems }: PublishedRow,
+  { scenario, row, systems, best }: PublishedRow,
   system: SystemName,
-): Figure | undefined => (systems.includes(system) ? figureIn(saved, scenario, row, system) : undefined);
+): Figure | undefined {
+  if (!systems.includes(system)) return undefined;
+  const figures = columnsOf(system).map((column) => figureIn(saved, scenario, row, column));
+  return figures.filter((figure) => figure !== undefined).sort(([a], [b]) => (best === 'high' ? b - a : a - b))[0];
+}
 
 export interface Outcome {
   readonly winner: SystemName;

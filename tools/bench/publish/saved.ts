@@ -23,6 +23,8 @@ export interface Findings {
 export interface SavedScenario extends Findings {
   /** The options that it ran with. */
   readonly options: string;
+  /** The `method` that its step had at the time. */
+  readonly method?: number;
   readonly commit: string;
   readonly began: string;
   readonly seconds: number;

@@ -1,98 +1,24 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { lowerBoundNote, rowIdOf } from '../badDays/badDay.ts';
-import { badDays } from '../badDays/index.ts';
-import { comparedRelease } from '../badDays/libraries.ts';
-import { scaledRowIdOf, sizesOf } from '../badDays/scale/day.ts';
-import { scaledDays } from '../badDays/scale/index.ts';
-import { triesCompared } from '../badDays/sizes.ts';
+import { lastRelease } from '../../../test/support/releases.ts';
+import { onBadDays, withManyJobs } from './badDayTables.ts';
 import {
   applicationRows,
+  figureOf,
   logRows,
+  ordinaryRows,
   outcomeOf,
   type PublishedRow,
   publishedRows,
+  queueRows,
   type SystemName,
   streamRows,
   systemNames,
   systems,
   workflowRows,
 } from './rows.ts';
-import { figureIn, isTrial, type Saved, type SavedScenario } from './saved.ts';
-
-export type Language = 'en' | 'es';
-const phrases = {
-  en: {
-    own: 'this log',
-    result: 'result',
-    wins: 'wins',
-    loses: 'loses',
-    narrowly: 'narrowly',
-    absent: 'not measured',
-    synced: 'synced before the answer by',
-    syncedBy: { majority: 'a majority', none: 'no node', one: 'one node' },
-    trial:
-      '**These figures are from a quick trial run on a busy machine, with far smaller sizes than stated. Do not rely on them.**',
-    tally: (won: number, lost: number) => `In the full comparison, this log wins ${won} rows and loses ${lost}.`,
-  },
-  es: {
-    own: 'este registro',
-    result: 'resultado',
-    wins: 'gana',
-    loses: 'pierde',
-    narrowly: 'por poco',
-    absent: 'sin medir',
-    synced: 'en disco antes de responder en',
-    syncedBy: { majority: 'una mayoría', none: 'ningún nodo', one: 'un nodo' },
-    trial:
-      '**Estas cifras son de una prueba rápida en una máquina ocupada, con tamaños mucho menores que los indicados. No son fiables.**',
-    tally: (won: number, lost: number) =>
-      `En la comparación completa, este registro gana ${won} filas y pierde ${lost}.`,
-  },
-} as const;
-
-type Cells = readonly string[];
-const table = (head: Cells, rows: readonly Cells[]): string =>
-  [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`.replace(/ {2,}/g, ' ')).join('\n');
-
-/** Reads figures for one page, and notes those that the result lacks. */
-export class Sheet {
-  readonly lacking: { readonly scenario: string; readonly row: string }[] = [];
-  readonly saved: Saved;
-  readonly #language: Language;
-
-  constructor(saved: Saved, language: Language = 'en') {
-    this.saved = saved;
-    this.#language = language;
-  }
-
-  get phrases() {
-    return phrases[this.#language];
-  }
-
-  /** Ratios and short times get two decimals. */
-  number(value: number, unit = ''): string {
-    const digits = ['%', '/s', 'count'].includes(unit) ? 0 : Math.abs(value) < 10 ? 2 : 0;
-    const text = value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
-    const local = this.#language === 'en' ? text : text.replace(/[.,]/g, (mark) => (mark === '.' ? ',' : '.'));
-    return unit === 'count' || unit === '' ? local : `${local}${unit === '/s' ? '' : ' '}${unit}`;
-  }
-
-  figure(scenario: string, row: string, unit = '', system = 'ours'): string {
-    const figure = figureIn(this.saved, scenario, row, system);
-    return figure ? this.number(figure[0], unit) : this.#absent(scenario, `${row} (${system})`);
-  }
-
-  value(scenario: string, id: string, unit = ''): string {
-    const value = this.saved.scenarios[scenario]?.values[id];
-    return value === undefined ? this.#absent(scenario, id) : this.number(value, unit);
-  }
-
-  #absent(scenario: string, row: string): string {
-    this.lacking.push({ scenario, row });
-    return this.phrases.absent;
-  }
-}
+import { isTrial, type Saved, type SavedScenario } from './saved.ts';
+import { type Cells, type Language, type Sheet, table } from './sheet.ts';
 
 // ---------------------------------------------------------------------------------------------- beside other systems
 
@@ -101,7 +27,8 @@ function cellsOf(sheet: Sheet, published: PublishedRow, columns: readonly System
   const outcome = outcomeOf(sheet.saved, published);
   const figures = columns.map((system) => {
     if (!published.systems.includes(system)) return '';
-    const text = sheet.figure(scenario, row, unit, system);
+    const figure = figureOf(sheet.saved, published, system);
+    const text = figure ? sheet.number(figure[0], unit) : sheet.figure(scenario, row, unit, system);
     const hasHttp = showsHttp && system === 'ours' && scenario === 'versus-single';
     const http = hasHttp ? ` (${sheet.figure(scenario, row, '', 'ours-http')})` : '';
     return `${outcome?.winner === system ? `**${text}**` : text}${http}`;
@@ -137,7 +64,7 @@ export function readmeTable(sheet: Sheet, language: Language): string {
   const synced = [phrases.synced, ...columns.map((system) => phrases.syncedBy[syncedBy[system]]), ''];
   const among = (row: PublishedRow) => ({ ...row, systems: row.systems.filter((system) => columns.includes(system)) });
   const rows = publishedRows.flatMap((published) =>
-    published.readme
+    published.readme && saved.scenarios[published.scenario]
       ? [[published.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, among(published), columns)]]
       : [],
   );
@@ -146,7 +73,7 @@ export function readmeTable(sheet: Sheet, language: Language): string {
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
     table(headOf(sheet, columns), [synced, ...rows]),
-    phrases.tally(won, winners.length - won),
+    `${phrases.tally(won, winners.length - won)} ${sheet.outdatedNote}`.trim(),
   ].join('\n\n');
 }
 
@@ -167,13 +94,13 @@ export function settingOf(saved: Saved): readonly [when: string, where: string] 
   ];
 }
 
-function setting({ saved, phrases }: Sheet): string {
+function setting({ saved, phrases, outdatedNote }: Sheet): string {
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
     ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
-  const parts = [isTrial(saved) ? phrases.trial : '', settingOf(saved).join('\n'), troubles.join('\n')];
+  const parts = [isTrial(saved) ? phrases.trial : '', settingOf(saved).join('\n'), outdatedNote, troubles.join('\n')];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 
@@ -210,60 +137,41 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
 }
 
 function queue(sheet: Sheet): string {
-  const rates = (id: string): Cells => pairOf(sheet, 'queue', id, '/s', ['ours', 'rabbitmq']);
-  return table(
-    ['', 'this log', 'RabbitMQ', 'this log ÷ RabbitMQ'],
-    [
-      ['`add`, 64 callers', ...rates('place 64')],
-      ['`work`', ...rates('bill 10')],
-    ],
-  );
+  const [add, work] = queueRows.map(({ row }) => sheet.figure('queue', `${row} ratio`, '', 'rabbitmq'));
+  return `${tableOf(sheet, queueRows)}\n\nThis log ÷ RabbitMQ is ${add} for \`add\`, and ${work} for \`work\`.`;
 }
 
-/** The units of the bad days that `Sheet` spells differently. */
-const badDayUnits: Readonly<Record<string, string>> = { '': 'count', '×': '', 'jobs/s': '/s' };
+const unpublished = 'This scenario has no published figures yet.';
 
-function onBadDays(sheet: Sheet): string {
-  const columns = (['ours', 'bullmq'] as const).flatMap((system) => triesCompared.map((tries) => ({ system, tries })));
-  const cell = (row: string, unit: string, system: SystemName): string => {
-    const isLowerBound = sheet.saved.scenarios['bad-days']?.loads[`${row}, ${system}`] === lowerBoundNote;
-    return `${isLowerBound ? '≥ ' : ''}${sheet.figure('bad-days', row, badDayUnits[unit] ?? unit, system)}`;
-  };
+/** The rows for another Node than the benchmark's own have its major version in their ids. */
+function ordinary(sheet: Sheet): string {
+  const { scenarios, machine } = sheet.saved;
+  if (!scenarios.ordinary) return unpublished;
+  const others = Object.keys(scenarios.ordinary.figures).flatMap(
+    (id) => /^ordinary node (\d+) cpu$/.exec(id)?.[1] ?? [],
+  );
+  const nodes = [
+    { major: Number.parseInt(machine.node.slice(1), 10), prefix: 'ordinary' },
+    ...others.map((major) => ({ major, prefix: `ordinary node ${major}` })),
+  ];
   return table(
-    ['', ...columns.map(({ system, tries }) => `${systemNames[system]}, ${tries} ${tries === 1 ? 'try' : 'tries'}`)],
-    badDays.flatMap((day) =>
-      Object.entries(day.rows).map(([id, { words, unit }]) => [
-        `${day.words}: ${words}`,
-        ...columns.map(({ system, tries }) => cell(rowIdOf(day, id, tries), unit, system)),
+    ['', 'three nodes', `three nodes of ${lastRelease}`, '`openLog`', 'BullMQ'],
+    nodes.flatMap(({ major, prefix }) =>
+      ordinaryRows.map(({ row, words }) => [
+        `Node ${major}: ${words}`,
+        ...['ours', lastRelease, 'openLog', 'bullmq'].map((side) =>
+          sheet.figure('ordinary', row.replace('ordinary', prefix), 'ms', side),
+        ),
       ]),
     ),
   );
 }
 
-/** A table for each of these scenarios that the result has, with a column for each system and size. */
-function withManyJobs(sheet: Sheet): string {
-  const names = { ours: systemNames.ours, [comparedRelease]: comparedRelease, bullmq: systemNames.bullmq };
-  const tables = scaledDays.flatMap((day) => {
-    const has = (id: string, jobs: number, system: string): boolean =>
-      figureIn(sheet.saved, day.name, scaledRowIdOf(day, id, jobs), system) !== undefined;
-    const columns = sizesOf(day.jobs)
-      .flatMap((jobs) => Object.entries(names).map(([system, name]) => ({ jobs, system, name })))
-      .filter(({ jobs, system }) => Object.keys(day.rows).some((id) => has(id, jobs, system)));
-    if (columns.length === 0) return [];
-    return table(
-      [`\`${day.name}\``, ...columns.map(({ jobs, name }) => `${name}, ${sheet.number(jobs, 'count')} jobs`)],
-      Object.entries(day.rows).map(([id, { words, unit }]) => [
-        words,
-        ...columns.map(({ jobs, system }) =>
-          has(id, jobs, system)
-            ? sheet.figure(day.name, scaledRowIdOf(day, id, jobs), badDayUnits[unit] ?? unit, system)
-            : '',
-        ),
-      ]),
-    );
-  });
-  return tables.join('\n\n') || 'These scenarios have no published figures yet.';
-}
+const memoryCapRows: readonly ValueRow[] = [
+  ['all nodes ran for', 'minutes', 'min'],
+  ['jobs', 'rate', '/s'],
+  ['peak memory of a node', 'memoryMiB', 'MiB'],
+];
 
 function conditions(sheet: Sheet): string {
   const rates = (scenario: string, id: string, ...sides: [string, string]): Cells =>
@@ -308,15 +216,38 @@ const releaseRows: readonly Required<ValueRow>[] = [
   ['the same, aged log', 'wake aged', 'ms'],
   ['plain appends, 1 client', 'plain 1', '/s'],
   ['plain appends, 64 clients', 'plain 64', '/s'],
-  ['gap after kill -9 of the leader', 'failover', 'ms'],
   ['memory per node, a million plain messages', 'memory', 'MiB'],
   ['the same, after ageing the log too', 'memory aged', 'MiB'],
 ];
-const release = (sheet: Sheet): string =>
-  table(
-    ['', 'this log', '0.9.0', 'this log ÷ 0.9.0'],
-    releaseRows.map(([words, id, unit]) => [words, ...pairOf(sheet, 'versus-release', id, unit, ['ours', '0.9.0'])]),
+/** Names the release that was measured, which need not be the last one. */
+function release(sheet: Sheet): string {
+  const name =
+    Object.keys(sheet.saved.scenarios['versus-release']?.versions ?? {}).find((side) => side !== 'ours') ?? lastRelease;
+  return table(
+    ['', 'this log', name, `this log ÷ ${name}`],
+    releaseRows.map(([words, id, unit]) => [words, ...pairOf(sheet, 'versus-release', id, unit, ['ours', name])]),
   );
+}
+
+function releaseTimes(sheet: Sheet): string {
+  const scenario = 'release-times';
+  if (!sheet.saved.scenarios[scenario]) return unpublished;
+  const rows = {
+    'importing the client': `${scenario} import`,
+    'delivery when idle, p50': 'delivery idle p50',
+    'delivery at 1,000 writes/s, p50': 'delivery 1000 p50',
+    'gap after kill -9 of the leader': `${scenario} failover`,
+    ...Object.fromEntries(regions.map((region) => [`a write from ${region}`, `${scenario} write ${region}`])),
+  };
+  return table(
+    ['', 'this log', lastRelease, `this log ÷ ${lastRelease}`],
+    Object.entries(rows).map(([words, row]) => [
+      words,
+      ...['ours', lastRelease].map((side) => sheet.figure(scenario, row, 'ms', side)),
+      sheet.figure(scenario, `${row} ratio`, '', lastRelease),
+    ]),
+  );
+}
 
 function streams(sheet: Sheet): string {
   const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
@@ -327,7 +258,6 @@ function streams(sheet: Sheet): string {
       ['a million streams: extra memory after a restart', 'memoryMiB', 'MiB'],
       ['a million streams: extra start time', 'startMs', 'ms'],
       ['the same, after kill -9', 'killedStartMs', 'ms'],
-      ['the same, after a trim', 'trimmedStartMs', 'ms'],
       ['a million streams: failover gap ÷ that of no streams', 'gapMs', '%'],
       ['a million streams: longest pause of a node', 'pauseMs', 'ms'],
     ]),
@@ -343,8 +273,18 @@ function workflows(sheet: Sheet): string {
       ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
     ]),
   );
+  const sides = ['ours', lastRelease, 'restate', 'restate-http'];
+  const replicated = table(
+    ['each side', 'this log', lastRelease, 'Restate, official client', 'Restate, `node:http`'],
+    workflowRows.map(({ words, scenario, row, unit }) => [
+      words,
+      ...sides.map((side) => sheet.figure(scenario, row, unit, side)),
+    ]),
+  );
   const version = sheet.saved.scenarios.workflows?.versions.restate;
-  return [tableOf(sheet, workflowRows), unreplicated, ...(version ? [`Restate is ${version}.`] : [])].join('\n\n');
+  return [tableOf(sheet, workflowRows), replicated, unreplicated, ...(version ? [`Restate is ${version}.`] : [])].join(
+    '\n\n',
+  );
 }
 
 const wake = (sheet: Sheet): string =>
@@ -434,6 +374,10 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   application: application(sheet),
   queue: queue(sheet),
+  ordinary: ordinary(sheet),
+  'memory-cap': sheet.saved.scenarios['memory-cap']
+    ? results(valuesOf(sheet, 'memory-cap', memoryCapRows))
+    : unpublished,
   // Until the saved result has this scenario, the page keeps its own text there.
   ...(sheet.saved.scenarios['bad-days'] && { 'bad-days': onBadDays(sheet) }),
   'many-jobs': withManyJobs(sheet),
@@ -441,6 +385,7 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   limits: limits(sheet),
   steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
   release: release(sheet),
+  'release-times': releaseTimes(sheet),
   workflows: workflows(sheet),
   wake: wake(sheet),
   timers: timers(sheet),

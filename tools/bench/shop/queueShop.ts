@@ -1,44 +1,113 @@
-/** The application on `log.queue()` with its default settings: a job for each order, whose result is the invoice. */
+/**
+ * The application as the README's program: a job for each order, whose result is the invoice. All turns share one queue, which is
+ * filled with as many finished jobs as it keeps, so each further outcome removes one.
+ */
+import { Queue, Worker } from 'bullmq';
 import { connect } from '../../../client/node.ts';
-import { request } from '../streams/calls.ts';
-import type { OpenShop, Order } from './shop.ts';
+import { type Bench, pause, restMs, settleDisk, times, words } from '../stage.ts';
+import type { Endpoint } from '../systems.ts';
+import { Counter, type OpenShop, type Order, orderOf } from './shop.ts';
+
+const name = 'orders';
+/** The default of `keepFinished.count`. */
+const keptJobs = 100_000;
 
 interface Invoice {
   readonly order: number;
   readonly due: number;
 }
+const invoiceOf = ({ id, total }: Order): Invoice => ({ order: id, due: total });
 
-export const queueShop: OpenShop = async ([leader]) => {
-  const log = connect(`http://${leader.host}:${leader.port}`);
+export const queueShop: OpenShop = async (addresses) => {
+  const log = connect(addresses.map(({ host, port }) => `http://${host}:${port}`).sort());
+  const orders = log.queue<Order, Invoice>(name);
+  /** Waits until every job has its outcome, and the cleanup has caught up. */
+  const settled = async (): Promise<void> => {
+    for (;;) {
+      const { waiting, running, done } = await orders.counts();
+      if (waiting + running === 0 && done <= keptJobs) return;
+      await pause(restMs);
+    }
+  };
   return {
     close: () => log.close(),
-    open: async (name) => {
-      const orders = log.queue<Order, Invoice>(name);
-      let groups: string[] = [];
+    open: async () => {
+      await pause(restMs); // The previous turn's last outcome must lie before `since`.
+      const since = new Date();
       return {
         place: (order) => orders.add(order),
         bill: async (_, got) => {
-          groups = [name, `${name}.dead`];
           const worker = orders.work(({ value }) => {
             got(value);
-            return { order: value.id, due: value.total };
+            return invoiceOf(value);
           });
-          const invoiced = async (): Promise<void> => {
-            while ((await log.describeGroup(name)).lag > 0);
-          };
-          return { invoiced, stop: worker.stop };
+          return { invoiced: settled, stop: worker.stop };
         },
         invoices: async () => {
           const ids: number[] = [];
-          for await (const { value } of log.stream<{ result?: Invoice }>(`jobs/${name}/*`).read())
+          for await (const { value } of log.stream<{ result?: Invoice }>(`jobs/${name}/*`).read({ since }))
             if (value.result) ids.push(value.result.order);
           return ids;
         },
         remove: async () => {
-          for (const group of groups) await request(leader, 'DELETE', `/v1/groups/${group}`);
-          await log.deleteStreams({ prefix: `jobs/${name}/` });
+          const worker = orders.work(({ value }) => invoiceOf(value), { concurrency: 256 });
+          await settled().finally(worker.stop);
         },
       };
     },
   };
 };
+
+/** BullMQ is told to keep as many finished jobs as this log does. By default, it would keep them all. */
+export const bullQueueShop: OpenShop = async ([connection]) => {
+  const orders = new Queue<Order, Invoice>(name, { connection });
+  const work = (concurrency: number, got: (order: Order) => void) => {
+    const handle = async ({ data }: { readonly data: Order }): Promise<Invoice> => {
+      got(data);
+      return invoiceOf(data);
+    };
+    return new Worker(name, handle, { connection, concurrency, removeOnComplete: { count: keptJobs } });
+  };
+  return {
+    close: () => orders.close(),
+    open: async () => {
+      const ids: number[] = [];
+      return {
+        place: (order) => orders.add('order', order),
+        bill: async (concurrency, got) => {
+          const stored = new Counter();
+          const worker = work(concurrency, got).on('completed', (_, { order }) => {
+            ids.push(order);
+            stored.add();
+          });
+          return { invoiced: stored.reach, stop: () => worker.close() };
+        },
+        invoices: async () => ids,
+        remove: async () => {
+          const worker = work(256, () => {});
+          while ((await orders.getJobCountByTypes('waiting', 'active')) > 0) await pause(restMs);
+          await worker.close();
+        },
+      };
+    },
+  };
+};
+
+const ordersPerFill = 1_000;
+
+/** Runs as many jobs through the queue as it keeps, unless the options say otherwise. */
+export async function fillQueue(openShop: OpenShop, leader: Endpoint, { wanted, say }: Bench): Promise<void> {
+  const { jobs = wanted.isQuick ? 1_000 : keptJobs } = wanted;
+  const beganAt = performance.now();
+  const shop = await openShop([leader]);
+  try {
+    const books = await shop.open(name);
+    for (let done = 0; done < jobs; done += ordersPerFill)
+      await Promise.all(times(Math.min(ordersPerFill, jobs - done)).map((id) => books.place(orderOf(id))));
+    await books.remove();
+  } finally {
+    await shop.close();
+  }
+  settleDisk();
+  say(`    a queue holds ${words(jobs)} finished jobs after ${words((performance.now() - beganAt) / 1000)} s`);
+}

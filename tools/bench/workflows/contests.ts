@@ -62,11 +62,16 @@ async function takeTurn(runner: Runner, atOnce: number, ms: number): Promise<Tur
 }
 
 /** Warms each side up, and returns its results in each of `runs` turns. */
-async function turnsOf({ wanted }: Bench, runners: readonly Runner[], atOnce: number): Promise<Turn[][]> {
+async function turnsOf(
+  { wanted }: Bench,
+  runners: readonly Runner[],
+  atOnce: number,
+  warmMs: number,
+): Promise<Turn[][]> {
   for (const runner of runners) {
     runner.perMs = 0; // The first turn is as short as possible, and only finds the side's pace.
-    const endsAt = performance.now() + 3 * wanted.warmMs;
-    do await takeTurn(runner, atOnce, wanted.warmMs);
+    const endsAt = performance.now() + warmMs;
+    do await takeTurn(runner, atOnce, warmMs / 3);
     while (performance.now() < endsAt);
   }
   return inTurns(runners, wanted.runs, async (runner) => {
@@ -90,7 +95,7 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
       const role = roles[name] ?? 'ours';
       runners.push({ running, application: startApplication(role, (await running.endpoints()).leader), perMs: 0 });
     }
-    const busy = await turnsOf(bench, runners, maxAtOnce);
+    const busy = await turnsOf(bench, runners, maxAtOnce, 6 * bench.wanted.warmMs);
     const rates = samplesOf(busy, ({ rate }) => rate);
     const rateRow = row('rate', `three tasks, ${maxAtOnce} at a time`, 'workflows/s', 'high');
     recordWithRatios(bench, rateRow, clusters, rates);
@@ -108,8 +113,8 @@ async function threeTasks(bench: Bench, started: readonly Cluster[]): Promise<vo
       .map(({ name, system }, i) => ({ name, system, rate: median(rates[i]!) }))
       .filter(({ system }) => system === restate)
       .sort((a, b) => b.rate - a.rate);
-    if (faster) judgeRatio(bench, rateRow, [ours.name, faster.name], { least: 1.15 });
-    const durations = samplesOf(await turnsOf(bench, runners, 1), ({ rate }) => 1000 / rate);
+    if (faster) judgeRatio(bench, rateRow.id, [ours.name, faster.name], { least: 1.15 });
+    const durations = samplesOf(await turnsOf(bench, runners, 1, bench.wanted.warmMs), ({ rate }) => 1000 / rate);
     recordWithRatios(bench, row('alone', 'three tasks, one at a time, mean', 'ms'), clusters, durations);
   } finally {
     for (const { application } of runners) await application.end();

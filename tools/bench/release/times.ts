@@ -1,0 +1,35 @@
+/** The times that a user waits for, beside those of the last release. None of them may get worse. */
+import { regions } from '../../../scripts/wan/regions.ts';
+import { lastRelease } from '../../../test/support/releases.ts';
+import { type Comparison, judging } from '../comparison/compare.ts';
+import { delivery } from '../comparison/contests.ts';
+import { failoverGap } from '../comparison/costs.ts';
+import { lastReleaseNodes, ours } from '../ours.ts';
+import { importTime } from './importTime.ts';
+import { regionWrites } from './regionWrites.ts';
+
+const scenario = 'release-times';
+const judgedRows = [
+  'delivery idle p50',
+  'delivery 1000 p50',
+  ...['failover', ...regions.map((region) => `write ${region}`)].map((id) => `${scenario} ${id}`),
+];
+
+export const releaseTimes: Comparison = {
+  name: scenario,
+  words:
+    'importing the client, delivery at a follower, the failover gap and a write from each region, beside the last release',
+  isLong: true,
+  sides: () => [
+    { name: ours.name, system: ours, way: 'socket' },
+    { name: lastRelease, system: lastReleaseNodes, way: 'socket' },
+  ],
+  contests: () => [
+    importTime,
+    ...delivery('idle', 1000),
+    failoverGap,
+    regionWrites,
+    // A difference of less than a tenth is noise.
+    judging(judgedRows, [ours.name, lastRelease], { most: 1.1 }),
+  ],
+};
