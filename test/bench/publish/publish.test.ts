@@ -6,11 +6,11 @@ import { VerdictBuilder } from '../../../tools/bench/own.ts';
 import { faultsIn, pagesOf } from '../../../tools/bench/publish/pages.ts';
 import { limitSeconds, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
 import {
-  type Findings,
   findingsOf,
   isTrial,
   nothingFound,
   type Saved,
+  type SavedScenario,
   savedFile,
 } from '../../../tools/bench/publish/saved.ts';
 import type { BenchResult } from '../../../tools/bench/result.ts';
@@ -19,7 +19,7 @@ const read = (file: string): string => readFileSync(new URL(`../../../../${file}
 const saved = JSON.parse(read(savedFile)) as Saved;
 
 /** The saved result, with other findings for one scenario. */
-const changed = (name: string, findings: Partial<Findings & { isTrial: boolean; method: number }>): Saved => ({
+const changed = (name: string, findings: Partial<SavedScenario>): Saved => ({
   ...saved,
   scenarios: { ...saved.scenarios, [name]: { ...saved.scenarios.failover!, ...nothingFound, ...findings } },
 });
@@ -122,6 +122,11 @@ Pages('say which figures are older than their method, and excuse only those for 
   assert.not.match(pagesOf(current, read)['README.md']!, /`queue`.* an earlier version of the method/);
   assert.equal(faultsOf('queue', older), []);
   assert.match(faultsOf('queue', current).join(), 'no figure for');
+});
+
+Pages('name the scenarios that ran on another machine', () => {
+  const machine = { ...saved.machine, cores: 64, cpu: 'Other' };
+  assert.match(pagesOf(changed('tls', { machine }), read)['docs/speed.md']!, 'For `tls`, it had 64 cores (Other), ');
 });
 
 Pages('mark a time of a bad day that had not ended at its limit', () => {

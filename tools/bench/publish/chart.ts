@@ -2,7 +2,7 @@
 import { drawn } from '../picture.ts';
 import { figureOf, publishedRows, systemNames } from './rows.ts';
 import { isTrial, type Saved } from './saved.ts';
-import { settingOf } from './tables.ts';
+import { otherMachinesOf, settingOf } from './tables.ts';
 
 export const chartFile = 'docs/pictures/speed.svg';
 
@@ -32,5 +32,6 @@ export function chartOf(saved: Saved): string {
   const heading = isTrial(saved)
     ? 'A quick trial run on a busy machine: do not rely on it'
     : 'Three nodes on one machine';
-  return drawn(barsOf(saved), heading, [when, `${where} Bars are medians, and lines are ranges.`]);
+  const machines = otherMachinesOf(saved).length === 0 ? where : 'The panels come from different machines.';
+  return drawn(barsOf(saved), heading, [when, `${machines} Bars are medians, and lines are ranges.`]);
 }

@@ -87,10 +87,8 @@ export async function publish({ only, isTrial, dir, out }: PublishOptions): Prom
   const folder = join(out, `publish-${new Date(beganAt).toISOString().slice(0, 19).replaceAll(':', '-')}`);
   const earlier = only && existsSync(join(root, savedFile)) ? (JSON.parse(read(savedFile)) as Saved) : undefined;
   const machine = machineOf(dir);
-  if (earlier && (['cpu', 'cores', 'node'] as const).some((key) => earlier.machine[key] !== machine[key])) {
-    complain(`${savedFile} comes from another machine or version of Node. Run --publish without --only.`);
-    return 1;
-  }
+  const isElsewhere =
+    earlier && (['cpu', 'cores', 'node'] as const).some((key) => earlier.machine[key] !== machine[key]);
   const scenarios = { ...earlier?.scenarios };
   let stepBeganAt = beganAt;
   await runSteps(chosen, {
@@ -105,6 +103,7 @@ export async function publish({ only, isTrial, dir, out }: PublishOptions): Prom
       scenarios[step.scenario] = {
         options: optionsOf(step, isTrial),
         ...(step.method && { method: step.method }),
+        ...(isElsewhere && { machine }),
         commit,
         began: new Date(stepBeganAt).toISOString(),
         seconds: Math.round((Date.now() - stepBeganAt) / 1000),

@@ -25,6 +25,8 @@ export interface SavedScenario extends Findings {
   readonly options: string;
   /** The `method` that its step had at the time. */
   readonly method?: number;
+  /** Where it ran, if that was another machine or version of Node than the rest of the result has. */
+  readonly machine?: Machine;
   readonly commit: string;
   readonly began: string;
   readonly seconds: number;

@@ -1,6 +1,7 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
 import { lastRelease } from '../../../test/support/releases.ts';
+import type { Machine } from '../machine.ts';
 import { onBadDays, withManyJobs } from './badDayTables.ts';
 import {
   applicationRows,
@@ -82,15 +83,25 @@ export function readmeTable(sheet: Sheet, language: Language): string {
 export const versionOf = ({ scenarios }: Saved, system: string): string =>
   Object.values(scenarios).find(({ versions }) => versions[system])?.versions[system] ?? '(unknown version)';
 
+const machineWords = ({ cores, cpu, memoryGiB, fileSystem, node }: Machine): string =>
+  `${cores} cores (${cpu}), ${memoryGiB} GiB, ${fileSystem} and Node ${node.slice(1)}`;
+
+/** A sentence for each other machine, which names the scenarios that ran there. */
+export function otherMachinesOf({ scenarios }: Saved): string[] {
+  const names = new Map<string, string[]>();
+  for (const [name, { machine }] of Object.entries(scenarios))
+    if (machine) names.set(machineWords(machine), [...(names.get(machineWords(machine)) ?? []), `\`${name}\``]);
+  return [...names].map(([words, all]) => `For ${new Intl.ListFormat('en').format(all)}, it had ${words}.`);
+}
+
 export function settingOf(saved: Saved): readonly [when: string, where: string] {
   const all = Object.values(saved.scenarios);
   const distinct = (of: (each: SavedScenario) => string): string => [...new Set(all.map(of))].join(' and ');
-  const { cores, cpu, memoryGiB, fileSystem, node } = saved.machine;
   const minutes = Math.round(all.reduce((sum, { seconds }) => sum + seconds, 0) / 60);
   const rivals = systems.slice(1).map((system) => `${systemNames[system]} ${versionOf(saved, system)}`);
   return [
     `Measured on ${distinct(({ began }) => began.slice(0, 10))} at commit ${distinct(({ commit }) => commit)}, in ${minutes} minutes, with ${rivals.join(', ')}.`,
-    `The machine has ${cores} cores (${cpu}), ${memoryGiB} GiB, ${fileSystem} and Node ${node.slice(1)}.`,
+    `The machine has ${machineWords(saved.machine)}.`,
   ];
 }
 
@@ -100,7 +111,12 @@ function setting({ saved, phrases, outdatedNote }: Sheet): string {
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
     ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
-  const parts = [isTrial(saved) ? phrases.trial : '', settingOf(saved).join('\n'), outdatedNote, troubles.join('\n')];
+  const parts = [
+    isTrial(saved) ? phrases.trial : '',
+    [...settingOf(saved), ...otherMachinesOf(saved)].join('\n'),
+    outdatedNote,
+    troubles.join('\n'),
+  ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 
@@ -138,7 +154,12 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
 
 function queue(sheet: Sheet): string {
   const [add, work] = queueRows.map(({ row }) => sheet.figure('queue', `${row} ratio`, '', 'rabbitmq'));
-  return `${tableOf(sheet, queueRows)}\n\nThis log ÷ RabbitMQ is ${add} for \`add\`, and ${work} for \`work\`.`;
+  const { rabbitmq, bullmq } = sheet.saved.scenarios.queue?.versions ?? {};
+  const notes = [
+    `This log ÷ RabbitMQ is ${add} for \`add\`, and ${work} for \`work\`.`,
+    ...(rabbitmq && bullmq ? [`RabbitMQ is ${rabbitmq}, and BullMQ's server is ${bullmq}.`] : []),
+  ];
+  return `${tableOf(sheet, queueRows)}\n\n${notes.join('\n')}`;
 }
 
 const unpublished = 'This scenario has no published figures yet.';
@@ -151,7 +172,7 @@ function ordinary(sheet: Sheet): string {
     (id) => /^ordinary node (\d+) cpu$/.exec(id)?.[1] ?? [],
   );
   const nodes = [
-    { major: Number.parseInt(machine.node.slice(1), 10), prefix: 'ordinary' },
+    { major: Number.parseInt((scenarios.ordinary.machine ?? machine).node.slice(1), 10), prefix: 'ordinary' },
     ...others.map((major) => ({ major, prefix: `ordinary node ${major}` })),
   ];
   return table(

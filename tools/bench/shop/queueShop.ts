@@ -11,6 +11,8 @@ import { Counter, type OpenShop, type Order, orderOf } from './shop.ts';
 const name = 'orders';
 /** The default of `keepFinished.count`. */
 const keptJobs = 100_000;
+/** The leader gathers removals for a tenth of a second. A turn does not wait for the last ones, because that time would be idle. */
+const maxSurplus = 1_000;
 
 interface Invoice {
   readonly order: number;
@@ -21,11 +23,11 @@ const invoiceOf = ({ id, total }: Order): Invoice => ({ order: id, due: total })
 export const queueShop: OpenShop = async (addresses) => {
   const log = connect(addresses.map(({ host, port }) => `http://${host}:${port}`).sort());
   const orders = log.queue<Order, Invoice>(name);
-  /** Waits until every job has its outcome, and the cleanup has caught up. */
-  const settled = async (): Promise<void> => {
+  /** Waits until every job has its outcome, and the cleanup has at most `surplus` jobs left to remove. */
+  const settled = async (surplus: number): Promise<void> => {
     for (;;) {
       const { waiting, running, done } = await orders.counts();
-      if (waiting + running === 0 && done <= keptJobs) return;
+      if (waiting + running === 0 && done <= keptJobs + surplus) return;
       await pause(restMs);
     }
   };
@@ -41,7 +43,7 @@ export const queueShop: OpenShop = async (addresses) => {
             got(value);
             return invoiceOf(value);
           });
-          return { invoiced: settled, stop: worker.stop };
+          return { invoiced: () => settled(maxSurplus), stop: worker.stop };
         },
         invoices: async () => {
           const ids: number[] = [];
@@ -51,7 +53,7 @@ export const queueShop: OpenShop = async (addresses) => {
         },
         remove: async () => {
           const worker = orders.work(({ value }) => invoiceOf(value), { concurrency: 256 });
-          await settled().finally(worker.stop);
+          await settled(0).finally(worker.stop);
         },
       };
     },
