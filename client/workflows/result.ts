@@ -51,10 +51,21 @@ async function waitForEnd(
   }
 }
 
-async function followToEnd({ source }: Instances, stream: string, history: History, bounds: Bounds): Promise<void> {
+async function followToEnd(
+  { source, recent }: Instances,
+  stream: string,
+  history: History,
+  bounds: Bounds,
+): Promise<void> {
+  // The steps that this process writes reach the history without a read.
+  const endsHere = async (): Promise<boolean> => {
+    while (!hasEnded(history)) if (!(await recent.waitForStep(stream, history, bounds().signal))) break;
+    return hasEnded(history);
+  };
+  if (await endsHere()) return;
   for await (const { messages } of readPages(source, stream, { ...bounds(), after: history.offset }, true)) {
     for (const message of messages) history.add(message);
-    if (hasEnded(history)) return;
+    if (await endsHere()) return;
   }
   throw new LogError('CLOSED', `the client or the stream was closed before ${stream} had finished`, { stream });
 }

@@ -141,6 +141,8 @@ export class Tasks {
     const run = runnerOf(actors, wanted, { key, signal: cancel.signal, retries });
     if (history.waiting.has(own)) instances.noteWaiting(stream, own, undefined, instances.boundsOf()).catch(() => {});
 
+    lease.observe({ done: instances.recent.expectStep(stream) });
+
     const interrupt = (): void => {
       cancel.abort(signal.reason);
       stopWatching();

@@ -1,8 +1,9 @@
 /** How an operator finds and repairs instances, with the library and with the command. */
+import { once } from 'node:events';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { fromPromise, setup } from 'xstate';
-import { type Log, RetryLater } from '../../../client/node.ts';
+import { type Log, type LogError, RetryLater } from '../../../client/node.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
 import { asUser, type User, userSuite } from '../../command/user.ts';
 import { untilTrue } from '../../support/waiting.ts';
@@ -92,6 +93,23 @@ Operating('the library lists, describes, retries and cancels', (user) =>
     assert.is((await failureOf(orders.result('busy'))).code, 'WORKFLOW_CANCELLED');
     assert.equal([await log.stream('orders/busy').timers(), (await log.describeGroup('orders')).dead], [[], 0]);
   }),
+);
+
+Operating(
+  'a result that is awaited beside a running task hears that another client has cancelled the instance',
+  (user) =>
+    withClients(user.node.cluster, async ({ log, client }) => {
+      let result: Promise<LogError> | undefined;
+      const orders = ordersOn(log, (card, { signal }) => {
+        result ??= failureOf(orders.result(card));
+        return once(signal, 'abort');
+      });
+      orders.work();
+      await orders.start('stuck', 'stuck');
+      await untilTrue('the task', () => result !== undefined);
+      await ordersOn(client().log, () => {}).cancel('stuck');
+      assert.is((await result)?.code, 'WORKFLOW_CANCELLED');
+    }),
 );
 
 Operating('the command does the same, and replaying a dead letter retries its instance', (user) =>
