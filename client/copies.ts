@@ -18,13 +18,6 @@ export function shareClass(type: abstract new (...args: never) => object, name: 
   });
 }
 
-/** Returns the value that all copies of this release have under this name. The first copy that asks makes it. */
-export function sharedValue<T>(name: string, make: () => T): T {
-  const key = Symbol.for(`distributed-log@${release}.${name}`);
-  if (!(key in globalThis)) Object.defineProperty(globalThis, key, { value: make(), configurable: true });
-  return Reflect.get(globalThis, key);
-}
-
 /** A session has what its calls need under this key, for the parts of the library that are built on top of it. */
 export const sourceKey: unique symbol = /* @__PURE__ */ Symbol.for('distributed-log.source');
 

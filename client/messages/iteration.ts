@@ -70,7 +70,7 @@ export function iterate<Piece, Item>(reading: Reading<Piece, Item>): AsyncIterab
     },
     async return() {
       isDone = true;
-      ended.abort(); // A generator would take the return only after a pending next().
+      ended.abort(null); // A generator would take the return only after a pending next().
       return batches.return(undefined) as Promise<IteratorReturnResult<undefined>>;
     },
   };

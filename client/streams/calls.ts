@@ -35,8 +35,14 @@ export const isMissing = (error: unknown): boolean => /^STREAM_(NOT_FOUND|GONE)$
 export const lacksRight = (error: unknown): boolean => /^(RIGHT_MISSING|TOKEN_)/.test(Object(error).code);
 
 /** The 32-bit FNV-1a hash. Its results are stored in the log, so it must never change. */
-export const hashOf = (text: string): number =>
-  new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x0100_0193), 0x811c_9dc5) >>> 0;
+export function hashOf(text: string): number {
+  // Encoding takes much longer than hashing, and ASCII needs none.
+  const bytes = /[^ -~]/.test(text) ? new TextEncoder().encode(text) : undefined;
+  let hash = 0x811c_9dc5;
+  for (let i = 0; i < (bytes ?? text).length; i++)
+    hash = Math.imul(hash ^ (bytes?.[i] ?? text.charCodeAt(i)), 0x0100_0193);
+  return hash >>> 0;
+}
 
 /** The node checks names, but it would never see these: a URL resolves `a/../b` to another stream. */
 export function pathOf(name: string): string {

@@ -95,8 +95,8 @@ export class Holes implements HoleStore {
 
   /** The holes that these actors still have. A step may have changed the content of one. */
   usedBy(actors: readonly Actor[]): Pick<Instance, 'holes' | typeof liveValues> {
-    const text = this.#values.size > 0 ? JSON.stringify(actors) : '';
-    const ids = new Set(Array.from(text.matchAll(/"\$":"hole","id":"([\d.]+)"/g), ([, id]) => id));
+    const found = this.#values.size > 0 ? JSON.stringify(actors).matchAll(/"\$":"hole","id":"([\d.]+)"/g) : [];
+    const ids = new Set(Array.from(found, ([, id]) => id));
     const used = [...this.#values].filter(([id]) => ids.has(id));
     if (used.length === 0) return { holes: undefined, [liveValues]: undefined };
     return { holes: Object.fromEntries(used.map(([id, value]) => [id, holeOf(value)])), [liveValues]: new Map(used) };

@@ -34,7 +34,7 @@ export function withRecord(events: readonly Message[], instance: Instance, optio
   // The previous record of an unsealed instance has no new forms, so it is enough to look at a patch.
   const seals =
     !options.isSealed &&
-    (hasNewForms(isReplayed ? instance : open.body) ||
+    (hasNewForms(isReplayed ? JSON.stringify(instance) : open.text) ||
       events.some(({ type }) => type === matchType) ||
       (isReplayed && needSeal(events)));
   const messages = seals ? withSeal(events, instance.run) : events;

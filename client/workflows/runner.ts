@@ -1,5 +1,4 @@
 /** Runs the application's code for a task: an action, or a promise actor. */
-import { sharedValue } from '../copies.ts';
 import { createActor, toPromise } from '../xstateVersion.ts';
 import type { Actors } from './actors.ts';
 import type { Found, TaskEffect } from './instance.ts';
@@ -8,8 +7,11 @@ import { patched } from './patches.ts';
 import type { Task } from './types.ts';
 import { restore } from './values.ts';
 
-/** By the `self` that XState passes to a promise actor or an action. A machine may call the `taskOf` of another copy. */
-export const runningTasks = sharedValue('runningTasks', () => new WeakMap<object, Task>());
+/**
+ * The `self` that XState passes to a promise actor or an action has its task under this key. A machine may call the `taskOf` of another
+ * copy. A WeakMap would keep each run in memory until a full collection, because the task's signal leads back to `self`.
+ */
+export const taskKey: unique symbol = Symbol.for('distributed-log.task');
 
 /** This throws if this process lacks the task's code or one of its classes. The function that it returns throws what the task throws. */
 export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, task: Task): () => Promise<unknown> {
@@ -20,7 +22,7 @@ export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, t
     const info = { context, event: restore(effect.event, actors), ...actors.scopeOf(actor.id) };
     const params = restore(effect.params, actors);
     return async () => {
-      runningTasks.set(info.self, task);
+      Reflect.set(info.self, taskKey, task);
       await action?.(info, params);
     };
   }
@@ -34,7 +36,7 @@ export function runnerOf(actors: Actors, { actor, effect }: Found<TaskEffect>, t
     task.signal.addEventListener('abort', () => send({ type: 'xstate.stop' }));
     // A promise takes no events, so one that it sends to itself is meant for its machine.
     promise.send = parent.send;
-    runningTasks.set(promise, task);
+    Reflect.set(promise, taskKey, task);
     const output = toPromise(promise);
     promise.start();
     return output;

@@ -10,9 +10,9 @@ import { isStart, type Message, matchType, startType } from './messages.ts';
 /** A patch can set a tag too. */
 const newTag = /"\$":(?:\{"set":)?"(?!(?:unstored|devalue|Buffer|actor|same|Set|Map|dictionary|object|Error)")/;
 
-export const hasNewForms = (value: unknown): boolean => newTag.test(JSON.stringify(value));
+export const hasNewForms = (json: string): boolean => newTag.test(json);
 export const needSeal = (messages: readonly Message[]): boolean =>
-  messages.some(({ type }) => type === matchType) || hasNewForms(messages);
+  messages.some(({ type }) => type === matchType) || hasNewForms(JSON.stringify(messages));
 
 /** A start must be the first message of its stream. */
 export function withSeal(messages: readonly Message[], run: string): Message[] {

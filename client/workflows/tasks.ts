@@ -8,6 +8,7 @@
 import { acceptedWait, isRetryLater } from '../errors.ts';
 import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
+import { TurnoverSet } from '../runtime/turnoverSet.ts';
 import { repeat } from '../runtime/waiting.ts';
 import { noOffset } from '../streams/calls.ts';
 import type { Append, Delivery } from '../types.ts';
@@ -73,8 +74,8 @@ function hasManyTasks(instance: Instance | null): boolean {
 export class Tasks {
   readonly #workflow: Workflow;
   readonly #maxCrashes: number;
-  /** For each instance, a function for each of its tasks that runs here. It stops the task if this history no longer wants it. */
-  readonly #running = new Map<string, Set<(history: History) => void>>();
+  /** The tasks that run here, with their instances. `check` stops a task if this history no longer wants it. */
+  readonly #running = new TurnoverSet<{ readonly stream: string; check(history: History): void }>();
 
   constructor(workflow: Workflow, maxCrashes: number) {
     this.#workflow = workflow;
@@ -93,7 +94,7 @@ export class Tasks {
     let history = queued ?? (await instances.readRecent(stream, bounds));
     if (history.unrecordedCount > maxUnrecorded) await instances.record(stream, history, bounds);
     // This task may undo what another one does, so that must hear first that it is no longer wanted.
-    for (const check of this.#running.get(stream) ?? []) check(history);
+    for (const other of this.#running) if (other.stream === stream) other.check(history);
     if (!wantedIn(history.latest, key)) return [];
     // A record queues its own tasks, so none may begin before it. Only 0.9.0 has queued tasks without records.
     if (!wantedIn(history.recorded, key) && !isLegacy(history.latest as Instance)) return [];
@@ -157,8 +158,8 @@ export class Tasks {
       latest = now;
       if (!wantedIn(now.latestOrRecorded, key, true)) cancel.abort();
     };
-    const checks = this.#running.get(stream) ?? new Set();
-    this.#running.set(stream, checks.add(check));
+    const running = { stream, check };
+    this.#running.add(running);
     const stopChecking = repeat(runtime, checkEveryMs, async () => {
       outbox.flush();
       try {
@@ -169,7 +170,7 @@ export class Tasks {
     });
     const stopWatching = (): void => {
       stopChecking();
-      if (checks.delete(check) && checks.size === 0) this.#running.delete(stream);
+      this.#running.delete(running);
     };
     const endWith = async (message: Message, ending?: Ending): Promise<Handled> => {
       stopWatching();

@@ -18,7 +18,7 @@ import { patrol, patrolAfterMs } from './patrol.ts';
 import { publishStructures } from './publishing.ts';
 import { InstanceReplica } from './replica.ts';
 import { resultOf } from './result.ts';
-import { runningTasks } from './runner.ts';
+import { taskKey } from './runner.ts';
 import { send } from './sending.ts';
 import { checkContinues } from './snapshots.ts';
 import { structurePrefix } from './structure.ts';
@@ -27,7 +27,7 @@ import { work } from './worker.ts';
 
 /** Call this with the first argument of a promise actor or an action. Outside a workflow, every call gets a new key. */
 export const taskOf = ({ self, signal }: { readonly self: object; readonly signal?: AbortSignal }): Task =>
-  runningTasks.get(self) ?? {
+  Object(self)[taskKey] ?? {
     key: randomName(standardRuntime, 3),
     signal: signal ?? new AbortController().signal,
     retries: 0,

@@ -70,7 +70,7 @@ function safely(value: unknown) {
   ];
   for (const output of [value, ...wrapped]) {
     assert.not.match(JSON.stringify(messageOf({ type: 'x', output })), secrets);
-    assert.not(hasNewForms(store(output)));
+    assert.not(hasNewForms(JSON.stringify(store(output))));
     arrived(output);
   }
   assert.not.match(

@@ -266,8 +266,8 @@ Values('throw when a promise is awaited, or a WeakMap is asked', async () => {
 Values('stop 0.10.0 only if it would misread them', () => {
   const { error } = z.number().safeParse('');
   for (const value of [error, { valueOf: () => 1 }, new DataView(new ArrayBuffer(1)), Promise.resolve()])
-    assert.not(hasNewForms(store(value)));
-  for (const value of [/a/.exec('a'), new Array(1)]) assert.ok(hasNewForms(store(value)));
+    assert.not(hasNewForms(JSON.stringify(store(value))));
+  for (const value of [/a/.exec('a'), new Array(1)]) assert.ok(hasNewForms(JSON.stringify(store(value))));
 });
 
 Values('stay plain JSON for programs that know nothing of their types', () => {
