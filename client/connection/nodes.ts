@@ -2,7 +2,8 @@
  * Node selection, retries and failover.
  *
  * - A call is tried at one node after another until it succeeds, fails permanently, or times out.
- * - The next node is the one with the fewest failures in the last minute. Ties go to the fastest in the initial health check.
+ * - The next node is the one with the fewest failures in the last minute. Ties go to the nearest in the initial health check, or to
+ *   the leader if that is about as near, because a follower would only forward the writes to it.
  * - An idle client has no timers running.
  */
 
@@ -21,7 +22,7 @@ import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, setPatientTimer, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
-import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
+import { type Failure, failureOfAnswer, failureOfThrow, objectIn } from './failure.ts';
 import type { Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
@@ -68,12 +69,13 @@ export interface Health {
   readonly status: number;
   /** The Lamport time of the node's newest message, or 0 if it does not say. */
   readonly lamport: number;
+  readonly isLeader?: boolean;
 }
 
 interface Node {
   readonly url: string;
-  /** Measured once, by the initial health check. */
-  roundTripMs: number;
+  /** The round trip of the initial health check, less `leaderBonusMs` if the node led then. */
+  distanceMs: number;
   readonly failedAt: number[];
 }
 
@@ -87,6 +89,8 @@ export interface Reach {
   readonly fetch?: typeof fetch;
 }
 
+/** This is more than a first request's timing varies, and less than lies between two regions. */
+const leaderBonusMs = 20;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
@@ -119,7 +123,7 @@ export class Nodes {
     this.#send = options.fetch ?? fetch;
     this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
-    this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
+    this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.#options = options;
   }
@@ -213,8 +217,8 @@ export class Nodes {
     const unsubscribe = whenAborted(this.#closed, abort);
     const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
-        await response.text(); // Reading the body keeps the connection for the next request.
-        return { status: response.status, lamport: Number(response.headers.get('lamport-time')) };
+        const isLeader = objectIn(await response.text()).is_leader === true;
+        return { status: response.status, lamport: Number(response.headers.get('lamport-time')), isLeader };
       })
       .catch(() => ({ status: 0, lamport: 0 }))
       .finally(cancelTimer)
@@ -261,7 +265,7 @@ export class Nodes {
     for (const { failedAt } of this.#nodes) while ((failedAt[0] ?? Infinity) <= since) failedAt.shift();
     const priority = ({ url }: Node): number => (tried.has(url) ? 2 : url === firstUrl ? 0 : 1);
     const order = (a: Node, b: Node): number =>
-      priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.roundTripMs - b.roundTripMs;
+      priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.distanceMs - b.distanceMs;
     return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
   }
 
@@ -269,9 +273,10 @@ export class Nodes {
   async #meet(): Promise<void> {
     const beganAt = this.runtime.monotonicNow();
     const meet = async (node: Node): Promise<void> => {
-      const { status } = await this.health(node.url);
+      const { status, isLeader } = await this.health(node.url);
+      const roundTripMs = this.runtime.monotonicNow() - beganAt;
       // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
-      if (status === 200 || status >= 500) node.roundTripMs = this.runtime.monotonicNow() - beganAt;
+      if (status === 200 || status >= 500) node.distanceMs = roundTripMs - (isLeader ? leaderBonusMs : 0);
       if (status === 200) return;
       node.failedAt.push(this.runtime.now());
       throw node;

@@ -12,11 +12,20 @@ import { askQueue, needsStreams, type QueueRequest } from './requests.ts';
 import type { DetailedJobStatus, Job, Stored } from './types.ts';
 import { waitWatchers } from './waits.ts';
 
+/**
+ * A `result()` that follows its `add` within this time continues that call: it waits for the job's first outcome, at any node that has
+ * seen the add. Any other must ask the leader, because a node that is behind may show an outcome which a replay has undone.
+ */
+const continuesAddMs = 100;
+
 export class JobHandle<Result> implements Job<Result> {
   readonly id: string;
   readonly #context: QueueContext;
+  readonly #addedAt: number;
 
-  constructor(context: QueueContext, id: string) {
+  /** If this session has just added the job, `addedAt` is the monotonic time. */
+  constructor(context: QueueContext, id: string, addedAt = Number.NEGATIVE_INFINITY) {
+    this.#addedAt = addedAt;
     this.id = id;
     this.#context = context;
   }
@@ -26,7 +35,10 @@ export class JobHandle<Result> implements Job<Result> {
     const stream = context.layout.streamOf(this.id);
     const { runtime } = context.source();
     const ends = [...(waitWatchers.get(runtime) ?? [])].map((watcher) => watcher(context.layout.name, this));
-    const waiting = waitUntilFinished(runtime, stream, options, (bounds) => outcomeOf(context, this.id, bounds));
+    const consistency = runtime.monotonicNow() < this.#addedAt + continuesAddMs ? 'session' : 'linearizable';
+    const waiting = waitUntilFinished(runtime, stream, options, (bounds) =>
+      outcomeOf(context, this.id, bounds, consistency),
+    );
     const outcome = await waiting.finally(() => {
       for (const end of ends) end?.();
     });

@@ -6,34 +6,40 @@ import type { CallOptions } from '../types.ts';
 import { closedBefore, type Ending } from './answers.ts';
 import type { QueueContext } from './context.ts';
 import { format7Job } from './format7/index.ts';
-import { Polls, type Wait } from './polls.ts';
+import { type Consistency, Polls, type Wait } from './polls.ts';
 import { needsStreams } from './requests.ts';
 
 const maxNameBytes = 255;
 
-/** The polls of each client, by queue and log. */
+/** The polls of each client, by queue, consistency and log. */
 const pollsOf = /* @__PURE__ */ new WeakMap<object, Map<string, Polls>>();
 
-export async function outcomeOf(context: QueueContext, id: string, options: CallOptions): Promise<Ending> {
+export async function outcomeOf(
+  context: QueueContext,
+  id: string,
+  options: CallOptions,
+  consistency: Consistency = 'linearizable',
+): Promise<Ending> {
   const stream = context.layout.streamOf(id);
   try {
     // An invalid id would make the nodes refuse the whole poll.
-    if (byteLength(stream) <= maxNameBytes && !/\p{Cs}/u.test(id)) return await polled(context, id, options);
+    if (byteLength(stream) <= maxNameBytes && !/\p{Cs}/u.test(id))
+      return await polled(context, id, options, consistency);
   } catch (error) {
     if (!needsStreams(error)) throw error;
   }
   return format7Job(context, id).outcome(options);
 }
 
-function polled(context: QueueContext, id: string, { signal }: CallOptions): Promise<Ending> {
+function polled(context: QueueContext, id: string, { signal }: CallOptions, consistency: Consistency): Promise<Ending> {
   const { layout } = context;
   const { nodes, memory, closing } = context.source();
   const aborted = (): Error => new Attempts('read').aborted(signal?.reason);
   if (signal?.aborted) throw aborted();
-  const key = `${layout.name} ${memory.sharingKey}`;
+  const key = `${layout.name} ${consistency} ${memory.sharingKey}`;
   const all = pollsOf.get(nodes) ?? new Map<string, Polls>();
   const known = all.get(key);
-  const polls = known?.isOfThisRequest() ? known : new Polls(context);
+  const polls = known?.isOfThisRequest() ? known : new Polls(context, consistency);
   pollsOf.set(nodes, all.set(key, polls));
   return new Promise((resolve, reject) => {
     const ending =

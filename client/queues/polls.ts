@@ -27,6 +27,8 @@ const repeatedIdsPerMs = 100;
 /** A node may answer only when the timeout is over, so that is shorter than the attempt. */
 const pollMs = 20_000;
 
+export type Consistency = 'linearizable' | 'session';
+
 export interface Wait {
   readonly id: string;
   readonly memory: SessionPosition;
@@ -48,11 +50,13 @@ export class Polls {
   readonly isOfThisRequest = sameRequest();
   readonly #context: QueueContext;
   readonly #source: StreamSource;
+  readonly #path: string;
   readonly #pollOf = new Map<Wait, Poll>();
   readonly #open = new Set<Poll>();
   #unsent: Poll | undefined;
 
-  constructor(context: QueueContext) {
+  constructor(context: QueueContext, consistency: Consistency) {
+    this.#path = `/v1/queues/${context.layout.name}/outcomes?timeout=${pollMs}&consistency=${consistency}`;
     this.#context = context;
     const source = context.source();
     this.#source = { ...source, memory: new SessionPosition(source.memory.bookmark) };
@@ -123,7 +127,6 @@ export class Polls {
 
   #ask({ waits, stop }: Poll): Promise<Answer> {
     const watchdog = new Watchdog(this.#source.nodes);
-    const path = `/v1/queues/${this.#context.layout.name}/outcomes?timeout=${pollMs}`;
     const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] });
     return ask(this.#source, {
       until: Infinity,
@@ -132,7 +135,7 @@ export class Polls {
       firstTryMs: longPollMs,
       finalCode: 'QUEUE_NOT_READY',
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
-      call: () => ({ path, headers: jsonType, body }),
+      call: () => ({ path: this.#path, headers: jsonType, body }),
       read: async ({ response }) => {
         const { outcomes } = Object(await response.json());
         if (!Array.isArray(outcomes)) throw new InvalidAnswer('from a queue');

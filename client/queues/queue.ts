@@ -1,5 +1,5 @@
 /** Implements `queue()`. It is built on streams, timers and a consumer group; layout.ts shows how. */
-import { randomName } from '../runtime/runtime.ts';
+import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import type { Consumer } from '../types.ts';
@@ -72,9 +72,19 @@ export function queueOf<Value, Result, Delivered>(
 
   // Ids begin with the time, so that they sort roughly by age. The other 64 bits are random.
   const newId = (): string => `${source().runtime.now().toString(36)}-${randomName(source().runtime, 2)}`;
-  const added = ({ id, stream, unique }: PreparedJob, isNew: boolean, duplicates: Duplicates): AddedJob<Result> => {
+  const added = (
+    { id, stream, unique }: PreparedJob,
+    isNew: boolean,
+    duplicates: Duplicates,
+    runtime: Runtime,
+  ): AddedJob<Result> => {
     const existing = unique && duplicates[stream];
-    return Object.assign(new JobHandle<Result>(context, existing ? placeOf(layout, existing).key : id), { isNew });
+    const handle = new JobHandle<Result>(
+      context,
+      existing ? placeOf(layout, existing).key : id,
+      isNew ? runtime.monotonicNow() : undefined,
+    );
+    return Object.assign(handle, { isNew });
   };
 
   return {
@@ -94,7 +104,8 @@ export function queueOf<Value, Result, Delivered>(
           if (checking) await checking;
           return addOne(source(), job, bounds, duplicates);
         });
-      return added(job, await whileDeclaring(context, bounds, write), duplicates);
+      const { runtime } = source();
+      return added(job, await whileDeclaring(context, bounds, write), duplicates, runtime);
     },
 
     async addAll(values, options = {}, bounds = {}) {
@@ -111,8 +122,9 @@ export function queueOf<Value, Result, Delivered>(
         jobs.push(jobAppend(layout, value, own, newId));
       }
       const duplicates: Duplicates = {};
+      const { runtime } = source();
       const areNew = await whileDeclaring(context, bounds, () => addMany(source(), jobs, bounds, duplicates));
-      return jobs.map((job, i) => added(job, areNew[i] as boolean, duplicates));
+      return jobs.map((job, i) => added(job, areNew[i] as boolean, duplicates, runtime));
     },
 
     prepare(value, options = {}) {

@@ -67,20 +67,20 @@ export function readyQueue(edge: Pick<Edge, 'node'>, name: string): Queue | Http
 
 /**
  * Waits for the consistency that a read asks for, and a moment for a queue that is not ready. Only a linearizable read can tell that the
- * queue is missing, or the job with this `id`.
+ * queue is missing, or a job with one of these `ids`.
  */
 export async function queueToRead(
   edge: Edge,
   ctx: Exchange,
   name: string,
   query: Query,
-  id?: string,
+  ids: readonly string[] = [],
 ): Promise<Queue | HttpError> {
   const view = await viewFor(edge.node, ctx, query);
   if (view instanceof HttpError) return view;
   const queue = readyQueue(edge, name);
-  const isMissing = queue instanceof HttpError || (id !== undefined && !view.table.named(streamOf(name, id)));
-  if (isMissing && query.get('consistency') === 'session')
+  const isMissing = (id: string): boolean => !view.table.named(streamOf(name, id));
+  if (query.get('consistency') === 'session' && (queue instanceof HttpError || ids.some(isMissing)))
     return queueToRead(edge, ctx, name, new Map(query).set('consistency', 'linearizable'));
   return queue instanceof HttpError ? activeQueue(edge, name, view, timeoutIn(query)) : queue;
 }

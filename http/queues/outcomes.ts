@@ -65,9 +65,7 @@ export async function awaitJobs(
   const deadline = performance.now() + waitMs;
   // As for a claim, the timeout is about the wait. A short one must leave time to ask the leader.
   const readQuery = new Map(query).set('timeout', `${defaultTimeoutMs}`);
-  // Only a linearizable read can tell that a job is missing, and it costs little beside a wait.
-  if (query.get('consistency') === 'session') readQuery.delete('consistency');
-  const found = denialToFollow(edge, ctx, name, ids) ?? (await queueToRead(edge, ctx, name, readQuery));
+  const found = denialToFollow(edge, ctx, name, ids) ?? (await queueToRead(edge, ctx, name, readQuery, ids));
   if (found instanceof HttpError) return found;
   let waiting: Promise<JobWait['finished'] | HttpError> | undefined;
   // One answer of the leader can let many calls go on, and each looks up all its ids.

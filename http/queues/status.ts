@@ -23,7 +23,7 @@ export async function getJob(edge: Edge, ctx: LiveExchange, name: string): Promi
   if (waits instanceof HttpError) return refuse(ctx, waits);
   const ready = waits
     ? await awaitJobs(edge, ctx, name, [id], query)
-    : (denialToFollow(edge, ctx, name, [id]) ?? (await queueToRead(edge, ctx, name, query, id)));
+    : (denialToFollow(edge, ctx, name, [id]) ?? (await queueToRead(edge, ctx, name, query, [id])));
   if (ready instanceof HttpError) return refuse(ctx, ready);
   for (let hasAwaitedLetter = false; !ctx.res.closed; ) {
     const queue = readyQueue(edge, name);

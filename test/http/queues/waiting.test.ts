@@ -106,6 +106,10 @@ test(
     const ask = (name: string, id: string) =>
       new QueueCalls(one, name).call('GET', `/job?id=${id}&consistency=session`);
     assert.is((await ask('known', 'a')).status, 200);
+    const wait = await new QueueCalls(one, 'known').call('POST', '/outcomes?consistency=session&timeout=0', {
+      ids: ['a'],
+    });
+    assert.is(wait.status, 200);
     const outcomes = await new QueueCalls(one, 'known').call('POST', '/outcomes?consistency=session', { ids: ['b'] });
     for (const answer of [await ask('known', 'b'), await ask('new', 'a'), outcomes])
       assert.is(errorOf(answer), '503 NOT_LINEARIZABLE');
