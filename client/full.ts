@@ -18,7 +18,7 @@ export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
   watching = (start: StartWorkers): StartWorkers => start,
-  reach?: Pick<Reach, 'locate' | 'fetch'>,
+  reach?: Pick<Reach, 'locate' | 'send'>,
 ): Connect =>
   connectBy({
     runtime,

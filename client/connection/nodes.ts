@@ -74,7 +74,7 @@ export interface Health {
 
 interface Node {
   readonly url: string;
-  /** The round trip of the initial health check, less `leaderBonusMs` if the node led then. */
+  /** The round trip of the initial health check, or -1 if the node was the leader and about as near as any. */
   distanceMs: number;
   readonly failedAt: number[];
 }
@@ -85,12 +85,12 @@ export interface Reach {
   readonly transport: Transport;
   /** Returns the current address of a node that can move. It throws a LogError if the node is gone for good. */
   readonly locate?: (url: string) => string;
-  /** Replaces the runtime's. Unlike the application's own `fetch`, it leaves the WebSocket on. */
-  readonly fetch?: typeof fetch;
+  /** Replaces the runtime's `fetch`. Unlike the application's own, it leaves the WebSocket on. */
+  readonly send?: Runtime['fetch'];
 }
 
 /** This is more than a first request's timing varies, and less than lies between two regions. */
-const leaderBonusMs = 20;
+const leaderWaitMs = 20;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
@@ -100,7 +100,7 @@ export class Nodes {
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   readonly #transport: Transport;
-  readonly #send: typeof fetch | undefined;
+  readonly #send: Runtime['fetch'] | undefined;
   readonly #locate: (url: string) => string;
   readonly #sockets: Sockets | undefined;
   readonly #closed = new Stop();
@@ -114,13 +114,13 @@ export class Nodes {
   constructor(
     urls: readonly string[],
     options: Options,
-    { runtime, transport, locate = (url) => url, fetch }: Reach,
+    { runtime, transport, locate = (url) => url, send }: Reach,
     sockets?: Sockets,
   ) {
     this.runtime = runtime;
     this.#sockets = sockets;
     this.#transport = transport;
-    this.#send = options.fetch ?? fetch;
+    this.#send = options.fetch ?? send;
     this.#locate = locate;
     this.urls = [...new Set(urls.map(baseOf))];
     this.#nodes = this.urls.map((url) => ({ url, distanceMs: Infinity, failedAt: [] }));
@@ -217,7 +217,7 @@ export class Nodes {
     const unsubscribe = whenAborted(this.#closed, abort);
     const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), stop.signal)
       .then(async (response) => {
-        const isLeader = objectIn(await response.text()).is_leader === true;
+        const { is_leader: isLeader } = objectIn(await response.text());
         return { status: response.status, lamport: Number(response.headers.get('lamport-time')), isLeader };
       })
       .catch(() => ({ status: 0, lamport: 0 }))
@@ -269,19 +269,24 @@ export class Nodes {
     return this.#nodes.reduce((best, node) => (order(node, best) < 0 ? node : best));
   }
 
-  /** Waits until one node is healthy, or all have answered. */
+  /** Waits until one node is healthy, or all have answered. If that is a follower, the leader gets a moment to answer too. */
   async #meet(): Promise<void> {
     const beganAt = this.runtime.monotonicNow();
+    const met = new Stop();
     const meet = async (node: Node): Promise<void> => {
       const { status, isLeader } = await this.health(node.url);
-      const roundTripMs = this.runtime.monotonicNow() - beganAt;
       // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
-      if (status === 200 || status >= 500) node.distanceMs = roundTripMs - (isLeader ? leaderBonusMs : 0);
-      if (status === 200) return;
-      node.failedAt.push(this.runtime.now());
-      throw node;
+      if (status === 200 || status >= 500) node.distanceMs = this.runtime.monotonicNow() - beganAt;
+      if (status !== 200) {
+        node.failedAt.push(this.runtime.now());
+        throw node;
+      }
+      if (met.aborted) return;
+      if (isLeader) node.distanceMs = -1;
+      else if (isLeader === false) await sleep(this.runtime, leaderWaitMs, met);
     };
     if (this.#nodes.length > 1) await Promise.any(this.#nodes.map(meet)).catch(() => {});
+    met.abort();
     this.#haveMet = true;
   }
 

@@ -26,7 +26,7 @@ export async function openLog(options: OpenLogOptions): Promise<Log<string>> {
     if (port !== undefined && (token !== undefined || url !== `http://127.0.0.1:${port}`)) throw otherPort(dir, port);
     const auth = (): string => node.access.token ?? '';
     const loopback = new Loopback();
-    const reach = { locate: () => node.locate(), fetch: loopback.fetch };
+    const reach = { locate: () => node.locate(), send: loopback.fetch };
     const connect = connectIn(nodeRuntime, workerName, (start) => notingWorkers(node, start), reach);
     const log = connect(url, { ...clientOptions, auth });
     if (keep) await node.keep(limitsOf(keep));

@@ -10,6 +10,7 @@ const Context = suite("the image's build context");
 Context('has the source of everything that the package ships', () => {
   const { files }: { files: string[] } = JSON.parse(read('package.json'));
   const shipped = new Set(files.flatMap((path) => /^dist\/(\w+)/.exec(path)?.[1] ?? []));
+  shipped.delete('library'); // The build bundles it from the other folders.
   const included = read('.dockerignore').split(/\r?\n/);
   assert.ok(shipped.has('actors'));
   assert.equal(

@@ -3,13 +3,19 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connectIn } from '../../../client/full.ts';
 import { standardRuntime } from '../../../client/runtime/runtime.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 
 const Choice = suite("a client's choice");
-const turn = (): Promise<void> => new Promise(setImmediate);
+
+/** Lets the client do all that it can without a timer. */
+async function settle(): Promise<void> {
+  for (let turns = 0; turns < 20; turns++) await new Promise(setImmediate);
+}
 
 /** `a` follows, and answers its health check at once. `b` leads, and answers when `leaderAnswers` is called. */
 function cluster() {
-  const world = { now: 0, asked: [] as string[], leaderAnswers: () => {} };
+  const clock = new VirtualClock();
+  const world = { clock, asked: [] as string[], leaderAnswers: () => {} };
   const answer = (body: object) => Response.json(body, { headers: { 'Lamport-Time': '1' } });
   const fetch = async (input: unknown): Promise<Response> => {
     const { hostname, pathname, searchParams } = new URL(`${input}`);
@@ -18,13 +24,14 @@ function cluster() {
       return answer({ is_leader: hostname === 'b' });
     }
     if (pathname.endsWith('/outcomes')) world.asked.push(`${hostname} ${searchParams.get('consistency')}`);
-    return answer({
-      queue: 'q',
-      offsets: ['0000000000000001_0000000000000000'],
-      outcomes: [{ id: 'job', state: 'done' }],
-    });
+    const offsets = ['0000000000000001_0000000000000000'];
+    return answer({ queue: 'q', offsets, outcomes: [{ id: 'job', state: 'done' }] });
   };
-  const connect = connectIn({ ...standardRuntime, monotonicNow: () => world.now }, () => 'worker');
+  const setTimer = (ms: number, callback: () => void) => {
+    const id = clock.setTimeout(callback, ms);
+    return () => clock.clearTimeout(id);
+  };
+  const connect = connectIn({ ...standardRuntime, monotonicNow: () => clock.now(), setTimer }, () => 'worker');
   return Object.assign(world, { log: connect(['http://a', 'http://b'], { fetch }) });
 }
 
@@ -32,27 +39,31 @@ for (const [laterMs, chosen] of [
   [15, 'b'],
   [50, 'a'],
 ] as const)
-  Choice(`is ${chosen} if the leader b is ${laterMs} ms farther away than a`, async () => {
+  Choice(`is ${chosen}, from the first call on, if the leader b is ${laterMs} ms farther away than a`, async () => {
     const world = cluster();
     const job = world.log.queue('q').job('job');
-    await job.result();
-    world.now += laterMs;
+    const first = job.result();
+    await settle();
+    world.clock.advance(laterMs);
+    await settle();
     world.leaderAnswers();
-    for (let i = 0; i < 20; i++) await turn();
+    await Promise.all([first, settle()]);
     await job.result();
     await world.log.close();
-    assert.equal(world.asked, ['a linearizable', `${chosen} linearizable`]);
+    assert.equal(world.asked, [`${chosen} linearizable`, `${chosen} linearizable`]);
   });
 
 Choice('is a session read only for a result that directly follows its add', async () => {
   const world = cluster();
-  const job = await world.log.queue('q').add(1, { id: 'job' });
-  await job.result();
-  world.now += 100;
-  await job.result();
+  const adding = world.log.queue('q').add(1, { id: 'job' });
+  await settle();
   world.leaderAnswers();
+  const job = await adding;
+  await job.result();
+  world.clock.advance(100);
+  await job.result();
   await world.log.close();
-  assert.equal(world.asked, ['a session', 'a linearizable']);
+  assert.equal(world.asked, ['b session', 'b linearizable']);
 });
 
 Choice.run();
