@@ -103,6 +103,7 @@ Failover(
     const first = cluster.node(1);
     const texts = Array.from({ length: 2_000 }, (_, i) => `${i} ${'x'.repeat(500)}`);
     assert.is((await run(urls, ['append'], { input: texts.join('\n') })).code, 0);
+    await cluster.advance(5_000); // Only an idle node notes on its disk that its last batches are committed.
     const whole = await node.list();
     const file = join(folder, 'backup.ndjson');
 
@@ -136,8 +137,7 @@ Failover(
       const { code, err } = await run(restored.urls, ['restore', other]);
       assert.is(code, 0, err);
       assert.match(err, 'may be missing');
-      const found = await restored.node.texts();
-      assert.ok(found.length > 0 && found.every((text, i) => text === texts[i]));
+      assert.equal(await restored.node.texts(), texts);
       assert.is(await restored.node.append(['next']), 1_000_000_000, 'the id of "last" is not given again');
     }, largeSegments)();
   },
