@@ -6,6 +6,7 @@
  * - A process holds one suspect at a time. Its own worker first settles all other leases.
  * - Then the other workers are held back: they finish the handlers that are running, and begin no more.
  * - A handler of one worker may wait for a job of another. So neither side waits for the other longer than `maxHoldMs`.
+ * - A suspect's handler may outlast its lease. Other work then goes on, but no other suspect, which would be blamed for its crash.
  * - There can be hundreds of suspects in a row. So after a hold, the other workers get as much time as it took.
  */
 import type { Runtime } from '../runtime/runtime.ts';
@@ -28,12 +29,13 @@ const ofProcess = new WeakMap<Runtime, Suspects>();
 export class Suspects {
   readonly workers = new Set<Neighbour>();
   readonly #runtime: Runtime;
-  /** The worker that has the suspect. */
+  /** The worker that has the suspect's lease. */
   #holder: Neighbour | undefined;
   /** When the hold began, or undefined if there is none. */
   #heldSince: number | undefined;
   #cancelTimer: (() => void) | undefined;
   #nextHoldAt = 0;
+  #isTaken = false;
 
   private constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -47,7 +49,7 @@ export class Suspects {
 
   /** Whether any worker has a suspect. */
   get isTaken(): boolean {
-    return this.#holder !== undefined;
+    return this.#isTaken;
   }
   /** Whether this worker must not claim or begin other jobs now. */
   holdsBack(worker: Neighbour): boolean {
@@ -56,6 +58,7 @@ export class Suspects {
 
   take(worker: Neighbour): void {
     this.#holder = worker;
+    this.#isTaken = true;
   }
 
   /** Resolves when the suspect may run, or the signal aborts. Call it when its worker holds no other lease. */
@@ -71,9 +74,14 @@ export class Suspects {
   }
 
   /** Call it when the suspect's lease is settled. */
-  release(): void {
+  settled(): void {
     this.#holder = undefined;
     this.#endHold();
+  }
+  /** Call it after `settled`, when the suspect's handler has given up its slot too. */
+  release(): void {
+    this.#isTaken = false;
+    this.#wakeAll();
   }
 
   #endHold(): void {

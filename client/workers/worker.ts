@@ -69,6 +69,8 @@ export class Worker implements Busy, Neighbour {
   readonly #holders = new Set<HeldLease>();
   /** A lease that must run alone first waits here until the others are settled. */
   #nextAlone: HeldLease | undefined;
+  /** Then it is here, until it is settled. */
+  #alone: HeldLease | undefined;
   #endRest: (() => void) | undefined;
 
   #isDue = false;
@@ -293,6 +295,7 @@ export class Worker implements Busy, Neighbour {
 
   async #startAlone(held: HeldLease): Promise<void> {
     await this.#suspects.holdOthers(this.#stopping);
+    this.#alone = held;
     await ((await held.confirmSuspect()) ? this.#start(held) : this.#settle(held));
     this.#suspects.release();
   }
@@ -350,6 +353,10 @@ export class Worker implements Busy, Neighbour {
     await held.settle().catch((error) => this.#failed(error, held.lease));
     this.#shares.release(held.lease);
     this.#held.delete(held);
+    if (held === this.#alone) {
+      this.#alone = undefined;
+      this.#suspects.settled();
+    }
     this.#advanceSoon();
   }
 }

@@ -337,6 +337,27 @@ Scenarios('a suspect that is still running when close() stops waiting is given b
   }),
 );
 
+Scenarios('a suspect that ignores its timeout holds no other job back once it is dead', () =>
+  play(async ({ own, start, until, journal }) => {
+    const queue = own.log.queue('stuck');
+    const suspect = await queue.add('suspect');
+    const settings = { tries: 1, backoffMs: 0 };
+    for (let crashes = 0; crashes < 4; crashes++) {
+      const worker = start((process) =>
+        process.log.queue('stuck').work(() => process.kill(), { ...settings, leaseMs: 1000 }),
+      );
+      await until('a crash', () => !worker.isAlive);
+    }
+    await until('the last lease to run out', async () => (await suspect.status()).state === 'waiting');
+    const long = { ...settings, leaseMs: 30_000, handlerMs: 1000 };
+    start(({ log }) => log.queue('stuck').work(({ value }) => (value === 'suspect' ? never : value), long));
+    await until('the death', async () => (await suspect.status()).state === 'dead');
+    const diedAt = journal.now;
+    await (await queue.add('healthy')).result();
+    assert.ok(journal.now - diedAt < 2500, `the healthy job took ${journal.now - diedAt} ms of virtual time`);
+  }),
+);
+
 Scenarios('a suspect that waits for another worker of its process is not kept waiting for ever', () =>
   play(async ({ own, start, until }) => {
     await own.log.stream('questions').append([1]);
