@@ -1,6 +1,7 @@
 /** The requests of a consumer group. By default each is retried through any outage. It leaves a node that is paused or cut off. */
 
 import { Attempts } from '../connection/attempts.ts';
+import type { OnSocket } from '../connection/socketRecord.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstTryMs, formatOfSharedLeases, formatOfSupervision, readerCheckMs } from '../limits.ts';
@@ -20,7 +21,10 @@ import type { LeasedJob } from './plan.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
-/** A younger claim is probably being granted. To abort it could lose the answer, and leave the lease to run out. */
+/**
+ * To abort a claim could lose its answer, and leave the leases to run out. So a worker that stops asks the node to answer now, and waits
+ * this long. Where it cannot ask, it waits only for a claim that is younger than this, because that is probably being granted.
+ */
 const claimGraceMs = 1_000;
 /** A worker says so if its calls have failed for this long. A failover takes much less. */
 const outageMs = 5_000;
@@ -277,6 +281,10 @@ export class GroupCalls {
     let activeAt = 0;
     let isShortTry = false;
     let failingSince: number | undefined;
+    let endWait: (() => void) | undefined;
+    const onSocket: OnSocket = (end) => {
+      endWait = end;
+    };
     const outages = isClaim || action === '' ? this.outages : undefined;
     const answer = ask(source, {
       until: this.#waits || action === '/renew' ? Infinity : runtime.now() + source.timeoutMs,
@@ -291,12 +299,14 @@ export class GroupCalls {
         if (tries.areMade) failingSince ??= activeAt;
         if (activeAt >= (failingSince ?? Infinity) + outageMs) outages?.outage(tries.late);
         isShortTry = tryMs <= readerCheckMs;
+        endWait = undefined;
         return {
           path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
           method: action ? 'POST' : 'PUT',
           headers,
           body,
           canJoin: isSettling,
+          onSocket: isClaim && this.#format >= formatOfSupervision ? onSocket : undefined,
         };
       },
       read: async ({ response }) => {
@@ -314,8 +324,9 @@ export class GroupCalls {
     });
     let result = await within(runtime, Infinity, answer, leave);
     if (leave.aborted && !result) {
-      const graceMs =
-        isSettling || options.outlastsStop ? source.timeoutMs : isClaim ? activeAt + claimGraceMs - runtime.now() : 0;
+      endWait?.();
+      const claimMs = endWait ? claimGraceMs : activeAt + claimGraceMs - runtime.now();
+      const graceMs = isSettling || options.outlastsStop ? source.timeoutMs : isClaim ? claimMs : 0;
       result = await within(runtime, graceMs, answer, this.#abandoned);
       cancel.abort();
     }

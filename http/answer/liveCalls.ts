@@ -14,7 +14,7 @@ export class LiveCalls {
   /** Returns the function to call once the call is over. */
   enter(kind: keyof LiveCalls['counts'], ctx: Exchange, end: () => void): () => void {
     ctx.state.tail = true;
-    if (ctx.req instanceof ClientRequest) ctx.req.endWait = end;
+    if (ctx.req instanceof ClientRequest) ctx.req.onEndWait(end);
     this.counts[kind]++;
     this.#ends.add(end);
     return () => {

@@ -38,12 +38,23 @@ export class ClientRequest extends IncomingMessage {
    * The rights, any one of which admitted the request. They are checked again when the tokens change. Undefined if not routed.
    */
   needs: readonly Grant[] | undefined;
-  /** Makes a call that waits for news answer now. */
-  endWait: (() => void) | undefined;
   /** Undoes the answer, if the client cancels the call without having read it. */
   takeBack: (() => void) | undefined;
   /** The bytes that followed the head of an accepted upgrade request. */
   rest: Buffer | undefined;
+  #mayWait = true;
+  #stopWaiting: (() => void) | undefined;
+
+  /** Makes a call that waits for news answer now, or as soon as it begins to wait. */
+  endWait(): void {
+    this.#mayWait = false;
+    this.#stopWaiting?.();
+  }
+  /** Call this just before the call begins to wait. */
+  onEndWait(stopWaiting: () => void): void {
+    this.#stopWaiting = stopWaiting;
+    if (!this.#mayWait) queueMicrotask(stopWaiting);
+  }
 
   set upgrade(asks: boolean) {
     this.asksForUpgrade = asks;

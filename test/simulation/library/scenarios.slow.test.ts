@@ -64,6 +64,17 @@ Scenarios(
   },
 );
 
+Scenarios('a worker that has just finished its last job stops within a few round trips', () =>
+  play(async ({ own, journal }) => {
+    const mails = own.log.queue('mails');
+    const worker = mails.work(() => 'sent');
+    await (await mails.add('ann')).result();
+    const stoppedAt = journal.now;
+    await worker.stop();
+    assert.ok(journal.now - stoppedAt < 200, `it took ${journal.now - stoppedAt} ms of virtual time`);
+  }),
+);
+
 Scenarios('a small append and a large claim both succeed on a slow link', () =>
   play(async ({ own, start, until, journal }) => {
     await own.log.stream('large').append(['x'.repeat(1_000_000)]);
