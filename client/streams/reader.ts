@@ -3,20 +3,23 @@
  *
  * - Each request fetches one page, a JSON array, which does not parse when it is cut off. It is checked as a whole before any of
  *   it is delivered, and the next page is fetched only when the caller's loop has consumed it (backpressure).
- * - A follower that is up to date long-polls, which also works through proxies that buffer.
+ * - A follower that is up to date long-polls, which also works through proxies that buffer. A client limits how many do so (followers.ts).
  * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
  */
 
 import { Attempts } from '../connection/attempts.ts';
 import type { Reply, ReplyHeaders } from '../connection/request.ts';
+import { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
 import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
+import { Followers } from './followers.ts';
 
 export interface Page<V> {
   readonly messages: Envelope<V>[];
@@ -25,7 +28,12 @@ export interface Page<V> {
   readonly headers: ReplyHeaders;
 }
 
-type Reading = [source: StreamSource, name: string, options: StreamReadOptions, follows: boolean];
+export interface PageOptions extends StreamReadOptions {
+  /** Whether its reads wait for a turn (followers.ts). That wait has no timeout. Default: only if it follows. */
+  readonly takesTurns?: boolean;
+}
+
+type Reading = [source: StreamSource, name: string, options: PageOptions, follows: boolean];
 
 export const readStream = <V>(...reading: Reading): AsyncIterable<Envelope<V>> =>
   read(({ messages }: Page<V>) => messages, ...reading);
@@ -50,6 +58,25 @@ export async function readAll<V>(
   return messages;
 }
 
+const followersOfClients = new WeakMap<StreamSource['nodes'], Followers>();
+
+function followersOf(source: StreamSource): Followers {
+  const followers =
+    followersOfClients.get(source.nodes) ??
+    new Followers(source.runtime, (prefix, signal) =>
+      // The later a watch begins, the more followers have to read again.
+      readPages(
+        { ...source, memory: new SessionPosition() },
+        prefix,
+        { after: 'now', signal, takesTurns: false },
+        true,
+      ),
+    );
+  // In a Cloudflare Worker, one request must not wait for the reads of another.
+  if (!isWorker) followersOfClients.set(source.nodes, followers);
+  return followers;
+}
+
 function read<V, Item>(
   itemsOf: (page: Page<V>) => Item[],
   ...[source, name, options, follows]: Reading
@@ -64,15 +91,15 @@ function read<V, Item>(
   let first: ReplyHeaders | undefined;
   let isLive = false;
   let isComplete = false;
+  let waitForPage: (() => Promise<Page<V>>) | undefined;
 
   /** The node refuses options that do not go together, so all are passed on. */
-  async function fetchPage(parameter: string): Promise<Page<V>> {
+  async function fetchPage(parameter = '', waitMs = 0): Promise<Page<V>> {
     let query = `&envelope=true${parameter}`;
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
     const times = timeParameter('since', since) + timeParameter('until', options.until);
     query += times;
-    const waitMs = isLive ? longPollMs : 0;
     const { timeoutMs = follows ? Infinity : source.timeoutMs } = options;
     const page = await ask(source, {
       until: source.runtime.now() + timeoutMs + waitMs,
@@ -92,8 +119,19 @@ function read<V, Item>(
     return page;
   }
 
+  function fetchInTurn(parameter?: string): Promise<Page<V>> {
+    if (!(options.takesTurns ?? follows)) return fetchPage(parameter);
+    return followersOf(source).reads.run(() => fetchPage(parameter), ended.signal);
+  }
+
+  function fetchLive(): Promise<Page<V>> {
+    const longPoll = (): Promise<Page<V>> => fetchPage('&live=long-poll', longPollMs);
+    waitForPage ??= followersOf(source).waiter(name, ended.signal, longPoll, fetchPage);
+    return waitForPage();
+  }
+
   async function fetchNext(): Promise<Page<V>> {
-    const page = await fetchPage(isLive ? '&live=long-poll' : '');
+    const page = await (isLive ? fetchLive() : fetchInTurn());
     const { next, headers } = page;
     after = next;
     isLive = headers.has('stream-up-to-date');
@@ -109,7 +147,7 @@ function read<V, Item>(
     let found: Envelope<V>[] = [];
     try {
       do {
-        const { messages, headers } = await fetchPage(`&last=${Math.min(count - found.length, maxLast)}`);
+        const { messages, headers } = await fetchInTurn(`&last=${Math.min(count - found.length, maxLast)}`);
         found = [...messages, ...found];
         before = headers.get('stream-previous-offset') ?? messages[0]?.offset;
       } while (before && found.length < count);

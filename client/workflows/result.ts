@@ -2,7 +2,7 @@
 
 import { LogError } from '../errors.ts';
 import { lacksRight } from '../streams/calls.ts';
-import { readPages } from '../streams/reader.ts';
+import { type PageOptions, readPages } from '../streams/reader.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
 import { type Bounds, notStarted } from './calls.ts';
@@ -33,7 +33,8 @@ async function waitForEnd(
   // We follow an active instance from wherever we know it. One that had ended may have been retried or replaced since.
   const known = instances.recent.get(stream);
   const isActive = known?.recorded && !known.hasUnrecorded && !isOver(known.recorded);
-  let history = isActive ? known : await instances.read(stream, bounds);
+  const inTurn = (): PageOptions => ({ ...bounds(), takesTurns: true });
+  let history = isActive ? known : await instances.read(stream, inTurn);
   const first = history.recorded ?? history.latest;
   if (!first) throw notStarted(stream);
   // Without its machine, we could not tell that an event has ended the instance while no worker runs.
