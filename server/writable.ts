@@ -25,7 +25,7 @@ function outcomeNow(facade: NodeFacade): WaitOutcome | undefined {
   const { nodes, format, isChanging } = facade.cluster();
   if (nodes.some((node) => node.id !== nodeId && node.role !== 'copies')) return 'hasPeers';
   if (diskFull || identityTrouble !== null) return 'refuses';
-  // A new cluster agrees on its format in two steps, and only if no message comes first. Streams and groups need that format.
+  // A new cluster agrees on its format in two steps, before its first message. Streams and groups need that format.
   const hasAgreed = !isChanging && (format.agreed >= formatOfTrims || lastId > 0);
   const takesWrites = role === 'leading' && facade.writeRefusal() === null && !isError(facade.streams.view());
   return hasAgreed && takesWrites ? 'writable' : undefined;

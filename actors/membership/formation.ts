@@ -21,9 +21,22 @@
 import { assign, enqueueActions, setup } from 'xstate-pinned';
 import type { Clock, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import { type About, formatOf, type Hello, maxFrameBytes, protocolVersion } from '../protocol/formats/frames.ts';
+import {
+  type About,
+  formatOf,
+  type Hello,
+  maxFrameBytes,
+  type Proposal,
+  protocolVersion,
+} from '../protocol/formats/frames.ts';
 import { drawId, type Identity, sameMembers } from '../protocol/formats/identityRecord.ts';
-import { type Configuration, newestFormat, type Roster } from '../protocol/membership/configuration.ts';
+import {
+  type Configuration,
+  type Founding,
+  formatOfFounding,
+  newestFormat,
+  type Roster,
+} from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';
 import { send } from '../runtime/post.ts';
@@ -57,6 +70,7 @@ export interface FormationContext extends FormationInput {
   readonly hasLeader: boolean;
   readonly clusterId: string | null;
   readonly roster: Roster | null;
+  readonly foundersFormat: Founding['foundersFormat'];
   readonly handshakes: ReadonlyMap<NodeId, Handshake>;
   /** Peers whose last HELLO named different voters or a different cluster. */
   readonly mismatched: ReadonlySet<NodeId>;
@@ -147,6 +161,13 @@ const judgeIn = (
   { clusterId, roster, identity: { membership }, configuration }: FormationContext,
   hello: Hello,
 ): Judgement => judge({ clusterId, roster, membership }, hello, configuration.format);
+
+/** An older release cannot decode a proposal that has the founders' format (R39). */
+const proposalFor = (hello: Hello, { foundersFormat, ...founding }: Founding): Proposal => ({
+  kind: 'proposal',
+  ...founding,
+  ...(formatOf(hello) >= formatOfFounding && { foundersFormat }),
+});
 
 function causeOfRefusal(because: Because, ours: string | null, { clusterId: theirs }: Hello): RefusedPeer['cause'] {
   if (because === 'version') return 'release';
@@ -266,11 +287,11 @@ export const formation = setup({
         frame: Hello;
       },
     ) => {
-      const { clusterId, roster } = context;
+      const { clusterId, roster, foundersFormat } = context;
       const judgement = judgeIn(context, frame);
       // A refused peer gets the roster too, so that it learns which disk the cluster expects it to have.
       if (frame.clusterId === null && clusterId !== null && roster !== null)
-        send({ self, system }, peer, { kind: 'proposal', clusterId, roster });
+        send({ self, system }, peer, proposalFor(frame, { clusterId, roster, foundersFormat }));
       if (judgement.kind === 'accept')
         tellLink({ self, system }, peer, { type: 'hello.accepted', key: connection, hello: frame });
       if (judgement.kind === 'refuse')
@@ -282,31 +303,33 @@ export const formation = setup({
         identity.membership.map((id) => [id, handshakes.get(id)?.hello.incarnation ?? identity.incarnation]),
       );
       const clusterId = drawId(() => random.next());
-      enqueue.assign({ clusterId, roster });
-      enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster }));
+      const known = Math.min(newestFormat, ...[...handshakes.values()].map(({ hello }) => formatOf(hello)));
+      const foundersFormat = known >= formatOfFounding ? known : undefined;
+      enqueue.assign({ clusterId, roster, foundersFormat });
+      enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster, foundersFormat }));
     }),
-    adopt: enqueueActions(({ enqueue, self, system }, { clusterId, roster }: { clusterId: string; roster: Roster }) => {
-      enqueue.assign({ clusterId, roster });
-      enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster }));
+    adopt: enqueueActions(({ enqueue, self, system }, { clusterId, roster, foundersFormat }: Founding) => {
+      enqueue.assign({ clusterId, roster, foundersFormat });
+      enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster, foundersFormat }));
     }),
     /** Proposes the roster, then reconnects to every peer so that the new handshakes carry the cluster id. */
     proposeAndRenew: ({ context, self, system }) => {
-      const { clusterId, roster } = context;
+      const { clusterId, roster, foundersFormat } = context;
       if (clusterId === null || roster === null) return;
-      for (const peer of context.handshakes.keys()) {
-        send({ self, system }, peer, { kind: 'proposal', clusterId, roster });
+      for (const [peer, { hello }] of context.handshakes) {
+        send({ self, system }, peer, proposalFor(hello, { clusterId, roster, foundersFormat }));
         tellLink({ self, system }, peer, { type: 'link.renew', reason: 'the cluster was formed' });
       }
     },
     announceBound: ({ context, self, system }) => {
-      const { clusterId, roster, identity, log } = context;
+      const { clusterId, roster, foundersFormat, identity, log } = context;
       log.write('info', 'cluster_joined', `member of cluster ${clusterId}`, {
         cluster_id: clusterId,
         boot: identity.boot,
       });
       if (clusterId === null || roster === null) return;
       for (const name of ['pipeline', 'election', 'directory', 'autoVote', 'archive'] as const)
-        tell({ self, system }, name, { type: 'node.bound', clusterId, roster });
+        tell({ self, system }, name, { type: 'node.bound', clusterId, roster, foundersFormat });
     },
     noteTold: assign({ told: ({ context }) => identityProblem(context) }),
     noteConfiguration: assign((_, configuration: Configuration) => ({ configuration })),
@@ -336,6 +359,7 @@ export const formation = setup({
     ...input,
     clusterId: input.identity.clusterId,
     roster: input.identity.roster,
+    foundersFormat: input.identity.foundersFormat,
     damaged: input.identity.damaged,
     hasLeader: false,
     handshakes: new Map(),

@@ -18,6 +18,8 @@ import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import type { Candidate } from '../protocol/membership/changes.ts';
 import {
   type Configuration,
+  type Founding,
+  formatOfFounding,
   type Incarnation,
   newestFormat,
   type Voter,
@@ -69,11 +71,12 @@ export class Core {
   readonly scope: Scope;
   /** What each peer said in its latest HELLO. */
   readonly hellos = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
+  foundersFormat: Founding['foundersFormat'];
   /**
-   * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell. One that
-   * started later takes the format that its folder is already bound to, because an older release may have run there before.
+   * The newest format that the cluster may agree on by itself (R40). Every peer with an older release lowers it. A node that restarts
+   * without `foundersFormat` takes the format that its folder is already bound to, because an older release may have run there.
    */
-  foundersFormat: number;
+  maxInitialFormat: number;
   #toldConfiguration: Configuration;
   damaged: boolean;
   readonly room: ClusterRoom;
@@ -119,7 +122,7 @@ export class Core {
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
     this.damaged = identity.damaged;
-    this.foundersFormat = identity.roster === null ? newestFormat : (identity.format ?? 1);
+    this.maxInitialFormat = Math.max(identity.foundersFormat ?? 1, identity.format ?? 1);
     this.scope = scope;
     this.room = new ClusterRoom(this);
     this.notedCommit = log.commit;
@@ -133,10 +136,17 @@ export class Core {
   get space(): DiskSpace | null {
     return this.room.own;
   }
+  noteFounding({ clusterId, roster, foundersFormat }: Founding): void {
+    // A node that has just joined may never meet the older release that helped to form the cluster.
+    if (this.clusterId === null) this.maxInitialFormat = foundersFormat ?? formatOfFounding - 1;
+    this.clusterId = clusterId;
+    this.foundersFormat = foundersFormat;
+    this.log.configurations.formed(roster);
+  }
   noteHello(peer: NodeId, hello: Hello): void {
     const { boot, incarnation, about } = hello;
     this.hellos.set(peer, { boot, incarnation, about });
-    this.foundersFormat = Math.min(this.foundersFormat, formatOf(hello));
+    this.maxInitialFormat = Math.min(this.maxInitialFormat, formatOf(hello));
   }
   /** Whether the node with this id is the given voter. The disk must match as well as the id (R31). */
   isVoter(id: NodeId, voter: Voter): boolean {

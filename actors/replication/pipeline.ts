@@ -85,8 +85,7 @@ export class Pipeline {
         core.damaged = false;
         break;
       case 'node.bound':
-        core.clusterId = event.clusterId;
-        core.log.configurations.formed(event.roster);
+        core.noteFounding(event);
         return core.tellConfiguration();
       case 'space.measured':
         return core.room.note(core.self, event.space);

@@ -38,7 +38,7 @@ import type {
 import type { Identity } from '../protocol/formats/identityRecord.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import type { Order } from '../protocol/membership/changes.ts';
-import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { Configuration, Founding, Incarnation } from '../protocol/membership/configuration.ts';
 import type { StreamChunk } from '../protocol/streams/chunks.ts';
 import type { CommittedStreams, LoggedWrite } from '../protocol/streams/logged.ts';
 import type { StreamRange } from '../protocol/streams/reading.ts';
@@ -160,7 +160,7 @@ export type ConfigurationCommitted = {
 };
 
 /** This node belongs to a cluster that was formed with this roster. */
-export type NodeBound = { readonly type: 'node.bound'; readonly clusterId: string; readonly roster: Roster };
+export type NodeBound = { readonly type: 'node.bound' } & Founding;
 
 export type ElectionEvent =
   | (FrameReceived<'ping'> & { readonly roundTripSentAt: number; readonly rttMs: number })
@@ -365,7 +365,7 @@ export type WriterEvent =
   /** Passes on the commit index when there is no batch to carry it. */
   | { readonly type: 'commit.noted'; readonly commit: Index }
   | { readonly type: 'promise.persist'; readonly epoch: Epoch; readonly to: Incarnation | null }
-  | { readonly type: 'roster.persist'; readonly clusterId: string; readonly roster: Roster }
+  | ({ readonly type: 'roster.persist' } & Founding)
   | { readonly type: 'voice.lost' }
   | { readonly type: 'damage.clear' }
   /** Reads batches that are no longer in the pipeline's memory. */

@@ -12,14 +12,14 @@ import type { Epoch, Index } from '../protocol/epoch.ts';
 import type { Identity } from '../protocol/formats/identityRecord.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
 import { invariant } from '../protocol/logicalLog.ts';
-import type { Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { Founding, Incarnation } from '../protocol/membership/configuration.ts';
 import type { IdentityFile } from './identityFile.ts';
 import type { LogItem, SegmentedLog } from './segments/segments.ts';
 
 type QueuedWrite =
   | { readonly kind: 'batch'; readonly ticket: number; readonly item: LogItem }
   | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
-  | { readonly kind: 'roster'; readonly clusterId: string; readonly roster: Roster }
+  | { readonly kind: 'roster'; readonly founding: Founding }
   | { readonly kind: 'damage' }
   | { readonly kind: 'format'; readonly format: number }
   | { readonly kind: 'heal' };

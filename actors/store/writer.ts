@@ -115,7 +115,7 @@ export class Writer {
         queue.addSave({ kind: 'promise', epoch: event.epoch, to: event.to, orderedAt: clock.now() });
         return this.#next();
       case 'roster.persist':
-        queue.addSave({ kind: 'roster', clusterId: event.clusterId, roster: event.roster });
+        queue.addSave({ kind: 'roster', founding: event });
         return this.#next();
       case 'voice.lost':
         // A node that has not joined a cluster yet has no state that could be wrong.
@@ -349,7 +349,8 @@ export class Writer {
       const { epoch, to } = queue.newestPromise();
       queue.identity = { ...identity, promised: epoch, promisedTo: to };
     } else if (order.kind === 'roster') {
-      queue.identity = { ...identity, clusterId: order.clusterId, roster: order.roster };
+      const { clusterId, roster, foundersFormat } = order.founding;
+      queue.identity = { ...identity, clusterId, roster, foundersFormat };
     } else if (order.kind === 'format') {
       queue.agreeOn(order.format);
     } else {

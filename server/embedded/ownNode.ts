@@ -65,7 +65,7 @@ class PartOfCluster extends Error {}
 
 async function prepare({ facade }: StartedNode, dir: string): Promise<void> {
   const ending = await untilLeading(facade);
-  // A node that was killed during its first start has no format for jobs, and would wait for an operator's `upgrade` (R40).
+  // An earlier release may have left an empty log without a format for jobs, which would wait for an operator's `upgrade` (R40).
   const { format } = facade.cluster();
   if (!ending && format.agreed < formatOfTrims && facade.status().lastId === 0)
     await facade.order({ revision: null, change: { format: format.known } });

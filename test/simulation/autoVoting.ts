@@ -34,7 +34,7 @@ export function loseDisks(place: FaultContext, mayLoseQuorum: boolean): string |
   return `the disks of ${lost.join(' ')} are lost`;
 }
 
-/** A cluster that took a message before all its founders were connected is still in format 1, where voters cannot change. */
+/** Voters cannot change until the cluster has left format 1. */
 export function agreeOnFormat(cluster: SimulatedCluster): void {
   const order = { revision: null, change: { format: newestFormat } };
   for (let tries = 0; tries < 60 && cluster.invariants.configurations.length === 0; tries++) {

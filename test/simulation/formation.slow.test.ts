@@ -309,4 +309,51 @@ Formation('agrees on the newest format even if messages are waiting for the firs
   assert.is(view.kind === 'view' && view.format, newestFormat);
 });
 
+/** Writes a message as early as possible, and returns the log format that the cluster has then. */
+function formatAtFirstMessage(scenario: Scenario, at: NodeId): number {
+  while (scenario.done().length === 0 && scenario.now < 20_000) {
+    scenario.write(at);
+    scenario.run(10);
+  }
+  return scenario.cluster.node(at).facade.cluster().format.agreed;
+}
+
+function justFormed(options: ClusterOptions): Scenario {
+  const scenario = started(options);
+  const haveJoined = (): boolean => scenario.lines('cluster_joined').length === scenario.cluster.voters.length;
+  scenario.waitFor(haveJoined, 5000, 'the cluster did not form');
+  return scenario;
+}
+
+Formation('agrees on the newest format while a founder is away (R40)', () => {
+  for (const away of [1, 2, 3]) {
+    const scenario = justFormed({});
+    scenario.cluster.pause(away);
+    assert.is(formatAtFirstMessage(scenario, (away % 3) + 1), newestFormat, `without ${away}`);
+    scenario.cluster.resume(away);
+    assert.equal(scenario.verdict(), []);
+  }
+});
+
+Formation('agrees on the newest format after a power cut during the first start (R40)', () => {
+  for (const voters of [[1], [1, 2, 3]])
+    for (const format of [1, 2]) {
+      const scenario = justFormed({ voters });
+      const { cluster } = scenario;
+      scenario.waitFor(() => cluster.node(1).facade.cluster().format.agreed === format, 5000, `no format ${format}`);
+      for (const id of voters) cluster.crash(id);
+      cluster.start(...voters.slice(0, 2));
+      assert.is(formatAtFirstMessage(scenario, 1), newestFormat, `voters ${voters}, cut in format ${format}`);
+    }
+});
+
+Formation('keeps the format of founders with an older release, also after a restart with this one (R40)', () => {
+  const scenario = Scenario.up({ foundersFormat: 7 });
+  const { cluster } = scenario;
+  scenario.run(1000);
+  for (const id of cluster.voters) cluster.kill(id);
+  cluster.start();
+  assert.is(formatAtFirstMessage(scenario, 1), 7);
+});
+
 Formation.run();

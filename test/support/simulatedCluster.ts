@@ -17,6 +17,7 @@ import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { Hello } from '../../actors/protocol/formats/frames.ts';
 import { streamSizes as realStreamSizes, type StreamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { HistoryRead } from '../../actors/runtime/archiveEvents.ts';
 import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
@@ -49,6 +50,8 @@ export interface ClusterOptions extends WireShape {
   readonly archive?: { readonly sizes?: Partial<ArchiveSizes>; readonly objects?: Map<string, Buffer> };
   readonly memory?: boolean;
   readonly autoVote?: boolean;
+  /** Until the cluster has formed, its nodes appear to each other as a release whose newest log format is this one (R40). */
+  readonly foundersFormat?: number;
   readonly priorities?: ReadonlyMap<NodeId, number>;
   readonly writeMs?: readonly [number, number];
   /** The size of each disk in bytes. Unlimited by default. */
@@ -369,6 +372,7 @@ export class SimulatedCluster {
           this.#committed(id, (event as unknown as CommitAdvanced).batches);
         if (target === 'writer' && event.type === 'log.write' && process.alive)
           this.invariants.appended((event as unknown as { readonly batch: Batch }).batch);
+        if (event.type === 'hello.received') this.#backdate((event as unknown as { readonly frame: Hello }).frame);
         watch?.event?.(id, target, event);
       },
       failed: (reason) => {
@@ -415,6 +419,11 @@ export class SimulatedCluster {
     machine.node = node;
     node.start();
     watch?.began?.(id);
+  }
+
+  #backdate({ clusterId, about }: Hello): void {
+    const format = this.#options.foundersFormat;
+    if (format !== undefined && clusterId === null && about) Object.assign(about, { format });
   }
 
   /**

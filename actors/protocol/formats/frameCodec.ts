@@ -173,10 +173,12 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     write: (out, f) => {
       out.text(f.clusterId).varint(f.roster.size);
       for (const [id, incarnation] of f.roster) out.u16(id).text(incarnation);
+      if (f.foundersFormat !== undefined) out.u16(f.foundersFormat);
     },
     read: (from) => ({
       clusterId: from.text(64),
       roster: new Map(readList(from, maxVoters, () => [from.u16(), from.text(64)] as const)),
+      ...(from.left > 0 && { foundersFormat: from.u16() }),
     }),
   },
   greeted: {

@@ -2,7 +2,7 @@
 
 import type { Epoch, Index, Lamport, NodeId, Position } from '../epoch.ts';
 import type { Order } from '../membership/changes.ts';
-import type { Configuration, Incarnation, Roster } from '../membership/configuration.ts';
+import type { Configuration, Founding, Incarnation } from '../membership/configuration.ts';
 import { type Batch, maxBatchBytes } from './batch.ts';
 import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
@@ -46,10 +46,8 @@ interface Knowledge {
 }
 export const formatOf = ({ about }: Pick<Hello, 'about'>): number => about?.format ?? 1;
 /** Cluster formation (R25): a node that has the roster sends it to voters that have not joined a cluster yet. */
-export interface Proposal {
+export interface Proposal extends Founding {
   readonly kind: 'proposal';
-  readonly clusterId: string;
-  readonly roster: Roster;
 }
 /**
  * The voters in the sender's newest configuration, with their addresses. It omits the sender and any voter whose address the

@@ -24,6 +24,8 @@ export interface Identity {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly roster: Roster | null;
+  /** See `Founding`. An older release drops this field when it starts in the folder. */
+  readonly foundersFormat?: number | undefined;
   readonly membership: readonly NodeId[];
   readonly promised: Epoch;
   /** The disk of the node that got the promise (R31). Null if written by an older release, in which an id had only one disk. */
@@ -69,6 +71,7 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       nodeId,
       incarnation,
       roster: roster && [...roster],
+      foundersFormat: identity.foundersFormat,
       membership,
       promised,
       promisedTo,
@@ -125,6 +128,7 @@ function identityOf(value: unknown): Identity | null {
     nodeId,
     incarnation,
     roster,
+    foundersFormat,
     membership,
     promised,
     promisedTo = null,
@@ -138,7 +142,9 @@ function identityOf(value: unknown): Identity | null {
   if (!Array.isArray(membership) || membership.length > maxMembers || !membership.every(isNodeId)) return null;
   const members = rosterOf(roster);
   if (members === 'malformed') return null;
-  const read = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
+  if (foundersFormat !== undefined && !isCount(foundersFormat)) return null;
+  const required = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
+  const read = foundersFormat === undefined ? required : { ...required, foundersFormat };
   if (rescue === undefined) return read;
   const { firstId, nextId, wallTime } = Object(rescue);
   return isCount(firstId) && isCount(nextId) && isCount(wallTime)

@@ -188,18 +188,20 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
 }
 
 /**
- * A new cluster agrees by itself on the newest format that all its founders knew (R40), once they are all connected and before its
- * first message. A cluster that an older release helped to form waits for `upgrade`, so that its nodes can still go back.
+ * A new cluster agrees by itself on the newest format that all its founders knew (R40), before its first message. Anything newer
+ * waits for `upgrade`, so that its nodes can still go back. `foundersFormat` stands in for the voters that are not connected. A cluster
+ * that an older release helped to form has not recorded it, and so needs all of them.
  */
 export function judgeInitialFormat(
   configuration: Configuration,
   connected: readonly Candidate[],
-  foundersFormat: number,
+  maxFormat: number,
+  foundersFormat = 0,
 ): Verdict {
   const knownTo = ({ id, disk }: Voter): number =>
-    connected.find((one) => one.id === id && one.disk === disk)?.format ?? 0;
-  // Format 2 is the first of two steps, and already closes the way back. Any later leader takes the second step.
-  const limit = configuration.format === 2 ? newestFormat : foundersFormat;
+    connected.find((one) => one.id === id && one.disk === disk)?.format ?? foundersFormat;
+  // Format 2 is the first of two steps, and already closes the way back. So even a leader that has forgotten the goal goes on.
+  const limit = configuration.format === 2 && maxFormat < formatOfTrims ? newestFormat : maxFormat;
   const format = Math.min(limit, ...configuration.voters.map(knownTo));
   return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
 }

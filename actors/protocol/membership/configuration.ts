@@ -32,6 +32,16 @@ export const maxAddressBytes = 300;
  * 6 timers and job control, 7 shared leases, and 8 supervised leases.
  */
 export const newestFormat = 8;
+/** Releases that know this format record the founders' format when they form a cluster. */
+export const formatOfFounding = 8;
+
+/** What is decided once, when a cluster forms (R25). Every node stores it in its identity file. */
+export interface Founding {
+  readonly clusterId: string;
+  readonly roster: Roster;
+  /** The newest log format that all founders knew (R40). Absent if that is older than `formatOfFounding`. */
+  readonly foundersFormat?: number | undefined;
+}
 
 export interface Voter {
   readonly id: NodeId;

@@ -96,10 +96,14 @@ export class Changes {
   /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
   get isBeginning(): boolean {
     if (!this.#isEmpty) return false;
-    const { log, configuration, foundersFormat } = this.#core;
+    const { log } = this.#core;
     if (log.configurations.newestIndex > log.commit) return true;
-    // The agreement can only begin once the barrier is committed, and a message must not get in before it.
-    return judgeInitialFormat(configuration, this.#leadership.connected(), foundersFormat).kind === 'append';
+    // The agreement can only begin once the barrier is committed and a majority is connected. No message may get in before it.
+    return this.#judgeInitialFormat().kind !== 'done';
+  }
+  #judgeInitialFormat(): Verdict {
+    const { configuration, maxInitialFormat, foundersFormat } = this.#core;
+    return judgeInitialFormat(configuration, this.#leadership.connected(), maxInitialFormat, foundersFormat);
   }
   get #isEmpty(): boolean {
     return this.#core.log.nextId === 1 && this.#core.configuration.tableFrom === 0;
@@ -107,12 +111,11 @@ export class Changes {
 
   /** Returns the next entry that a change needs, if any. Call this only after the barrier is committed. */
   next(): InternalEntry | null {
-    const { log, self, disk, foundersFormat } = this.#core;
+    const { log, self, disk } = this.#core;
     const { newest, newestIndex } = log.configurations;
     if (newestIndex > log.commit) return null;
     if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
-    const { connected } = this.#leadership;
-    const beginning = this.#isEmpty ? judgeInitialFormat(newest, connected(), foundersFormat) : null;
+    const beginning = this.#isEmpty ? this.#judgeInitialFormat() : null;
     if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
     const archive = this.archiving.next();
     if (archive) return this.#entry(() => new Configuration({ ...newest, archive }));

@@ -38,7 +38,7 @@ Formats('an upgrade needs a connected majority, and every connected voter must s
   assert.match(refusal(newestFormat + 1, 3, 3, 3), /supports formats up to/);
 });
 
-Formats('a new cluster starts with the newest format unless a founder is absent or runs an older release', () => {
+Formats('without a recorded format, a new cluster agrees on none if a founder is absent or too old', () => {
   const begins = (...formats: readonly number[]): string => judgeInitialFormat(formed, connected(...formats), 3).kind;
   assert.is(begins(3, 3, 3), 'append');
   for (const old of [1, 2]) assert.is(begins(3, old, 3), 'done');
@@ -58,6 +58,15 @@ Formats('founders that run different releases start with the newest format that 
   };
   assert.equal([begins(4, 3, 4), begins(4, 4, 4), begins(99, 99, 99)], [3, 4, newestFormat]);
 });
+
+Formats(
+  "the founders' recorded format stands in for absent voters, but not for one that went back to an older release",
+  () => {
+    const begins = (...formats: readonly number[]): string =>
+      judgeInitialFormat(formed, connected(...formats), 8, 8).kind;
+    assert.equal([begins(8, 8), begins(8), begins(8, 1)], ['append', 'refused', 'done']);
+  },
+);
 
 Formats.run();
 

@@ -52,7 +52,7 @@ export class Nodes {
     this.urls = this.cluster.nodes.map((id) => `http://127.0.0.1:${firstPort + id}`);
   }
 
-  /** An empty cluster takes the newest format once all its founders are connected. So one of them is down until it has a message. */
+  /** Needs an older `foundersFormat`. Such a cluster chooses no format while a founder is down, so one is until it has a message. */
   async startInFormat(format: number, host: Host): Promise<void> {
     const { cluster } = this;
     const leader = await new Promise<NodeId>((resolve) => {

@@ -112,6 +112,7 @@ class Run implements Application, Target {
         streamSizes: { ...(this.plan.hasLimits && smallStreamSizes), ...(this.plan.hasSmallSteps && { sweepRows: 3 }) },
         seed: this.#root.seed,
         latencyMs: this.plan.peerLatencyMs,
+        foundersFormat: this.plan.format === 8 ? 8 : 7,
       },
       {
         granted: (lease) => {

@@ -213,7 +213,7 @@ export class StreamClients {
     if (mayRepeat && random.chance(0.2)) attempt(random.pick([0, 2, 50]), 0);
   }
 
-  /** A cluster has an older format if its founders restarted while it formed (R40). */
+  /** A new cluster has an older format until it has agreed on the newest (R40). */
   #upgrade(node: NodeId): void {
     const format = this.#random.chance(this.#plan.lifetime) ? formatOfTimers : formatOfStreams;
     const order = { revision: null, change: { format } };
