@@ -46,10 +46,8 @@ export const firstReadTryMs = 5_000;
 export const firstLineMs = 4_000;
 /** Nodes end a long poll after 20 seconds by default, and that wait must not count as a timeout. */
 export const longPollMs = 25_000;
-/** A client's long polls of streams. A socket takes 4,096 calls, and a node 7,000 long polls and claims from all its clients. */
-export const maxStreamLongPolls = 2_000;
-/** Followers of prefixes may go up to this total, because they wake the followers that found no room. */
-export const maxLongPolls = 3_000;
+/** A client's long polls for workflow results. A socket takes 4,096 calls, and a node 7,000 long polls and claims from all its clients. */
+export const maxLongPolls = 2_000;
 /** The average time between the reads of a parked follower that nothing wakes. */
 export const parkedMs = 20_000;
 /** The followers' concurrent reads of each of two kinds. A node runs 16 of a socket at a time, so a write waits for at most four rounds. */

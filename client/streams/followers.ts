@@ -1,12 +1,12 @@
 /**
- * Bounds what the followers of one client ask of the nodes, so that waiting leaves room for writes and claims.
+ * Bounds what a client's waits for workflow results ask of the nodes, so that they leave room for writes and claims. Each follows a stream.
  *
  * - Only a limited number of followers long-poll. The others are *parked*: they have no call open, and read when they are woken.
  * - One follower of `a/*` wakes all parked followers of streams below `a/`. It is only a hint, because the token may not allow it, and it
  *   does not see a stream being closed or deleted. So a parked follower also reads about as often as it would repeat a long poll.
  * - Their reads take turns, because a node starts the calls of a socket in order, and a write would wait behind all of them.
  */
-import { firstReadTryMs, maxFollowerReads, maxLongPolls, maxStreamLongPolls, parkedMs } from '../limits.ts';
+import { firstReadTryMs, maxFollowerReads, maxLongPolls, parkedMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 
@@ -69,8 +69,7 @@ export class Followers {
 
   /** Returns the function with which an up-to-date follower waits for its next page. That page may be empty. */
   waiter<R>(name: string, ended: AbortSignal, longPoll: () => Promise<R>, read: () => Promise<R>): () => Promise<R> {
-    const isPrefix = name.endsWith('*');
-    const hasRoom = (): boolean => this.#longPolls < (isPrefix ? maxLongPolls : maxStreamLongPolls);
+    const hasRoom = (): boolean => this.#longPolls < maxLongPolls;
     /** Exists while the follower is parked. It is replaced before the news is read, so that a message during that read is not missed. */
     let woken: Stop | undefined;
     let unwatch: (() => void) | undefined;
@@ -94,7 +93,7 @@ export class Followers {
         this.#longPolls++;
         return longPoll().finally(() => this.#longPolls--);
       }
-      if (!isPrefix && name.includes('/')) unwatch ??= this.#watch(name, wake);
+      unwatch ??= this.#watch(name, wake);
       woken ??= new Stop();
       const checked = await this.#checks.run(async () => (woken?.aborted ? undefined : read()), woken);
       return checked ?? this.reads.run(readNews, ended);

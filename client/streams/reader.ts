@@ -3,7 +3,7 @@
  *
  * - Each request fetches one page, a JSON array, which does not parse when it is cut off. It is checked as a whole before any of
  *   it is delivered, and the next page is fetched only when the caller's loop has consumed it (backpressure).
- * - A follower that is up to date long-polls, which also works through proxies that buffer. A client limits how many do so (followers.ts).
+ * - A follower that is up to date long-polls, which also works through proxies that buffer.
  * - While a reader waits, it leaves a node that is paused or cut off (watchdog.ts).
  */
 
@@ -29,7 +29,10 @@ export interface Page<V> {
 }
 
 export interface PageOptions extends StreamReadOptions {
-  /** Whether its reads wait for a turn (followers.ts). That wait has no timeout. Default: only if it follows. */
+  /**
+   * Whether it may have to wait for a turn without a timeout, and may be parked (followers.ts). The application's own followers may not,
+   * because only a long poll keeps a stream from expiring.
+   */
   readonly takesTurns?: boolean;
 }
 
@@ -64,13 +67,7 @@ function followersOf(source: StreamSource): Followers {
   const followers =
     followersOfClients.get(source.nodes) ??
     new Followers(source.runtime, (prefix, signal) =>
-      // The later a watch begins, the more followers have to read again.
-      readPages(
-        { ...source, memory: new SessionPosition() },
-        prefix,
-        { after: 'now', signal, takesTurns: false },
-        true,
-      ),
+      readPages({ ...source, memory: new SessionPosition() }, prefix, { after: 'now', signal }, true),
     );
   // In a Cloudflare Worker, one request must not wait for the reads of another.
   if (!isWorker) followersOfClients.set(source.nodes, followers);
@@ -120,12 +117,13 @@ function read<V, Item>(
   }
 
   function fetchInTurn(parameter?: string): Promise<Page<V>> {
-    if (!(options.takesTurns ?? follows)) return fetchPage(parameter);
+    if (!options.takesTurns) return fetchPage(parameter);
     return followersOf(source).reads.run(() => fetchPage(parameter), ended.signal);
   }
 
   function fetchLive(): Promise<Page<V>> {
     const longPoll = (): Promise<Page<V>> => fetchPage('&live=long-poll', longPollMs);
+    if (!options.takesTurns) return longPoll();
     waitForPage ??= followersOf(source).waiter(name, ended.signal, longPoll, fetchPage);
     return waitForPage();
   }

@@ -64,7 +64,12 @@ async function followToEnd(
     return hasEnded(history);
   };
   if (await endsHere()) return;
-  for await (const { messages } of readPages(source, stream, { ...bounds(), after: history.offset }, true)) {
+  for await (const { messages } of readPages(
+    source,
+    stream,
+    { ...bounds(), after: history.offset, takesTurns: true },
+    true,
+  )) {
     for (const message of messages) history.add(message);
     if (await endsHere()) return;
   }

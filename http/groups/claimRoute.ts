@@ -23,6 +23,9 @@ type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 /** The options of each read and write on a claim's way. */
 const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
 
+/** This many claims can wait beyond the limit on live readers, so that readers cannot stop the workers. */
+const reservedClaims = 200;
+
 const rules = {
   parameters: ['timeout', 'leases', 'shared', 'supervised'],
   timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
@@ -52,11 +55,9 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   const isSupervised = booleanOf(call.query, 'supervised', false);
   if (isSupervised instanceof HttpError) return refuse(ctx, isSupervised);
   const { node, liveCalls, limits } = edge;
-  if (liveCalls.counts.readers >= limits.maxLiveReaders)
-    return refuse(
-      ctx,
-      new HttpError('TOO_MANY_TAILS', `a node serves at most ${limits.maxLiveReaders} live readers and claims`),
-    );
+  const maxCalls = limits.maxLiveReaders + reservedClaims;
+  if (liveCalls.counts.readers >= maxCalls)
+    return refuse(ctx, new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxCalls} live readers and claims`));
   const { socket } = ctx.req;
   let token: number | undefined;
   let failed: (bug: unknown) => void;

@@ -1,8 +1,11 @@
 /** More followers than a socket takes calls, at a fake node. The client's timers fire only when a test says so. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { sourceOf } from '../../../client/copies.ts';
 import { connectIn } from '../../../client/full.ts';
 import { type Runtime, standardRuntime } from '../../../client/runtime/runtime.ts';
+import type { StreamSource } from '../../../client/streams/calls.ts';
+import { readStream } from '../../../client/streams/reader.ts';
 import { defaultLimits } from '../../../http/limits.ts';
 
 const Followers = suite('client: thousands of followers');
@@ -55,7 +58,9 @@ async function aCrowd({ mayReadPrefix }: { readonly mayReadPrefix: boolean }) {
   const log = connectIn(runtime, () => 'test')('http://a.test', { fetch: node as unknown as typeof fetch });
   const received: number[] = [];
   const loops = Array.from({ length: count }, async (_, i) => {
-    for await (const { value } of log.session().stream<number>(`a/${i}`).follow()) received.push(value);
+    const source = sourceOf<StreamSource>(log.session());
+    for await (const { value } of readStream<number>(source, `a/${i}`, { takesTurns: true }, true))
+      received.push(value);
   });
   await settle();
   const append = (value: number): Promise<void> => {

@@ -239,6 +239,19 @@ test(
   { nodes: 1, http: { limits: { maxLiveReaders: 1 } } },
 );
 
+test(
+  'takes a claim while long polls have used up their limit',
+  async ([one]) => {
+    const { send, park, outcome } = await open(one);
+    send(call(1, 'PUT', '/v1/groups/crowded', '{"streams":"crowded"}'), append(2, 'crowded'));
+    await Promise.all([1, 2].map(outcome));
+    await park(3, 'crowded');
+    send(call(4, 'POST', '/v1/groups/crowded/claim'));
+    assert.is(await outcome(4), '200');
+  },
+  { nodes: 1, http: { limits: { maxLiveReaders: 1 } } },
+);
+
 test('makes no call of a bad frame, answers the earlier ones, and says what was wrong', async ([one]) => {
   const cases = [
     [[append(3, 'never'), 'nonsense'], /record 2 must begin with a line like/],
