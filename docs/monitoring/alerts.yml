@@ -66,7 +66,7 @@ groups:
         annotations:
           summary: 'the consumer group {{ $labels.group }} is {{ $value }} messages behind'
 
-      # Raise `for` above the time that your longest job takes. A group that was paused on purpose does not alert.
+      # Neither a healthy long job nor a group that was paused on purpose causes this alert.
       - alert: ConsumerGroupStalled
         expr: quantile by (cluster, group) (0.5, dlog_group_stalled_age_seconds unless dlog_group_paused == 1) > 0
         for: 2m

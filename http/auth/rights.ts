@@ -52,6 +52,7 @@ const queueCalls = [
   'pause',
   'resume',
 ].map((call) => `/v1/queues/:name/${call}`);
+const queueReads = ['job', 'jobs', 'count', 'activity'].map((call) => `/v1/queues/:name/${call}`);
 
 const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('GET', ['/metrics'], rights),
@@ -69,7 +70,7 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map([
   ...each('GET', ['/v1/groups', '/v1/groups/:name/dead', '/v1/socket'], []),
   ...each('POST', ['/v1/stream/*name', '/v1/append', '/v1/truncate', '/v1/delete', '/v1/restore', ...groupCalls], []),
   ...each('PATCH', ['/v1/stream/*name'], []),
-  ...each('GET', ['/v1/queues', '/v1/queues/:name', '/v1/queues/:name/job', '/v1/queues/:name/jobs'], []),
+  ...each('GET', ['/v1/queues', '/v1/queues/:name', ...queueReads], []),
   ...each('PUT', ['/v1/queues/:name'], []),
   ...each('POST', queueCalls, []),
 ]);

@@ -1,8 +1,7 @@
 /** What a group's status says about its limits and tenants. Pure. */
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { isLimit, type Limit, type Obstacle } from '../../actors/protocol/groups/limits.ts';
-
-export type LimitCause = Obstacle['kind'] | `tenant_${Obstacle['kind']}`;
+import type { LimitCause, LimitWait } from '../../actors/protocol/groups/waits.ts';
 
 /** If this many lanes in a row must wait, we take it that all must. */
 const maxExaminedLanes = 10_000;
@@ -16,10 +15,7 @@ export const limitJsonOf = (limit: Limit | undefined): object | undefined =>
     : undefined;
 
 /** The limit that keeps all ready streams waiting, if there is one, and the earliest time at which that may end by itself. */
-export function waitOf(
-  group: Group,
-  clock: number,
-): { readonly cause: LimitCause; readonly until: number } | undefined {
+export function waitOf(group: Group, clock: number): LimitWait | undefined {
   if (group.ready.size === 0 || !group.isLimited(clock)) return undefined;
   const own = group.obstacleOf(null, clock);
   if (own) return { cause: own.kind, until: own.until };
@@ -34,15 +30,6 @@ export function waitOf(
   return first && { cause: `tenant_${first.kind}`, until: first.until };
 }
 export const limitCauseOf = (group: Group, clock: number): LimitCause | undefined => waitOf(group, clock)?.cause;
-
-/** The limit that keeps a tenant's streams waiting, if there is one. The streams without a tenant have the name ''. */
-export function tenantWaitOf(group: Group, tenant: string, clock: number): ReturnType<typeof waitOf> {
-  const own = group.obstacleOf(null, clock);
-  if (own) return { cause: own.kind, until: own.until };
-  // A new group may not have found the tenant yet.
-  const allowance = group.limiter.allowanceOf(tenant, group.tenants.get(tenant) ?? { leased: 0, reserved: 0 }, clock);
-  return typeof allowance === 'number' ? undefined : { cause: `tenant_${allowance.kind}`, until: allowance.until };
-}
 
 /** The messages that count against a rate now, if there is one. */
 export const rateUseOf = (

@@ -3,6 +3,7 @@
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { covers, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
+import { tenantWaitOf } from '../../actors/protocol/groups/waits.ts';
 import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { hasRouting } from '../../actors/protocol/streams/rows.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
@@ -14,7 +15,7 @@ import { booleanOf, parametersOf } from '../request/query.ts';
 import { viewFor } from '../streams/views.ts';
 import { denialToLook, groupFailureOf } from './calls.ts';
 import { openCountOf } from './letters.ts';
-import { limitCauseOf, limitJsonOf, rateUseOf, tenantWaitOf } from './limitStatus.ts';
+import { limitCauseOf, limitJsonOf, rateUseOf } from './limitStatus.ts';
 
 type Needs = Pick<Edge, 'node' | 'access' | 'groupMonitor'>;
 

@@ -1,6 +1,7 @@
 /**
  * Watches the consumer groups: their lag over the last ten minutes, their rate, and whether they have stalled. A group is *stalled*
- * if it has had lag for 30 seconds without passing a message, unless it waits for a rate or a hold. All of this is in memory, so it starts again with the node.
+ * if it has had lag for 30 seconds without passing a message, unless it waits for a rate or a hold, or is *busy* with long jobs.
+ * All of this is in memory, so it starts again with the node.
  */
 
 import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
@@ -10,6 +11,10 @@ import type { GroupHistory, GroupStall } from '../live/protocol.ts';
 import { limitCauseOf } from './limitStatus.ts';
 
 const stallMs = 30_000;
+/** A handler may hang while its worker renews the lease. So a busy group stalls too, once other work has waited this long. */
+const maxBusyMs = 3_600_000;
+/** A message that has failed or crashed this often has met more than a hiccup. */
+const repeatedFailures = 2;
 const sampleMs = 2_000;
 const maxSamples = 300;
 const rateSamples = 5;
@@ -26,6 +31,8 @@ interface Watched {
   readonly samples: Sample[];
   /** The first sample of the present time without progress. */
   still: Sample;
+  /** When the group was last seen busy. */
+  busyAt: number;
   oldestAt: number;
   probedAt: number;
 }
@@ -72,9 +79,9 @@ export class GroupMonitor {
   }
 
   stallOf(view: StreamsView, group: Group): GroupStall | undefined {
-    const { still, oldestAt } = this.#sample(view, group);
+    const { still, busyAt, oldestAt } = this.#sample(view, group);
     const now = view.wallClock.now();
-    if (now - still.at < stallMs) return undefined;
+    if (now - Math.max(still.at, busyAt) < stallMs) return undefined;
     const secondsSince = (at: number): number => Math.floor((now - at) / 1000);
     return {
       seconds: secondsSince(still.at),
@@ -97,7 +104,7 @@ export class GroupMonitor {
   #sample(view: StreamsView, group: Group): Watched {
     const at = view.wallClock.now();
     const sample = { at, lag: group.lag, handled: group.handled };
-    const watched = this.#watched.get(group) ?? { samples: [], still: sample, oldestAt: at, probedAt: at };
+    const watched = this.#watched.get(group) ?? { samples: [], still: sample, busyAt: at, oldestAt: at, probedAt: at };
     this.#watched.set(group, watched);
     const { samples, still } = watched;
     while (slotOf(samples.at(-1)?.at ?? -1) >= slotOf(at)) samples.pop();
@@ -107,6 +114,7 @@ export class GroupMonitor {
     const isPaced = /rate|hold/.test(limitCauseOf(group, view.streamClock()) ?? '');
     if (isPaced || sample.lag === 0 || still.lag === 0 || sample.handled !== still.handled)
       Object.assign(watched, { still: sample, oldestAt: at, probedAt: at });
+    else if (isBusy(group) && (group.readyCount === 0 || at - still.at < maxBusyMs)) watched.busyAt = at;
     // Probing starts early, so that the age is known when the stall is reported.
     if (at - watched.probedAt >= stallMs / 2) {
       watched.probedAt = at;
@@ -134,8 +142,19 @@ export class GroupMonitor {
   }
 }
 
+/** The number of streams whose next message keeps failing. */
+export function failingCountOf({ held }: Group): number {
+  let count = 0;
+  for (const { failures, unchargedCrashes, isPaused } of held.values())
+    if (failures + unchargedCrashes >= repeatedFailures && !isPaused) count++;
+  return count;
+}
+
+/** A lease runs out unless its worker renews it. So while nothing keeps failing, a long one only means a long job. */
+const isBusy = (group: Group): boolean => group.leased > 0 && failingCountOf(group) === 0;
+
 function causeOf({ row, leased, readyCount, backingOff }: Group): GroupStall['cause'] {
   if (row.isPaused) return 'paused';
-  if (leased > 0) return 'leased';
+  if (leased > 0) return backingOff > 0 ? 'backing_off' : 'leased';
   return readyCount > 0 ? 'unclaimed' : backingOff > 0 ? 'backing_off' : 'paused';
 }

@@ -12,7 +12,7 @@ import type { NodeView, SeenView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
 import { openCountOf } from '../groups/letters.ts';
-import type { GroupMonitor } from '../groups/monitor.ts';
+import { failingCountOf, type GroupMonitor } from '../groups/monitor.ts';
 import type { Waits } from '../incidents/view.ts';
 import { History } from './history.ts';
 import { type Hello, liveVersion, type Tick, type Want } from './protocol.ts';
@@ -188,7 +188,10 @@ export class Feed {
     const { size, groups } = view.table;
     const dead = groups.all.reduce((sum, group) => sum + openCountOf(view, group), 0);
     const stalls = this.#settings.groupMonitor.stalls();
-    return { application: { streams: size, groups: groups.all.length, dead, stalls } };
+    const failing = groups.all
+      .map((group) => ({ group: group.row.name, streams: failingCountOf(group) }))
+      .filter(({ streams }) => streams > 0);
+    return { application: { streams: size, groups: groups.all.length, dead, failing, stalls } };
   }
 
   /** Caches the hello for one tick, so that a flood of viewers costs little. */

@@ -99,6 +99,8 @@ export interface Application {
   readonly groups: number;
   /** The open dead letters of all groups. Older releases omit it. */
   readonly dead?: number;
+  /** The groups with streams that have failed twice or more, and are still being retried. Older releases omit it. */
+  readonly failing?: readonly { readonly group: string; readonly streams: number }[];
   readonly stalls: readonly (GroupStall & { readonly group: string })[];
 }
 /** These two are also fields of `GET /v1/groups`, which /docs describes. */

@@ -47,6 +47,7 @@ export function jobJson(
       waits_for: status.waitsFor,
       limit: status.limit,
       worker: status.worker,
+      started_at: status.startedAt === undefined ? undefined : timeText(status.startedAt),
       letter: status.letter && offsetText(status.letter.offset),
       added_at: origin?.addedAt,
       due: origin?.due,

@@ -1,5 +1,5 @@
 /**
- * `GET /v1/queues/NAME/jobs`: a page of jobs.
+ * `GET /v1/queues/NAME/jobs` and `…/count`: a page of jobs, or only their number.
  *
  * A dead job may have outlived its record, so dead jobs come from the open letters, after the records of all others. Each page examines a
  * bounded number of records or letters, however many the queue has.
@@ -37,29 +37,63 @@ interface Page {
   readonly next: Cursor | null;
 }
 
+/** What a request has asked for, and where its page begins. */
+interface PageStart {
+  readonly streams: StreamsFacade;
+  readonly queue: Queue;
+  readonly listing: Listing;
+  readonly cursor: Cursor;
+}
+
+const parameters = ['state', 'tenant', 'cursor', 'consistency', 'timeout'];
+
 export async function listJobs(edge: Edge, ctx: LiveExchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['state', 'tenant', 'limit', 'cursor', 'consistency', 'timeout']);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const listing = listingIn(name, query);
-  if (listing instanceof HttpError) return refuse(ctx, listing);
-  const letterDenial = includesDead(listing) ? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]) : undefined;
-  const found = denialToRead(edge, ctx, name) ?? letterDenial ?? (await queueToRead(edge, ctx, name, query));
-  if (found instanceof HttpError) return refuse(ctx, found);
-  // The jobs that have died by now must get their letters first.
-  const queue = includesDead(listing) ? await activeQueue(edge, name, found.view, timeoutIn(query)) : found;
-  if (queue instanceof HttpError) return refuse(ctx, queue);
-  const streams = streamsFor(edge, query);
-  const cursor = listing.cursor ?? (listing.state === 'dead' ? allLettersOf(queue) : prefixOf(name));
+  const start = await pageStartOf(edge, ctx, name, [...parameters, 'id', 'limit']);
+  if (start instanceof HttpError) return refuse(ctx, start);
+  const { streams, queue, listing, cursor } = start;
   const page = await (typeof cursor === 'string'
     ? recordPage(streams, queue, listing, cursor)
     : letterPage(streams, queue, listing, cursor));
   if (page instanceof HttpError) return refuse(ctx, page);
-  sendRead(
-    edge,
-    ctx,
-    `{"jobs":[${page.jobs}],"cursor":${JSON.stringify(page.next && cursorText(listing, page.next))}}`,
-  );
+  sendRead(edge, ctx, `{"jobs":[${page.jobs}],"cursor":${cursorJson(listing, page.next)}}`);
 }
+
+/** The table has no counts by tenant, so this goes through the same pages as a listing. It reads only the dead jobs from disk. */
+export async function countJobs(edge: Edge, ctx: LiveExchange, name: string): Promise<void> {
+  const start = await pageStartOf(edge, ctx, name, parameters);
+  if (start instanceof HttpError) return refuse(ctx, start);
+  const { streams, queue, cursor } = start;
+  const listing = { ...start.listing, limit: Infinity };
+  const page =
+    typeof cursor === 'string'
+      ? chooseRecords(queue, listing, cursor)
+      : await letterPage(streams, queue, listing, cursor);
+  if (page instanceof HttpError) return refuse(ctx, page);
+  const { length } = 'records' in page ? page.records : page.jobs;
+  sendRead(edge, ctx, `{"count":${length},"cursor":${cursorJson(listing, page.next)}}`);
+}
+
+async function pageStartOf(
+  edge: Edge,
+  ctx: LiveExchange,
+  name: string,
+  accepted: readonly string[],
+): Promise<PageStart | HttpError> {
+  const query = parametersOf(ctx.req.url ?? '', accepted);
+  if (query instanceof HttpError) return query;
+  const listing = listingIn(name, query);
+  if (listing instanceof HttpError) return listing;
+  const letterDenial = includesDead(listing) ? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]) : undefined;
+  const found = denialToRead(edge, ctx, name) ?? letterDenial ?? (await queueToRead(edge, ctx, name, query));
+  if (found instanceof HttpError) return found;
+  // The jobs that have died by now must get their letters first.
+  const queue = includesDead(listing) ? await activeQueue(edge, name, found.view, timeoutIn(query)) : found;
+  if (queue instanceof HttpError) return queue;
+  const cursor = listing.cursor ?? (listing.state === 'dead' ? allLettersOf(queue) : prefixOf(name));
+  return { streams: streamsFor(edge, query), queue, listing, cursor };
+}
+
+const cursorJson = (listing: Listing, next: Cursor | null): string => JSON.stringify(next && cursorText(listing, next));
 
 const allLettersOf = ({ view, group }: Queue): LetterRange => ({ after: 0, upTo: deadRowOf(view, group)?.tail ?? 0 });
 
@@ -109,7 +143,7 @@ async function recordPage(
 async function letterPage(
   streams: StreamsFacade,
   { view, group }: Queue,
-  { queue, tenant, limit }: Listing,
+  { queue, tenant, id, limit }: Listing,
   { after, upTo }: LetterRange,
 ): Promise<Page | HttpError> {
   const jobs: string[] = [];
@@ -123,7 +157,8 @@ async function letterPage(
     for (const { offset, count, value } of letters) {
       const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
       const job = stored && asListed(view.table, stored, recordOfLetter(view.table, stored, { offset, count }));
-      if (job && (tenant === undefined || job.routing.tenant === tenant)) jobs.push(deadJobJson(job, offset));
+      if (job && (id ?? job.id) === job.id && (tenant ?? job.routing.tenant) === job.routing.tenant)
+        jobs.push(deadJobJson(job, offset));
       bytes += value.length;
       if ((jobs.length === limit || bytes >= pieceBytes) && offset < upTo)
         return { jobs, next: { after: offset, upTo } };

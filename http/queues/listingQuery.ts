@@ -21,6 +21,8 @@ export interface Listing {
   readonly queue: string;
   readonly state: JobState | undefined;
   readonly tenant: string | undefined;
+  /** Finds a dead job whose record has been cleaned up. */
+  readonly id: string | undefined;
   readonly limit: number;
   readonly cursor: Cursor | undefined;
 }
@@ -33,9 +35,11 @@ export function listingIn(queue: string, query: Query): Listing | HttpError {
   const tenant = query.get('tenant');
   const routing = routingOf(tenant, undefined);
   if (typeof routing === 'string') return invalid(routing);
+  const id = query.get('id');
+  if (id !== undefined && state !== 'dead') return invalid('id needs state=dead; for any other job, use /job');
   const limit = integerOf(query, 'limit', pageSizes);
   if (limit instanceof HttpError) return limit;
-  const listing = { queue, state, tenant, limit, cursor: undefined };
+  const listing = { queue, state, tenant, id, limit, cursor: undefined };
   const text = query.get('cursor');
   if (text === undefined) return listing;
   const { cursor } = objectIn(Buffer.from(text, 'base64url'));

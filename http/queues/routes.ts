@@ -6,8 +6,9 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import type { AddRoute, Method } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { postAction, postCancelJob } from './actions.ts';
+import { getActivity } from './activity.ts';
 import { getQueue, listQueues } from './counts.ts';
-import { listJobs } from './listing.ts';
+import { countJobs, listJobs } from './listing.ts';
 import { postOutcomes } from './outcomes.ts';
 import { queueNameRule } from './settings.ts';
 import { getJob } from './status.ts';
@@ -31,6 +32,8 @@ export const queueCalls: readonly (readonly [method: Method, pattern: string, ha
   ['POST', '/v1/queues/:name/resume', (edge, ctx, name) => postPause(edge, ctx, name, 'resume')],
   ['GET', '/v1/queues/:name/job', getJob],
   ['GET', '/v1/queues/:name/jobs', listJobs],
+  ['GET', '/v1/queues/:name/count', countJobs],
+  ['GET', '/v1/queues/:name/activity', getActivity],
   ['GET', '/v1/queues/:name', getQueue],
   ['PUT', '/v1/queues/:name', putQueue],
 ];

@@ -61,7 +61,7 @@ export function snapshotOf({ view, group }: Queue, record: JobRow): Snapshot {
 }
 
 /** The last messages up to an offset. There are none if they have been removed. */
-async function lastOf(
+export async function lastOf(
   streams: StreamsFacade,
   view: StreamsView,
   row: StreamRow | undefined,

@@ -24,7 +24,18 @@ import { viewFor } from './views.ts';
 const pageRows = 1_000;
 export const maxListedStreams = 1_000_000_000;
 const turnMs = 5;
-const parameters = ['prefix', 'contains', 'delimiter', 'after', 'limit', 'timers', 'groups', 'consistency', 'timeout'];
+const parameters = [
+  'prefix',
+  'contains',
+  'has_timers',
+  'delimiter',
+  'after',
+  'limit',
+  'timers',
+  'groups',
+  'consistency',
+  'timeout',
+];
 const ndjson = 'application/x-ndjson';
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'access'>;
@@ -36,8 +47,11 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
   if (limit instanceof HttpError) return refuse(ctx, limit);
   const delimiter = query.get('delimiter');
   if (delimiter !== undefined && delimiter !== '/') return refuse(ctx, invalid('the only delimiter is "/"'));
-  const contains = query.get('contains');
+  const contains = query.get('contains')?.toLowerCase();
   if (contains !== undefined && delimiter !== undefined) return refuse(ctx, invalid('contains excludes delimiter'));
+  const needsTimers = booleanOf(query, 'has_timers', false);
+  if (needsTimers instanceof HttpError) return refuse(ctx, needsTimers);
+  if (needsTimers && delimiter !== undefined) return refuse(ctx, invalid('has_timers excludes delimiter'));
   const withTimers = booleanOf(query, 'timers', false);
   if (withTimers instanceof HttpError) return refuse(ctx, withTimers);
   const withGroups = booleanOf(query, 'groups', false);
@@ -54,7 +68,10 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
     return source && !edge.access.refusalOf(ctx.req, [`read=${source.name}`]) ? source : undefined;
   };
   const request = { prefix, after, limit, hasFolders: delimiter === '/' };
-  const entries = contains ? matchesOf(snapshot.streams, request, contains) : pageOf(snapshot.streams, request);
+  const isWanted = ({ id, name }: StreamRow): boolean =>
+    name.toLowerCase().includes(contains ?? '') && (!needsTimers || timerCountOf(snapshot.timers, id) > 0);
+  const entries =
+    contains || needsTimers ? matchesOf(snapshot.streams, request, isWanted) : pageOf(snapshot.streams, request);
   await sendLines(edge, ctx, linesOf(snapshot, groups, entries, withTimers, sourceOf)).finally(snapshot.release);
 }
 

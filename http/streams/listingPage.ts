@@ -40,17 +40,16 @@ export function* pageOf(
   }
 }
 
-/** The streams whose names contain a text, in any case. This may read millions, so it yields null now and then, to allow a pause. */
+/** The streams that pass a test. This may read millions, so it yields null now and then, to allow a pause. */
 export function* matchesOf(
   streams: Pick<StreamMap, 'within' | 'totalsOf'>,
   request: PageRequest,
-  text: string,
-): Iterable<StreamRow | Folder | null> {
-  const wanted = text.toLowerCase();
+  isWanted: (row: StreamRow) => boolean,
+): Iterable<StreamRow | null> {
   let [read, left] = [0, request.limit];
   for (const row of pageOf(streams, { ...request, limit: Number.POSITIVE_INFINITY })) {
     if (++read % 1_000 === 0) yield null;
-    if (!row.name.toLowerCase().includes(wanted)) continue;
+    if (!('id' in row && isWanted(row))) continue;
     yield row;
     if (--left === 0) return;
   }

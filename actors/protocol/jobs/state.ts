@@ -1,7 +1,7 @@
 /** Gives a job's state and its reason, and counts and lists the jobs of a queue (R89). Nothing else decides what a job's state is. Pure. */
 import type { Group } from '../groups/group.ts';
-import type { Obstacle } from '../groups/limits.ts';
 import { deadLettersOf, type Point, type Position } from '../groups/rows.ts';
+import { type LimitCause, tenantWaitOf } from '../groups/waits.ts';
 import { sumOfState } from '../streams/packing.ts';
 import type { StreamRow } from '../streams/rows.ts';
 import { nextAfter, type PackedStreams, rangeBelow } from '../streams/streamMap.ts';
@@ -77,7 +77,7 @@ export interface JobStatus {
   readonly until?: number | undefined;
   /** What holds back a waiting job. A retrying one has it only under a pause. */
   readonly waitsFor?: 'sequence' | 'pause' | 'limit' | 'worker' | undefined;
-  readonly limit?: Obstacle['kind'] | `tenant_${Obstacle['kind']}` | undefined;
+  readonly limit?: LimitCause | undefined;
   readonly worker?: string | undefined;
   /** The wall time at which a running job got its lease. */
   readonly startedAt?: number | undefined;
@@ -105,7 +105,7 @@ export function statusOf(table: Table, group: Group, row: StreamRow, clock: numb
     return { state, until: backoff?.until, failures, error, waitsFor: isPaused ? 'pause' : undefined };
   if (isPaused) return { state, waitsFor: 'pause' };
   if (record.job.line && !isNextInLine(table, group, record, position)) return { state, waitsFor: 'sequence' };
-  const limit = limitOf(group, tenantOf(table, record) ?? '', clock);
+  const limit = group.isLimited(clock) ? tenantWaitOf(group, tenantOf(table, record) ?? '', clock)?.cause : undefined;
   return { state, waitsFor: limit ? 'limit' : 'worker', limit };
 }
 
@@ -118,14 +118,6 @@ export function openLetterOf(table: Table, { row, letters }: Group, { job: { let
 function isNextInLine(table: Table, group: Group, record: JobRow, position: Position): boolean {
   const letter = position.lease ? position.letter : group.letters.nextAt(position);
   return jobAt(table, { ...position, letter })?.id === record.id;
-}
-
-function limitOf(group: Group, tenant: string, clock: number): JobStatus['limit'] {
-  if (!group.isLimited(clock)) return undefined;
-  const own = group.obstacleOf(null, clock);
-  if (own) return own.kind;
-  const allowance = group.limiter.allowanceOf(tenant, group.tenants.get(tenant) ?? { leased: 0, reserved: 0 }, clock);
-  return typeof allowance === 'number' ? undefined : `tenant_${allowance.kind}`;
 }
 
 /** The dead jobs are those with an open letter, whether their records still exist or not. */

@@ -17,6 +17,7 @@ import type { Lamport } from '../epoch.ts';
 import type { GroupImage } from '../groups/group.ts';
 import type { PositionOperation } from '../groups/operations.ts';
 import { GroupTable } from '../groups/table.ts';
+import { Activity } from '../jobs/activity.ts';
 import type { JobMark } from '../jobs/marks.ts';
 import { type JobsImage, JobTable, rowAt } from '../jobs/table.ts';
 import { invariant } from '../logicalLog.ts';
@@ -89,6 +90,8 @@ export class StreamTable {
   readonly groups: GroupTable;
   readonly timers: TimerTable;
   readonly jobs: JobTable;
+  /** Only a committed table notes any. */
+  readonly activity: Activity;
   /** If this is a draft, the committed table that it builds on. */
   readonly #base: StreamTable | undefined;
   readonly sizes: StreamSizes;
@@ -119,6 +122,7 @@ export class StreamTable {
     this.groups = new GroupTable(this.streams, sizes, base?.groups);
     this.timers = new TimerTable(base?.timers);
     this.jobs = new JobTable(base?.jobs);
+    this.activity = new Activity(this.groups);
     this.#forks = new Map(base ? base.#forks : []);
     if (!base) return;
     for (const [id, producers] of base.#producers) this.#producers.set(id, new Map(producers));
@@ -280,6 +284,7 @@ export class StreamTable {
     const before = settings ? undefined : this.streams.named(append.name);
     const row = settings ? emptyRow(append, settings) : before?.row;
     if (row?.id !== id) return;
+    if (!this.#base) this.activity.note(append, messages.at(-1), row);
     const hasMessages = messages.length > 0;
     const tail = hasMessages ? at + messages.length : row.tail;
     const count = row.count + messages.length;

@@ -98,7 +98,7 @@ const summary = {
   paused_streams: whole('The number of streams that are paused one by one.'),
 };
 const stalled = object(
-  'The group has had lag for 30 seconds without passing a message, and does not wait for a rate or a hold.',
+  'The group has had lag for 30 seconds without passing a message, and does not wait for a rate, a hold or a healthy long job.',
   {
     seconds: whole('How long this node has seen no progress.'),
     oldest_seconds: whole('The oldest waiting message is at least this old.'),

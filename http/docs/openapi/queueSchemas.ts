@@ -1,5 +1,6 @@
 /** The schemas of job queues. */
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
+import { maxRecentFailures } from '../../../actors/protocol/jobs/activity.ts';
 import { defaultKeep, jobStates } from '../../../actors/protocol/jobs/marks.ts';
 import { queueNamePattern } from '../../../actors/protocol/jobs/names.ts';
 import { maxTextBytes, timerLimits } from '../../../actors/protocol/streams/limits.ts';
@@ -50,6 +51,16 @@ const queueFields = {
   keep_finished: ref('KeepFinished'),
 };
 const settings = { queue: queueName, paused: flag('Whether the queue is paused.'), ...queueFields };
+const perStep = (what: string): Schema => ({
+  ...listOf(whole('One step.')),
+  description: `${what} in each step, oldest first.`,
+});
+const durations = (description: string): Schema =>
+  object(description, {
+    jobs: whole('How many jobs were measured.'),
+    mean_ms: whole('The mean time.'),
+    max_ms: whole('The longest time.'),
+  });
 
 export const queueSchemas = {
   KeepFinished: object(
@@ -138,6 +149,7 @@ export const queueSchemas = {
       ),
       limit: oneOf(limitCauses, 'The limit or hold that it waits for.'),
       worker: text('The worker that runs the job.'),
+      started_at: time('When that worker got the job.'),
       failures,
       error,
       result,
@@ -154,6 +166,34 @@ export const queueSchemas = {
     jobs: { ...listOf(ref('Job')), description: 'The jobs, with their values.' },
     cursor,
   }),
+  QueueActivity: object(
+    'What the jobs of a queue have done lately.',
+    {
+      from: time('When the first step begins.'),
+      step_ms: whole('The length of a step.'),
+      known_since: time('The node has no figures from before this time.'),
+      done: perStep('The jobs that have succeeded'),
+      failed: perStep('The tries that have failed or crashed'),
+      dead: perStep('The jobs that have died'),
+      failures: {
+        description: `A sample of up to ${maxRecentFailures} jobs that have failed lately, newest first. Dead jobs may need \`read=dead/NAME\`.`,
+        ...listOf(
+          object('The last failure of a job.', {
+            id: jobId,
+            at: time('When the try ended.'),
+            name: text('The class of the error.'),
+            message: text('The start of its message.'),
+          }),
+        ),
+      },
+    },
+    {
+      waiting: durations(
+        'From being due to starting, for the jobs that succeeded at once, outside sequences and schedules.',
+      ),
+      running: durations('The length of the tries that succeeded.'),
+    },
+  ),
   JobId: object('One job.', { id: jobId }),
   JobIds: object('The jobs to wait for.', { ids }),
   JobOutcomes: object('The jobs that have finished.', {
@@ -180,7 +220,7 @@ export const queueSchemas = {
     { state: jobState, tenant: jobTenant, ids, cursor: text('The cursor from the previous step.') },
   ),
   JobCount: object('The result of one step.', {
-    count: whole('The number of jobs that this step has changed.'),
+    count: whole('The number of jobs that this step has changed or counted.'),
     cursor,
   }),
   FinalState: object('What has become of a job.', {

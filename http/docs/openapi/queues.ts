@@ -1,4 +1,5 @@
 /** The operations on job queues. In their examples, one job succeeds, and another dies, is retried and is cancelled. */
+import { activityRanges } from '../../../actors/protocol/jobs/activity.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { pageSizes } from '../../queues/listingQuery.ts';
@@ -143,6 +144,11 @@ const listJobs: Operation = {
     query('state', jobState, 'Return only the jobs in this state.'),
     query('tenant', jobTenant, 'Return only the jobs of this tenant.'),
     query(
+      'id',
+      jobId,
+      'With the state `dead`, return only the job with this id. That also finds one whose record has been cleaned up.',
+    ),
+    query(
       'limit',
       { type: 'integer', minimum: pageSizes.min, maximum: pageSizes.max, default: pageSizes.otherwise },
       'The most jobs to return. A page also ends at about 1 MiB.',
@@ -157,6 +163,63 @@ const listJobs: Operation = {
       path: `${mails}/jobs?state=waiting`,
       status: 200,
       answer: { jobs: [ann, bob].map((job) => ({ ...job, ...waiting })), cursor: null },
+    },
+  ],
+};
+
+const countJobs: Operation = {
+  ...reading,
+  id: 'countJobs',
+  path: `${path}/count`,
+  summary: { en: 'Count the jobs of a tenant', es: 'Contar los trabajos de un inquilino' },
+  description:
+    'Counts the jobs that a listing would return, in steps. Add up the counts until the cursor is null. ' +
+    'Without a tenant, `GET /v1/queues/NAME` is much cheaper.',
+  parameters: [
+    name,
+    query('state', jobState, 'Count only the jobs in this state.'),
+    query('tenant', jobTenant, 'Count only the jobs of this tenant.'),
+    query('cursor', { type: 'string' }, 'The cursor of the previous step.'),
+    ...readParameters,
+  ],
+  answers: [answerOf(200, 'One step.', 'JobCount')],
+  errors: ofJobs,
+  examples: [{ path: `${mails}/count?state=waiting&tenant=acme`, status: 200, answer: { count: 0, cursor: null } }],
+};
+
+const idleDay = Array(activityRanges.day.steps).fill(0);
+const getActivity: Operation = {
+  ...reading,
+  id: 'getQueueActivity',
+  path: `${path}/activity`,
+  summary: { en: 'Get the recent activity of a queue', es: 'Obtener la actividad reciente de una cola' },
+  description:
+    'Returns how many jobs have succeeded and failed over time, how long they took, and the newest failures. ' +
+    'Each node keeps the figures in memory, so after a restart they cover less.',
+  parameters: [
+    name,
+    query(
+      'range',
+      { type: 'string', enum: Object.keys(activityRanges), default: 'hour' },
+      'The last hour, or the last day.',
+    ),
+    ...readParameters,
+  ],
+  answers: [answerOf(200, 'The activity.', 'QueueActivity')],
+  errors: ofJobs,
+  examples: [
+    {
+      path: `${mails}/activity?range=day`,
+      status: 200,
+      answer: {
+        from: exampleTime,
+        step_ms: activityRanges.day.stepMs,
+        known_since: exampleTime,
+        done: idleDay,
+        failed: idleDay,
+        dead: idleDay,
+        failures: [],
+      },
     },
   ],
 };
@@ -294,6 +357,8 @@ export const queueOperations: readonly Operation[] = [
   list,
   getJob,
   listJobs,
+  countJobs,
+  getActivity,
   claim,
   renew,
   complete,

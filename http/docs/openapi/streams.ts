@@ -275,6 +275,11 @@ const list: Operation = {
     query('prefix', string, 'Return only names that begin with this text.'),
     query('contains', string, 'Return only names that contain this text, in any case. It excludes `delimiter`.'),
     query(
+      'has_timers',
+      { type: 'boolean' },
+      'With `true`, return only streams with a pending timer. It excludes `delimiter`.',
+    ),
+    query(
       'delimiter',
       { type: 'string', enum: ['/'] },
       'Group the names that have a `/` after the prefix into folders.',

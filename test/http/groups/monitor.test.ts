@@ -35,24 +35,41 @@ Monitor('a group with lag is stalled after 30 s without progress, and the node s
     assert.match(metrics, 'dlog_group_handled_total{group="g"} 1\n');
     assert.is((await callAt(node, '/health')).status, 200);
 
-    const causeNow = async () => (await at(135_000)).stalled?.cause;
-    const receipt = await claim();
-    assert.is(await causeNow(), 'leased');
-    await post(node, 'groups/g/fail', { receipt, error: 'no', retry_after_ms: 600_000 });
-    assert.is(await causeNow(), 'backing_off');
+    const causeNow = async () => (await at(wall.ms + 30_000)).stalled?.cause;
+    for (const whileLeased of [undefined, undefined, 'leased']) {
+      await post(node, 'groups/g/retry', { stream: 'jobs/1' });
+      const receipt = await claim();
+      assert.is(await causeNow(), whileLeased, 'a long lease is a stall only after two failures');
+      await post(node, 'groups/g/fail', { receipt, error: 'no', retry_after_ms: 600_000 });
+      assert.is(await causeNow(), 'backing_off');
+    }
     await post(node, 'groups/g/pause', {});
     assert.is(await causeNow(), 'paused');
     await post(node, 'groups/g/resume', {});
     await post(node, 'groups/g/retry', { stream: 'jobs/1' });
     await post(node, 'groups/g/ack', { receipt: await claim() });
-    assert.is(await causeNow(), undefined);
+    assert.is((await at(wall.ms)).stalled, undefined);
 
     await post(node, 'groups/g/ack', { receipt: await claim() });
-    await at(135_000);
-    wall.ms = 900_000;
+    await at(wall.ms);
+    wall.ms = 1_200_000;
     await append(node, { stream: 'jobs/1', values: [1] });
-    const { stalled, history } = await at(900_000);
+    const { stalled, history } = await at(1_200_000);
     assert.equal([stalled, history.lags], [undefined, [1]], 'an idle time is no stall, and old samples are dropped');
+  });
+});
+
+Monitor('a healthy long job is a stall only once other work has waited for an hour', () => {
+  const wall = new Wall();
+  return withTestCluster({ nodes: 1, ports: wall.ports }, async ({ leader: node }) => {
+    await append(node, { stream: 'videos/1', values: [1] }, { stream: 'videos/2', values: [1] });
+    await put(node, 'groups/all', { streams: 'videos/*', lease_ms: 600_000 });
+    await put(node, 'groups/one', { streams: 'videos/1', lease_ms: 600_000 });
+    for (const group of ['all', 'one']) await post(node, `groups/${group}/claim`, {});
+    const causes: string[] = [];
+    for (wall.ms of [0, 40_000, 3_599_000, 3_630_000])
+      causes.push((await get(node, 'groups')).map(({ stalled }) => Object(stalled).cause).join());
+    assert.equal(causes, [',', ',', ',', 'leased,']);
   });
 });
 

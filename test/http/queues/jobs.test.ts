@@ -22,7 +22,7 @@ test('each state has its status, its count, its listing and its metric', async (
   const expected = {
     delayed: { until: timeAt(7_200_000) },
     waiting: { waits_for: 'worker' },
-    running: { worker: 'w', failures: 0 },
+    running: { worker: 'w', started_at: now, failures: 0 },
     retrying: { until: timeAt(3_600_000), ...failed('later') },
     done: { result: 7, attempts: [attempt] },
     dead: { letter, ...failed('no') },

@@ -25,6 +25,9 @@ Finding('a listing finds a part of a name, in any case, a page at a time', () =>
     assert.is(await names('contains=12&after=b/12'), 'b/312x');
     assert.is(await names('contains=%C3%A91'), 'a/É12');
     assert.is(await names('contains=a&prefix=b/'), '');
+    const appends = [{ stream: 'b/312x', values: [], timers: { t: { after_ms: 600_000, value: 1 } } }];
+    await callAt(node, '/v1/append', { body: JSON.stringify({ appends }) });
+    assert.is(await names('has_timers=true'), 'b/312x');
     assert.is((await callAt(node, '/v1/streams?contains=1&delimiter=/')).status, 400);
   }),
 );

@@ -1,0 +1,84 @@
+/**
+ * Finds the jobs of a queue that have failed most recently, each with its last error.
+ *
+ * The node remembers which jobs it has seen fail. It forgets that when it restarts, and a dead job can outlive its attempts. So some
+ * retrying jobs and the newest dead letters are read too.
+ */
+import type { StreamsFacade } from '../../actors/facade.ts';
+import { objectIn, parsed } from '../../actors/protocol/formats/json.ts';
+import { noReason } from '../../actors/protocol/groups/rows.ts';
+import { maxRecentFailures } from '../../actors/protocol/jobs/activity.ts';
+import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
+import { textOf } from '../../actors/protocol/jobs/messages.ts';
+import { keyOf, siblingOf } from '../../actors/protocol/jobs/names.ts';
+import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
+import { recordsIn } from '../../actors/protocol/jobs/state.ts';
+import { timeText } from '../../actors/protocol/streams/envelopes.ts';
+import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import { HttpError } from '../answer/errors.ts';
+import { deadRowOf, openCountOf } from '../groups/letters.ts';
+import type { Queue } from './calls.ts';
+import { lastOf } from './snapshots.ts';
+
+interface Failure {
+  readonly id: string;
+  readonly at: string;
+  readonly name: string;
+  readonly message: string;
+}
+
+export async function newestFailures(
+  streams: StreamsFacade,
+  queue: Queue,
+  withLetters: boolean,
+): Promise<Failure[] | HttpError> {
+  const failures = withLetters ? await failuresInLetters(streams, queue) : [];
+  if (failures instanceof HttpError) return failures;
+  for (const row of attemptRowsOf(queue)) {
+    const last = await lastOf(streams, queue.view, row, 1);
+    if (last instanceof HttpError) return last;
+    failures.push(...last.map(({ value, time }) => failureOf(keyOf(row.name), `${value}`, time)));
+  }
+  const seen = new Set<string>();
+  return failures
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))
+    .filter(({ id }) => !seen.has(id) && seen.add(id))
+    .slice(0, maxRecentFailures);
+}
+
+function attemptRowsOf({ view: { table }, group }: Queue): StreamRow[] {
+  const retrying: string[] = [];
+  for (const { name } of recordsIn(table, group.row.name, 'retrying'))
+    if (retrying.push(siblingOf(name, 'attempts')) === maxRecentFailures) break;
+  const recent = [...table.activity.of(group).recentFailures].flatMap((id) => table.get(id)?.name ?? []);
+  return [...new Set([...recent, ...retrying])]
+    .flatMap((name) => table.named(name) ?? [])
+    .filter(({ isDeleted }) => !isDeleted);
+}
+
+async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue): Promise<Failure[] | HttpError> {
+  if (openCountOf(view, group) === 0) return [];
+  const letters = await lastOf(streams, view, deadRowOf(view, group), maxRecentFailures);
+  if (letters instanceof HttpError) return letters;
+  return letters.flatMap((letter) => {
+    const job = group.letters.isOpen(letter.count) ? deadJobIn(group.row.name, letter.value) : undefined;
+    if (!job) return [];
+    const { id } = asListed(view.table, job, recordOfLetter(view.table, job, letter));
+    return failureOf(id, job.attempts.at(-1) ?? '', letter.time, textOf(parsed(job.error)));
+  });
+}
+
+/** Any client may have written the attempt, and an old letter has none. Then `time` and `reason` stand in. */
+function failureOf(id: string, attempt: string, time: number, reason: string = noReason): Failure {
+  const { ended_at: endedAt, error } = objectIn(attempt);
+  const { name, message } = Object(error);
+  return {
+    id,
+    at: timeText(Date.parse(textOf(endedAt) ?? '') || time),
+    name: cut(textOf(name) ?? 'Error'),
+    message: cut(textOf(message) ?? reason),
+  };
+}
+
+const maxTextLength = 255;
+const cut = (text: string): string => text.slice(0, maxTextLength).replace(/\p{Cs}$/u, '');
