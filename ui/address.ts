@@ -2,19 +2,9 @@
 import { computed, signal } from '@preact/signals';
 import { may, wantsSignIn } from './access.ts';
 
-export const routes = [
-  'overview',
-  'messages',
-  'queues',
-  'workflows',
-  'schedules',
-  'consumers',
-  'incidents',
-  'network',
-  'cluster',
-  'trace',
-  'actors',
-] as const;
+export const applicationRoutes = ['messages', 'queues', 'workflows', 'schedules', 'consumers'] as const;
+export const clusterRoutes = ['incidents', 'network', 'cluster', 'trace', 'actors'] as const;
+export const routes = ['overview', ...applicationRoutes, ...clusterRoutes] as const;
 export type Route = (typeof routes)[number];
 
 /** Redirects for links from earlier releases. */
@@ -30,9 +20,7 @@ addEventListener('hashchange', () => {
   wantsSignIn.value = false;
 });
 /** The pages that the user may open. A token that is limited to prefixes cannot use the feed, which the other pages need. */
-export const openRoutes = computed(() =>
-  routes.filter((one) => may('read') || /^(messages|queues|workflows|schedules|consumers)$/.test(one)),
-);
+const openRoutes = computed<readonly Route[]>(() => (may('read') ? routes : applicationRoutes));
 export const route = computed<Route>(() => {
   const name = hash.value.slice(1).split('/', 1)[0];
   return openRoutes.value.find((one) => one === name) ?? openRoutes.value[0] ?? 'overview';

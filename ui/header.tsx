@@ -2,7 +2,7 @@
 import { effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { may, needsSignIn, tokenFor, wantsSignIn } from './access.ts';
-import { openRoutes, route } from './address.ts';
+import { applicationRoutes, clusterRoutes, type Route, route } from './address.ts';
 import { roundOf } from './cluster.ts';
 import type { Connection } from './feed.ts';
 import type { Formats } from './format.ts';
@@ -129,22 +129,33 @@ function Find() {
   );
 }
 
+const tabOf = (page: Route) => (
+  <a
+    key={page}
+    href={`#${page}`}
+    onClick={() => {
+      wantsSignIn.value = false;
+    }}
+    aria-current={route.value === page ? 'page' : undefined}
+  >
+    {words.value[page]}
+  </a>
+);
+
+const tabsOf = (title: string, pages: readonly Route[]) => (
+  <div class="tab-group">
+    <span>{title}</span>
+    {pages.map(tabOf)}
+  </div>
+);
+
 export function Navigation() {
   const w = words.value;
   return (
     <nav aria-label={w.pages}>
-      {openRoutes.value.map((one) => (
-        <a
-          key={one}
-          href={`#${one}`}
-          onClick={() => {
-            wantsSignIn.value = false;
-          }}
-          {...(route.value === one && { 'aria-current': 'page' as const })}
-        >
-          {w[one]}
-        </a>
-      ))}
+      {may('read') && tabOf('overview')}
+      {tabsOf(w.application, applicationRoutes)}
+      {may('read') && tabsOf(w.cluster, clusterRoutes)}
     </nav>
   );
 }

@@ -1,7 +1,7 @@
 /** The cluster's health in one statement: a verdict and its reasons, as far as the serving node can know them. Pure. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
-import type { Application } from '../http/live/protocol.ts';
+import type { Application, GroupStall } from '../http/live/protocol.ts';
 import { isHeard, leaderByOthers, leaderOf, type Member, type Opinion, reaches, roundOf, votes } from './cluster.ts';
 import type { Formats } from './format.ts';
 import type { Words } from './words.ts';
@@ -12,7 +12,7 @@ export interface Evidence {
   readonly cluster: ClusterStatus | null;
   /** The nodes' opinions, if they have disagreed about the leader for a while. */
   readonly split: readonly Opinion[];
-  readonly application?: Pick<Application, 'stalls' | 'dead'>;
+  readonly application?: Pick<Application, 'stalls' | 'dead' | 'failing'>;
   readonly leaderlessMs: number;
   readonly heardAtMs: number;
   /** How long the feed has run without a gap, or null if it is down. */
@@ -21,7 +21,7 @@ export interface Evidence {
 type Reason = (w: Words, f: Formats) => string;
 export interface Health {
   /**
-   * `attention`: the cluster is well, but there are open dead letters. `silent`: the serving node does not respond. `waiting`: it
+   * `attention`: the cluster is well, but some work is failing, dead or paused. `silent`: the serving node does not respond. `waiting`: it
    * does, but has not said enough yet.
    */
   readonly kind: 'healthy' | 'attention' | 'degraded' | 'electing' | 'noMajority' | 'split' | 'silent' | 'waiting';
@@ -35,6 +35,11 @@ export const settleMs = 1000;
 const connectSeconds = 3;
 const laggingMs = 3000;
 
+/** A pause is intended, and a back-off ends by itself. Workers that are missing or hang need someone now. */
+export const isUrgent = ({ cause }: GroupStall): boolean => cause === 'unclaimed' || cause === 'leased';
+export const hasTroubles = ({ stalls, dead, failing }: NonNullable<Evidence['application']>): boolean =>
+  !!(stalls.length || dead || failing?.length);
+
 export function healthOf(evidence: Evidence): Health {
   const { self, members, cluster, split, leaderlessMs, heardAtMs, listenedMs, application } = evidence;
   if (listenedMs === null) return { kind: 'silent', reasons: [(w, f) => w.asOf(self, f.clock(heardAtMs))] };
@@ -47,8 +52,8 @@ export function healthOf(evidence: Evidence): Health {
   const other = leader === null ? leaderByOthers(members, self) : undefined;
   const shortfall = other || (leader !== null && leader !== self) ? undefined : shortfallOf(cluster, evidence);
   if (leader !== null && !shortfall) {
-    if (problems.length > 0 || application?.stalls.length) return { kind: 'degraded', reasons: problems };
-    return { kind: application?.dead ? 'attention' : 'healthy', reasons: [(w) => w.allWell] };
+    if (problems.length > 0 || application?.stalls.some(isUrgent)) return { kind: 'degraded', reasons: problems };
+    return { kind: application && hasTroubles(application) ? 'attention' : 'healthy', reasons: [(w) => w.allWell] };
   }
 
   const leaderless: Reason = (w, f) => {

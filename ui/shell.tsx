@@ -2,7 +2,7 @@
 import { may } from './access.ts';
 import { understoodVersion } from './feed.ts';
 import { Header } from './header.tsx';
-import { type Health, settleMs } from './health.ts';
+import { type Health, hasTroubles, settleMs } from './health.ts';
 import { health, spoken, state, troubledSinceMs } from './live.ts';
 import { format, words } from './preferences.ts';
 import { CurrentPage, shown } from './routes.tsx';
@@ -36,8 +36,7 @@ const looks: Readonly<Record<Health['kind'], readonly [tone: string, mark: strin
 /** The overview always opens with this line. Other pages show it only for trouble that outlasts an ordinary election. */
 function HealthLine() {
   const w = words.value;
-  const { stalls, dead } = state.application.value;
-  const application = useLoaded(stalls.length > 0 || !!dead, () => import('./overview/application.tsx'));
+  const application = useLoaded(hasTroubles(state.application.value), () => import('./overview/application.tsx'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
   const { kind, reasons } = health.value;
   const since = troubledSinceMs.value;

@@ -71,12 +71,14 @@ async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue)
 /** Any client may have written the attempt, and an old letter has none. Then `time` and `reason` stand in. */
 function failureOf(id: string, attempt: string, time: number, reason: string = noReason): Failure {
   const { ended_at: endedAt, error } = objectIn(attempt);
-  const { name, message } = Object(error);
+  const { name, message, cause } = Object(error);
+  // Many errors say little without their cause, such as "fetch failed".
+  const texts = [textOf(message) ?? reason, textOf(Object(cause).message)];
   return {
     id,
     at: timeText(Date.parse(textOf(endedAt) ?? '') || time),
     name: cut(textOf(name) ?? 'Error'),
-    message: cut(textOf(message) ?? reason),
+    message: cut(texts.filter(Boolean).join(': ')),
   };
 }
 

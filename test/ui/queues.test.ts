@@ -2,7 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { queueLink } from '../../ui/consumers/kinds.ts';
-import { cut, idOf, listingsFor, placeIn, reasonOf, type Standing } from '../../ui/queues/jobs.ts';
+import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
+import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
+import { cut, idOf, listingsFor, reasonOf, type Standing } from '../../ui/queues/jobs.ts';
+import { triesOf } from '../../ui/queues/tries.ts';
 import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
 
 const Jobs = suite('a job');
@@ -22,6 +25,45 @@ Jobs('is said to have no worker only on evidence', () => {
   assert.is(reasonOf({ group: undefined, seesGroup: false }).kind, 'hidden');
   assert.is(kindOf(stalled('unclaimed'), { waits_for: 'tenant_rate' }), 'limit');
   assert.is(kindOf(stalled('unclaimed'), { lag: 0 }), 'passed');
+});
+
+Jobs('is listed at an address that keeps any tenant', () => {
+  const place = listLink('a@b', 'dead', 'x/y?z&%').slice('#queues/'.length);
+  assert.equal({ ...placeIn(place), ...filterIn(place) }, { queue: 'a@b', id: '', state: 'dead', tenant: 'x/y?z&%' });
+  assert.equal(filterIn('q?state=lost'), { state: undefined, tenant: '' });
+});
+
+Jobs('shows each error with its causes, and leaves out tries that are not well formed', () => {
+  const times = { started_at: '2030-01-31T00:00:00Z', ended_at: '2030-01-31T00:00:01Z' };
+  const cause = { name: 'OSError', message: 'reset', stack: 'File "a.py"', cause: 'unplugged' };
+  const error = { name: 'Error', message: 'no', stack: 'Error: no\n at send', cause };
+  const attempts = [
+    null,
+    { worker: 1 },
+    { ...times, error },
+    { ...times, error: { name: 'WorkerCrashed', stack: {} } },
+  ];
+  assert.equal(
+    triesOf({ state: 'running', started_at: times.ended_at, attempts }).map(({ kind, traces }) => [kind, ...traces]),
+    [
+      ['failed', 'Error: no\n at send', 'OSError: reset\nFile "a.py"', 'unplugged'],
+      ['crashed', 'WorkerCrashed'],
+      ['running'],
+    ],
+  );
+});
+
+Jobs('is grouped with those whose errors differ only in an id or an address', () => {
+  const messages = ['404 for order 1', '503 for order 17', '503 for order a3-f9', '503 for order ann@example.com'];
+  const groups = groupFailures(messages.map((message, i) => ({ id: `${i}`, at: '', name: 'Error', message })));
+  assert.equal(
+    groups.map((group) => group.map(({ id }) => id).join()),
+    ['1,2,3', '0'],
+  );
+});
+
+Jobs('belongs to a run of failures that only a long gap ends', () => {
+  assert.equal([firstFailingStep([1, 0, 0, 2, 0, 5, 0], 1), firstFailingStep([0, 0], 1)], [3, undefined]);
 });
 
 Jobs('runs on during a pause, which otherwise comes before all other reasons', () => {

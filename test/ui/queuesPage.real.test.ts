@@ -19,7 +19,10 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   await page.getByRole('link', { name: 'mail', exact: true }).click();
   await see(page, 'On hold by a handler');
   assert.is((await rowsIn(page, 'Tenants that lag most'))[0], 'acme Waits for its concurrency limit 4 1 of 1 1 of 50');
-  assert.equal(await rowsIn(page, 'Dead'), [`dead/1 ${markup} Failed once Replay Discard`]);
+  const deadRow = isFormat7
+    ? `${markup} Failed once Replay`
+    : `Failed once: ${markup} "die" Its last try took .* Retry`;
+  assert.match((await rowsIn(page, 'Dead')).join('\n'), new RegExp(`^dead/1 ${deadRow} Discard$`));
   await page.getByLabel('Job id').fill('17');
   await page.keyboard.press('Enter');
   await see(page, 'Its tenant has reached its limit of 1 at a time.');
@@ -35,7 +38,7 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
     ['mail/later', 'It is delayed until'],
     ['mail/running', /It is with the worker worker-7.*"sent": 3/s],
     ['mail/done', /Done.*Result.*<img src=x/s],
-    ['mail/dead%2F1', /Dead.*Replay.*<img src=x/s],
+    ['mail/dead%2F1', isFormat7 ? /Dead.*Replay.*<img src=x/s : /Dead.*Retry.*<img src=x/s],
     ['reports/q3', new RegExp(unclaimed)],
   ] as const) {
     await goTo(page, `#queues/${place}`);
@@ -59,11 +62,16 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
   assert.ok(await rowOf('nightly').getByRole('button').isDisabled());
   await rowOf('poll').getByText('Appended at').waitFor();
   assert.is(await page.locator('main img').count(), 0);
+  await goTo(page, '#overview');
+  await page.locator(`${isFormat7 ? '.banner' : '.groups'} a[href="#queues/reports"]`).waitFor();
   if (isFormat7) return;
 
   await goTo(page, '#queues/reports');
   await page.getByLabel('Job id').fill('nightly');
-  await page.getByRole('link', { name: /^nightly@/ }).click();
+  await page
+    .locator('.job-search')
+    .getByRole('link', { name: /^nightly@/ })
+    .click();
   await page.locator('.job-state', { hasText: new RegExp(unclaimed) }).waitFor();
 }
 

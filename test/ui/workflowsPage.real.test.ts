@@ -2,11 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
+import { workflows } from '../../client/xstate.ts';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
-import { see } from '../support/dashboardPage.ts';
+import { rowsIn, see } from '../support/dashboardPage.ts';
 import { withTestCluster } from '../support/testCluster.ts';
-import { openShop } from './workflowsWorld.ts';
+import { anOrderMachine, openShop } from './workflowsWorld.ts';
 
 const Workflows = suite('the Workflows pages');
 const test = hasBrowser() ? Workflows : Workflows.skip;
@@ -20,6 +21,12 @@ test('repair failed orders, and show where an order is and why it waits', () =>
       const press = (id: string, name: string) =>
         page.locator('tr', { hasText: id }).getByRole('button', { name }).click();
       await see(page, 'no <b>address</b>');
+      await workflows(log, 'orders', anOrderMachine(), { version: 'v2' }).start('2000', undefined);
+      await see(page, 'Waiting for fitting code');
+      assert.match(
+        (await rowsIn(page, 'Stuck instances')).join('\n'),
+        /^orders\/1234 ⚠ Retrying a task charge, 3 failed tries: the bank answered 503 Cancel\norders\/2000 .* no machine for the version "v2".*$/,
+      );
       bank.isFixed = true;
       await press('orders/1235', 'Retry');
       await see(page, 'The request for orders/1235 is stored.');
@@ -33,7 +40,7 @@ test('repair failed orders, and show where an order is and why it waits', () =>
       await see(page, 'charge: the bank answered 503');
       await page.getByLabel('Search by id').fill('34');
       await page.getByRole('link', { name: '1238' }).waitFor({ state: 'detached' });
-      await page.getByRole('link', { name: '1234' }).click();
+      await page.getByRole('link', { name: '1234', exact: true }).click();
       await page.locator('.state.active.troubled', { hasText: 'charging' }).waitFor();
       assert.match(
         await page.locator('.pending').innerText(),

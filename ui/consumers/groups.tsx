@@ -8,7 +8,7 @@ import { Table } from '../table.tsx';
 import type { Polled } from '../usePolled.ts';
 import { HelperSwitch, showsHelpers } from './helpers.tsx';
 import { workersOf } from './kinds.ts';
-import { failuresPageOf, pageOf, rowsOf, type WatchedGroup } from './owners.ts';
+import { failuresPageOf, pageOf, retriesPageOf, rowsOf, type WatchedGroup } from './owners.ts';
 import { Progress, words } from './parts.tsx';
 
 export type { WatchedGroup };
@@ -55,7 +55,7 @@ function GroupRow(row: ReturnType<typeof rowsOf>[number]) {
       </td>
       <td class="number">{w.perSecond(f.ratio(history.per_second))}</td>
       <td class="number">{f.count(leased)}</td>
-      <td class="number">{f.count(backing_off)}</td>
+      <td class="number">{backing_off > 0 ? <a href={retriesPageOf(row)}>{f.count(backing_off)}</a> : 0}</td>
       <td class="number">
         {dead === 0 ? (
           0

@@ -3,6 +3,7 @@
 import type { GroupSummary } from '../../client/index.ts';
 import { Layout, placeOf } from '../../client/stored.ts';
 import type { GroupHistory } from '../../http/live/protocol.ts';
+import { listLink } from '../queues/address.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
 
 /** The job or the workflow instance that a stream belongs to. */
@@ -48,7 +49,9 @@ export const pageOf = ({ kind, name, id }: Named & Partial<Pick<Owner, 'id'>>): 
   kind === 'group' ? `#consumers/${name}` : (kind === 'queue' ? queueLink : workflowLink)(name, id);
 /** The open dead letters of a workflow are its failed instances, which its own page lists. */
 export const failuresPageOf = ({ kind, name }: Named): string =>
-  kind === 'workflow' ? workflowLink(name) : `#consumers/${name}/dead`;
+  kind === 'workflow' ? workflowLink(name) : kind === 'queue' ? listLink(name, 'dead') : `#consumers/${name}/dead`;
+export const retriesPageOf = (named: Named): string =>
+  named.kind === 'queue' ? listLink(named.name, 'retrying') : pageOf(named);
 
 /**
  * The jobs and instances that a search names exactly, among the streams that it has found. `only` is set if there is just one, and

@@ -1,10 +1,11 @@
-/** The part of the health line that names stalls, failed workflows and open dead letters, with links to them. */
+/** The part of the health line that names stalls, failing work, failed workflows and open dead letters, with links to them. */
 import type { Application } from '../../http/live/protocol.ts';
+import { isUrgent } from '../health.ts';
 import { state } from '../live.ts';
 import { format } from '../preferences.ts';
 import { useWorkers } from './helpers.tsx';
 import type { Worker } from './kinds.ts';
-import { failuresPageOf, pageOf, withFailedHelpers } from './owners.ts';
+import { failuresPageOf, pageOf, retriesPageOf, withFailedHelpers } from './owners.ts';
 import { words } from './parts.tsx';
 
 /** The table of groups has the rest. */
@@ -14,25 +15,36 @@ export function Troubles() {
   const w = words.value;
   const workers = useWorkers();
   if (!workers) return null;
-  const failing = withFailedHelpers(workers)
-    .filter(({ main }) => main.dead > 0)
-    .sort((a, b) => b.main.dead - a.main.dead);
+  const { stalls, failing = [] } = state.application.value;
+  const dead = withFailedHelpers(workers).map((each) => ({
+    ...each,
+    link: failuresPageOf(each),
+    count: each.main.dead,
+  }));
+  const failingIn = (name: string | undefined): number => failing.find(({ group }) => group === name)?.streams ?? 0;
+  const retried = workers.map((each) => ({
+    ...each,
+    link: retriesPageOf(each),
+    count: failingIn(each.name) + failingIn(each.helper?.group),
+  }));
   return (
     <>
-      <WorstStall stalls={state.application.value.stalls} workers={workers} />
-      <Failures title={w.failedInstances} workers={failing.filter(({ kind }) => kind === 'workflow')} />
-      <Failures title={w.openLetters} workers={failing.filter(({ kind }) => kind !== 'workflow')} />
+      <WorstStall stalls={stalls} workers={workers} />
+      <Failures title={w.keepFailing} all={retried} />
+      <Failures title={w.failedInstances} all={dead.filter(({ kind }) => kind === 'workflow')} />
+      <Failures title={w.deadJobs} all={dead.filter(({ kind }) => kind === 'queue')} />
+      <Failures title={w.openLetters} all={dead.filter(({ kind }) => kind === 'group')} />
     </>
   );
 }
 
 type Props = { readonly workers: readonly Worker[] };
 
-/** Names the group, queue or workflow that has waited longest. */
+/** Names the group, queue or workflow that has waited longest, among the urgent ones if there are any. */
 function WorstStall({ stalls, workers }: Props & Pick<Application, 'stalls'>) {
   const w = words.value;
   const stalled = stalls
-    .toSorted((a, b) => b.oldest_seconds - a.oldest_seconds)
+    .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.oldest_seconds - a.oldest_seconds)
     .map(({ group, oldest_seconds }) => {
       const worker = workers.find(({ name, helper }) => name === group || helper?.group === group);
       return { kind: worker?.kind ?? 'group', name: worker?.name ?? group, group, oldest_seconds };
@@ -51,7 +63,10 @@ function WorstStall({ stalls, workers }: Props & Pick<Application, 'stalls'>) {
   );
 }
 
-function Failures({ title, workers }: Props & { readonly title: string }) {
+type Counted = { readonly name: string; readonly link: string; readonly count: number };
+
+function Failures({ title, all }: { readonly title: string; readonly all: readonly Counted[] }) {
+  const workers = all.filter((each) => each.count > 0).sort((a, b) => b.count - a.count);
   const { count } = format.value;
   if (workers.length === 0) return null;
   return (
@@ -60,7 +75,7 @@ function Failures({ title, workers }: Props & { readonly title: string }) {
       {workers.slice(0, maxNamed).map((worker, i) => (
         <span key={worker.name}>
           {i > 0 && ', '}
-          <a href={failuresPageOf(worker)}>{`${worker.name} (${count(worker.main.dead)})`}</a>
+          <a href={worker.link}>{`${worker.name} (${count(worker.count)})`}</a>
         </span>
       ))}
       {workers.length > maxNamed && ` ${words.value.andMore(count(workers.length - maxNamed))}`}.

@@ -27,6 +27,7 @@ export function OverviewPage() {
   const space = useLoaded(mayNeedSpace.value, () => styled().then(() => import('../membership/space.tsx')));
   return (
     <>
+      {application && <application.QueuesWithoutWorker />}
       <Nodes />
       {incidents ? <incidents.LastIncident /> : <p class="last-incident" />}
       {space && <space.SpaceAdvice />}

@@ -1,4 +1,4 @@
-/** One job: why it has not run, its progress, or how it has ended. */
+/** One job: why it has not run, its progress, how it has ended, and its tries. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { may } from '../access.ts';
@@ -10,11 +10,14 @@ import { log } from '../log.ts';
 import { linkTo } from '../messages/address.ts';
 import { bytesIn, oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
-import { usePolled } from '../usePolled.ts';
+import { usePaced } from '../usePaced.ts';
+import { JobButtons, JobOperation } from './actions.tsx';
 import { cut, layoutOf } from './jobs.ts';
 import { viewOf } from './jobView.ts';
 import { Block, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
-import { type JobView, timeoutMs } from './reads.ts';
+import type { JobView } from './reads.ts';
+import { timeoutMs } from './streams.ts';
+import { TimeLine } from './timeLine.tsx';
 
 const maxStreamBytes = 255;
 const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waiting: '', delayed: '', cancelled: '' };
@@ -45,19 +48,18 @@ export function Job({ queue, id }: Props) {
 
 function LiveJob(props: Props) {
   const w = words.value;
-  const read = usePolled<JobView>((signal, before) => viewOf(props.queue, props.id, signal, before), {
-    pauseMs: (view) => (isFinished(view) ? 3_000 : 1_000),
-    inputs: [actionCount.value],
-  });
+  const read = usePaced<JobView>((signal, before) => viewOf(props.queue, props.id, signal, before), 1_000);
   const view = read.value;
   return (
     <>
       <Progress {...read} />
       <Outcome />
+      <JobOperation />
       {view?.job.state === 'unknown' && <p class="banner warn">{w.noSuchJob}</p>}
       {view && view.job.state !== 'unknown' && (
         <>
           <State {...props} view={view} />
+          <TimeLine job={view.job} />
           <Facts {...props} view={view} />
         </>
       )}
@@ -67,23 +69,31 @@ function LiveJob(props: Props) {
 
 function State({ queue, id, view }: ViewProps) {
   const [w, f] = [words.value, format.value];
-  const { job, reason, group, stream = '' } = view;
+  const { job, reason, group, stream = '', isJoined } = view;
   const { letter, progress, failures = 0, error } = job;
   const state = job.state as keyof typeof tones;
   const ofStream = { group: queue, targets: [{ stream }] };
-  const ofLetter = letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };
+  // Pausing a line would also hold back its other jobs.
+  const mayPause = reason && group?.position && !group.position.paused && !job.sequence && !job.schedule;
+  const isDiscarded = !isJoined && state === 'dead' && !letter;
+  const ofLetter = isJoined && letter && { group: queue, about: oneLine(cut(id, 255)), targets: [{ letter }] };
   return (
     <section class="panel job-state" aria-label={w.state}>
       <div class="panel-head">
         <h3 class={tones[state]}>{w[`is_${state}`]}</h3>
-        {reason?.kind === 'backingOff' && <Action action="retry" {...ofStream} />}
-        {reason?.kind === 'streamPaused' && <Action action="resume" {...ofStream} />}
+        {!isJoined && !isDiscarded && (
+          <JobButtons queue={queue} filter={{ state, id }} only={['run', 'retry', 'discard']} />
+        )}
+        {isJoined && reason?.kind === 'backingOff' && <Action action="retry" {...ofStream} />}
+        {reason && group?.position?.paused && <Action action="resume" {...ofStream} />}
+        {mayPause && <Action action="pause" {...ofStream} />}
         {ofLetter && <Action action="replay" {...ofLetter} />}
         {ofLetter && <Action action="discard" {...ofLetter} />}
         <Cancel queue={queue} id={id} view={view} />
       </div>
       {state === 'delayed' && <p>{w.delayedUntil(f.moment(Date.parse(job.until ?? '')))}</p>}
       {state === 'cancelled' && <p>{w.wasCancelled}</p>}
+      {isDiscarded && <p>{w.wasDiscarded}</p>}
       {reason && (
         <p>
           <ReasonText queue={queue} group={group} reason={reason} />
@@ -156,10 +166,11 @@ function Cancel({ queue, id, view }: ViewProps) {
   );
 }
 
-function Facts({ queue, id, view: { job } }: ViewProps) {
+function Facts({ queue, id, view: { job, hasOnlyLetter } }: ViewProps) {
   const [w, f] = [words.value, format.value];
   const { value, headers, sequence, schedule, tenant, priority, added_at } = job;
   const record = layoutOf(queue).streamOf(id);
+  const addedAt = Date.parse(added_at ?? '');
   const fact = (label: string, content: ComponentChildren) =>
     content && (
       <div>
@@ -170,7 +181,7 @@ function Facts({ queue, id, view: { job } }: ViewProps) {
   return (
     <section class="panel" aria-label={w.details}>
       <dl class="job-facts">
-        {fact(w.added, added_at && f.moment(Date.parse(added_at)))}
+        {fact(w.added, addedAt > 0 && f.moment(addedAt))}
         {fact(w.tenant, tenant && <Text of={tenant} />)}
         {fact(w.priority, priority)}
         {fact(w.sequence, typeof sequence === 'string' && <Text of={sequence} />)}
@@ -178,7 +189,7 @@ function Facts({ queue, id, view: { job } }: ViewProps) {
         {fact(w.value, value !== undefined && <Value of={value} />)}
         {fact(w.headers, headers && <Value of={headers} />)}
       </dl>
-      <a href={linkTo(record)}>{w.openRecord}</a>
+      {!hasOnlyLetter && <a href={linkTo(record)}>{w.openRecord}</a>}
     </section>
   );
 }

@@ -1,21 +1,27 @@
 /** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
-import { listAt } from '../api.ts';
-import { layoutOf, reasonOfJob, type ShownJob } from './jobs.ts';
-import { joinedViewOf } from './joinedView.ts';
-import { type JobView, nextJobIn, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
 
-/** A token for one job alone may lack a right that the route needs, and can still read the job's record. */
-const codesWithoutState = ['FORMAT_TOO_OLD', 'NOT_FOUND', 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY', 'RIGHT_MISSING'];
+import { may } from '../access.ts';
+import { listAt } from '../api.ts';
+import { lacksStates, pageOf } from './calls.ts';
+import { joinedViewOf } from './format7/joinedView.ts';
+import { layoutOf, reasonOfJob, type ShownJob } from './jobs.ts';
+import { type JobView, nextJobIn, standingIn } from './reads.ts';
+import { seesGroupOf, timeoutMs } from './streams.ts';
 
 export async function viewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
   const [job] = await listAt<ShownJob>(`/v1/queues/${queue}/job`, { id, value: true }, signal, timeoutMs).catch(
     (error): ShownJob[] => {
       if (error.code === 'JOB_NOT_FOUND') return [{ state: 'unknown' }];
-      if (codesWithoutState.includes(error.code)) return [];
+      // A token for one job alone may lack a right that the route needs, and can still read the job's record.
+      if (lacksStates(error) || error.code === 'RIGHT_MISSING') return [];
       throw error;
     },
   );
-  if (!job) return joinedViewOf(queue, id, signal, before);
+  if (!job) return { ...(await joinedViewOf(queue, id, signal, before)), isJoined: true };
+  if (job.state === 'unknown' && seesGroupOf(queue) && may(`read=dead/${queue}`)) {
+    const { jobs } = await pageOf(queue, { state: 'dead', id }, '', 1, signal);
+    return { job: jobs[0] ?? job, hasOnlyLetter: true };
+  }
   if (!['waiting', 'running', 'retrying'].includes(job.state)) return { job };
   const stream = deliveringStreamOf(queue, id, job);
   const group = await standingIn(queue, stream, signal);

@@ -20,6 +20,8 @@ export interface ShownJob {
   readonly waits_for?: 'sequence' | 'pause' | 'limit' | 'worker';
   readonly limit?: LimitCause | undefined;
   readonly worker?: string;
+  readonly started_at?: string;
+  readonly attempts?: readonly unknown[];
   readonly failures?: number | undefined;
   readonly error?: string | undefined;
   readonly result?: unknown;
@@ -59,19 +61,6 @@ export function listingsFor(readable: readonly string[]): { readonly prefix: str
 export function idOf(message: unknown): string | undefined {
   const { id } = Object(message);
   return typeof id === 'string' && /^\P{Cs}{1,255}$/u.test(id) ? id : undefined;
-}
-
-/** Parses the part of the address after `#queues/`. */
-export function placeIn(place: string): { readonly queue: string; readonly id: string } {
-  const [queue = '', ...rest] = place.split('/');
-  return { queue: decoded(queue), id: decoded(rest.join('/')) };
-}
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text; // It was typed by hand, with a bare percent sign.
-  }
 }
 
 /** The jobs that are due, and are neither running nor backing off. */

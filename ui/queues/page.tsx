@@ -1,5 +1,5 @@
 /** The Queues page: all queues that the user may read, one of them, or one job. It does not need the feed. */
-import type { GroupSummary } from '../../client/index.ts';
+import type { GroupSummary, JobCounts } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
@@ -9,12 +9,15 @@ import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
+import { jobStates, listLink, placeIn } from './address.ts';
+import { listQueues } from './calls.ts';
 import { Job } from './job.tsx';
-import { isQueueName, placeIn, runsQueue, waitingCountOf } from './jobs.ts';
+import { toneOf } from './jobList.tsx';
+import { isQueueName, runsQueue, waitingCountOf } from './jobs.ts';
 import { QueueState, words } from './parts.tsx';
 import { Queue } from './queue.tsx';
-import { otherQueues, seesGroupOf } from './reads.ts';
 import { JobSearch } from './search.tsx';
+import { otherQueues, seesGroupOf } from './streams.ts';
 
 export function QueuesPage() {
   const { queue, id } = placeIn(place.value);
@@ -40,7 +43,10 @@ function Queues() {
     pauseMs: () => 3_000,
     inputs: [known?.join()],
   });
+  const counted = usePolled(listQueues, { pauseMs: () => 1_000 });
   if (!groups || !known) return <Progress {...listed} />;
+  if (!counted.value) return <Progress {...counted} />;
+  const counts = new Map(counted.value.map(({ queue, counts }) => [queue, counts]));
   const withoutGroup = others.value?.filter((name) => !known.includes(name)) ?? [];
   const names = [...known, ...withoutGroup];
   return (
@@ -56,17 +62,17 @@ function Queues() {
         <>
           <section class="panel queue-list" aria-label={w.queues}>
             <h3>{w.queues}</h3>
-            <Table label={w.tableOf(w.queues)} texts={[w.queue]} numbers={[w.waiting, w.running, w.retrying, w.dead]}>
+            <Table label={w.tableOf(w.queues)} texts={[w.queue]} numbers={jobStates.map((state) => w[state])}>
               {withoutGroup.map((name) => (
                 <tr key={name}>
-                  <th scope="row" colSpan={5}>
+                  <th scope="row" colSpan={1 + jobStates.length}>
                     <a href={queueLink(name)}>{name}</a>
                     <small class="warn">{seesGroupOf(name) ? w.noGroup : w.hidden(name)}</small>
                   </th>
                 </tr>
               ))}
               {groups.map((group) => (
-                <QueueRow key={group.group} group={group} />
+                <QueueRow key={group.group} group={group} counts={counts.get(group.group) ?? countsIn(group)} />
               ))}
             </Table>
           </section>
@@ -77,17 +83,31 @@ function Queues() {
   );
 }
 
-function QueueRow({ group }: { readonly group: GroupSummary }) {
-  const { count } = format.value;
+/** Where the nodes do not count a queue's jobs, its group knows four of the states. */
+const countsIn = (group: GroupSummary): Partial<JobCounts> => ({
+  waiting: waitingCountOf(group),
+  running: group.leased,
+  retrying: group.backing_off,
+  dead: group.dead,
+});
+
+function QueueRow({ group, counts }: { readonly group: GroupSummary; readonly counts: Partial<JobCounts> }) {
   return (
     <tr>
       <th scope="row">
         <a href={queueLink(group.group)}>{group.group}</a> <QueueState group={group} />
       </th>
-      <td class="number">{count(waitingCountOf(group))}</td>
-      <td class="number">{count(group.leased)}</td>
-      <td class="number">{count(group.backing_off)}</td>
-      <td class={group.dead > 0 ? 'number bad' : 'number'}>{count(group.dead)}</td>
+      {jobStates.map((state) => (
+        <td key={state} class="number" data-label={words.value[state]}>
+          {counts[state] === undefined ? (
+            '?'
+          ) : (
+            <a href={listLink(group.group, state)} class={toneOf(state, counts[state])}>
+              {format.value.count(counts[state])}
+            </a>
+          )}
+        </td>
+      ))}
     </tr>
   );
 }

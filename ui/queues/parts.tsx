@@ -5,9 +5,10 @@ import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { cut, type LimitCause, type Reason, type Standing } from './jobs.ts';
+import { jobWords } from './jobWords.ts';
 import { queueWords } from './words.ts';
 
-export const words = computed(() => wordsOf(queueWords));
+export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords) }));
 
 const maxLineLength = 255;
 const maxBlockLength = 4_000;
@@ -40,6 +41,9 @@ export function spanOf(ms: number): string {
   const [size, unit] = units.find(([each]) => ms % each === 0) ?? [1, 'ms'];
   return `${format.value.count(ms / size)} ${unit}`;
 }
+
+/** Formats a measured time, which may be anything from a millisecond to days. */
+export const lengthOf = (ms: number): string => (ms < 1_000 ? format.value.duration(ms) : format.value.span(ms));
 
 /** Names a limit with its size. */
 function limitText(group: GroupSummary, cause: LimitCause): string {

@@ -1,39 +1,13 @@
 /** The calls that the pages of queues and schedules make. */
 import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '../../client/index.ts';
-import { may, readablePrefixes } from '../access.ts';
+import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';
-import { idOf, layoutOf, listingsFor, queueIn, type Reason, runsQueue, type ShownJob, type Standing } from './jobs.ts';
+import { idOf, type Reason, runsQueue, type ShownJob, type Standing } from './jobs.ts';
+import { timeoutMs } from './streams.ts';
 
-export const timeoutMs = 5_000;
 /** A filter makes the node read all dead letters. */
 const lettersTimeoutMs = 60_000;
-/** Each queue without a group costs a call. */
-const maxQueuesWithoutGroup = 50;
-
-export interface Listed {
-  readonly stream?: string;
-  readonly folder?: string;
-  readonly keep?: boolean;
-}
-export const listStreams = (query: Record<string, string | number>, signal: AbortSignal): Promise<Listed[]> =>
-  listAt('/v1/streams', query, signal, timeoutMs);
-
-export const seesGroupOf = (queue: string): boolean => may(`read:jobs/${queue}/`);
-
-/** The queues that have streams, except the `known` ones. Jobs are kept streams, which tells them from other uses of `jobs/`. */
-export async function otherQueues(known: readonly string[], signal: AbortSignal): Promise<string[]> {
-  const listings = listingsFor(readablePrefixes.value);
-  const lines = await Promise.all(listings.map((query) => listStreams({ ...query, delimiter: '/' }, signal)));
-  const names = new Set(lines.flat().flatMap(({ folder, stream }) => queueIn(folder ?? stream ?? '') ?? []));
-  const others = [...names].filter((name) => !known.includes(name)).slice(0, maxQueuesWithoutGroup);
-  const found = others.map(async (name) => {
-    if (!seesGroupOf(name)) return [name];
-    const [first] = await listStreams({ prefix: layoutOf(name).prefix, limit: 1 }, signal);
-    return first?.keep ? [name] : [];
-  });
-  return (await Promise.all(found)).flat();
-}
 
 export type QueueStatus = GroupStatus & { readonly waiting?: readonly GroupPosition[] };
 
@@ -114,6 +88,10 @@ export interface JobView {
   readonly group?: Standing | undefined;
   /** Only an unfinished job that is due has one. */
   readonly reason?: Reason;
+  /** Whether this is a dead job whose record has been cleaned up. */
+  readonly hasOnlyLetter?: boolean;
+  /** Whether the nodes could not give the job's state (format7/). */
+  readonly isJoined?: boolean;
   /** What `joinedViewOf` keeps from one call to the next. */
   readonly letters?: Letters | undefined;
 }

@@ -7,7 +7,7 @@ import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';
 import { idOf, layoutOf } from './jobs.ts';
 import { JobLink, words } from './parts.tsx';
-import { listStreams, seesGroupOf } from './reads.ts';
+import { listStreams, seesGroupOf } from './streams.ts';
 
 const shownJobs = 20;
 /** A search makes a call for each queue, so it waits until the user has stopped typing. */

@@ -60,7 +60,7 @@ export const queueWords = dictionary(
     wasCancelled: 'It was cancelled, and will have no result.',
     claimedBy: 'It is with the worker',
     aboutLease: (span: string) =>
-      `If that worker has crashed, its lease ends within ${span}, which counts as a failure.`,
+      `If that worker has crashed, its lease ends within ${span}, and the job runs again. A job dies only if it keeps crashing its workers.`,
     waitsForEarlier: 'It waits for an earlier job of its sequence:',
     nextTry: (time: string) => `Its next try is not before ${time}.`,
     waitsForLimit: (isTenants: boolean, size: string) =>
@@ -191,7 +191,7 @@ export const queueWords = dictionary(
     wasCancelled: 'Se canceló y no tendrá resultado.',
     claimedBy: 'Lo tiene el trabajador',
     aboutLease: (span: string) =>
-      `Si ese trabajador se ha caído, su concesión termina en ${span} como mucho, y eso cuenta como un fallo.`,
+      `Si ese trabajador se ha caído, su concesión termina en ${span} como mucho, y el trabajo se ejecuta de nuevo. Solo se da por fallido si sigue tumbando a sus trabajadores.`,
     waitsForEarlier: 'Espera a un trabajo anterior de su secuencia:',
     nextTry: (time: string) => `Próximo intento, como pronto: ${time}.`,
     waitsForLimit: (isTenants: boolean, size: string) =>

@@ -13,6 +13,7 @@ import { Pending, pendingMsOf } from './pending.tsx';
 import { type Detail, readDetail } from './reading.ts';
 import { Statechart } from './statechart.tsx';
 import { type Step, standingOf, stateText, textOf } from './steps.ts';
+import { valueText } from './valueText.ts';
 
 const maxValueLength = 20_000;
 
@@ -59,8 +60,9 @@ export function InstancePage({ name, id }: Place) {
   );
 }
 
-function Problems({ instance, hasUnrecorded, position }: Detail) {
+function Problems({ instance, hasUnrecorded, position, problem }: Detail) {
   const w = words.value;
+  const complaint = (position?.failures ? position.error : undefined) ?? problem;
   return (
     <>
       {instance?.failure && (
@@ -69,9 +71,9 @@ function Problems({ instance, hasUnrecorded, position }: Detail) {
         </p>
       )}
       {instance && hasUnrecorded && <p class="banner warn">{w.hasUnrecorded}</p>}
-      {!!position?.failures && position.error && (
+      {complaint && (
         <p class="banner warn">
-          {w.workerSays} <bdi>{textOf(position.error)}</bdi>
+          {w.workerSays} <bdi>{textOf(complaint)}</bdi>
         </p>
       )}
     </>
@@ -187,7 +189,8 @@ function Steps({ stream, steps, chosen, choose }: StepsProps) {
 }
 
 function Value({ title, value }: { readonly title: string; readonly value: unknown }) {
-  const text = useMemo(() => JSON.stringify(value, null, 2) ?? '', [value]);
+  const { partNotStored } = words.value;
+  const text = useMemo(() => valueText(value, partNotStored), [value, partNotStored]);
   return (
     <>
       <h3>{title}</h3>

@@ -11,6 +11,7 @@ import { usePolled } from '../usePolled.ts';
 import { Buttons, Helpers, repairCount, Status, slowMs, words } from './parts.tsx';
 import { type Glance, type InstancePage, maxRows, readInstances } from './reading.ts';
 import { stateText, tasksOf, textOf } from './steps.ts';
+import { StuckInstances } from './stuckList.tsx';
 
 function useWorkflows() {
   const listed = useList<Worker['main']>('/v1/groups');
@@ -66,6 +67,7 @@ export function AllWorkflows() {
             </Table>
           </section>
           <Failures workflows={workflows} />
+          <StuckInstances names={workflows.map(({ name }) => name).sort()} />
         </>
       )}
     </>
@@ -156,6 +158,7 @@ export function OneWorkflow({ name }: { readonly name: string }) {
         {workflow && <Stalls {...workflow} />}
       </div>
       {workflow && workflow.main.dead > 0 && <Failures workflows={[workflow]} />}
+      {workflow && <StuckInstances names={[name]} />}
       {prefix ? <Instances name={name} prefix={prefix} /> : <p class="banner warn">{w.needsRead(`read:${all}`)}</p>}
       <Helpers name={name} streams={[`${name}/*`, `tasks/${name}/*`, `snapshots/${name}/*`, `dead/${name}`]} />
     </>

@@ -7,7 +7,7 @@ import { words as groupWords, StreamLink } from '../consumers/parts.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { wordsOf } from '../preferences.ts';
 import { type Glance, repair } from './reading.ts';
-import { standingOf } from './steps.ts';
+import { hasEnded, standingOf } from './steps.ts';
 import { workflowWords } from './words.ts';
 
 export const words = computed(() => ({ ...groupWords.value, ...wordsOf(workflowWords) }));
@@ -19,6 +19,7 @@ const tones = {
   failed: 'bad',
   retrying: 'warn',
   unrecorded: 'warn',
+  blocked: 'warn',
   done: 'good',
   cancelled: 'faint',
   unknown: 'faint',
@@ -26,9 +27,10 @@ const tones = {
   waiting: '',
 };
 
-export function Status({ instance, hasUnrecorded, isSlow }: Glance & { readonly isSlow: boolean }) {
+export function Status({ instance, hasUnrecorded, problem, isSlow }: Glance & { readonly isSlow: boolean }) {
   const recorded = instance ? standingOf(instance) : 'unknown';
-  const standing = hasUnrecorded && recorded === 'waiting' ? 'unrecorded' : recorded;
+  const isBlocked = problem !== undefined && !hasEnded(recorded);
+  const standing = isBlocked ? 'blocked' : hasUnrecorded && recorded === 'waiting' ? 'unrecorded' : recorded;
   const isWarning = standing === 'busy' && isSlow;
   return (
     <strong class={`status ${isWarning ? 'warn' : tones[standing]}`}>

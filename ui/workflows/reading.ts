@@ -22,7 +22,7 @@ import { pathOf } from '../messages/address.ts';
 import { structureIn } from './machine.ts';
 import { type Step, stepsOf, type Task, tasksOf } from './steps.ts';
 
-const timeoutMs = 10_000;
+export const timeoutMs = 10_000;
 /** The history shows the steps of this many messages. */
 const maxMessages = 300;
 /** Each task that is shown costs up to two requests a second. */
@@ -33,7 +33,7 @@ const instancesOf = (name: string): Instances =>
     throw mismatch('its newest events have no record yet');
   });
 
-async function listedAs(stream: string, signal: AbortSignal): Promise<ListedStream | undefined> {
+export async function listedAs(stream: string, signal: AbortSignal): Promise<ListedStream | undefined> {
   const [first] = await listAt<ListedStream>('/v1/streams', { prefix: stream, limit: 1 }, signal, timeoutMs);
   return first?.stream === stream ? first : undefined;
 }
@@ -58,15 +58,22 @@ export interface Glance {
   readonly instance: Instance | null;
   readonly state: unknown;
   readonly hasUnrecorded: boolean;
+  /** Why the workers say that it waits for other code. */
+  readonly problem: string | undefined;
 }
 
-async function glanceAt(name: string, listed: ListedStream, signal: AbortSignal, known?: Glance): Promise<Glance> {
+export async function glanceAt(
+  name: string,
+  listed: ListedStream,
+  signal: AbortSignal,
+  known?: Glance,
+): Promise<Glance> {
   if (known?.listed.id === listed.id && known.listed.tail === listed.tail) return { ...known, listed };
   const instances = instancesOf(name);
   const bounds = instances.boundsOf({ signal, timeoutMs });
-  const { recorded: instance, hasUnrecorded } = await instances.read(listed.stream, bounds);
+  const { recorded: instance, hasUnrecorded, waiting } = await instances.read(listed.stream, bounds);
   const { state } = instance?.actors[0] ?? (await reportedStateOf(instances.source, listed.stream, bounds)) ?? {};
-  return { listed, instance, state, hasUnrecorded };
+  return { listed, instance, state, hasUnrecorded, problem: [...waiting.values()][0]?.problem };
 }
 
 export interface InstancePage {

@@ -139,6 +139,8 @@ export function tasksOf(instance: Instance): Task[] {
 /** An active instance is `retrying` if a task has had trouble, `busy` if it has any other task, and else `waiting` for an event. */
 export type Standing = Exclude<InstanceStatus, 'active'> | 'retrying' | 'busy' | 'waiting';
 
+export const hasEnded = (standing: string): boolean => ['failed', 'done', 'cancelled'].includes(standing);
+
 export function standingOf(instance: Instance): Standing {
   if (instance.failure) return 'failed';
   if (instance.isCancelled) return 'cancelled';

@@ -182,7 +182,7 @@ export const queueSchemas = {
             id: jobId,
             at: time('When the try ended.'),
             name: text('The class of the error.'),
-            message: text('The start of its message.'),
+            message: text('The start of its message, followed by that of its cause.'),
           }),
         ),
       },

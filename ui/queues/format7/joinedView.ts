@@ -1,10 +1,11 @@
 /** Puts a job's view together where the nodes cannot: before log format 8, and in a queue that is not declared or not ready. */
 
-import type { JobStatus } from '../../client/index.ts';
-import { isJob } from '../../client/stored.ts';
-import { log } from '../log.ts';
-import { idOf, layoutOf, reasonOf } from './jobs.ts';
-import { headOf, type JobView, lettersIn, messagesOf, seesGroupOf, standingIn, timeoutMs } from './reads.ts';
+import type { JobStatus } from '../../../client/index.ts';
+import { isJob } from '../../../client/stored.ts';
+import { log } from '../../log.ts';
+import { idOf, layoutOf, reasonOf } from '../jobs.ts';
+import { headOf, type JobView, lettersIn, messagesOf, standingIn } from '../reads.ts';
+import { seesGroupOf, timeoutMs } from '../streams.ts';
 
 export async function joinedViewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
   const layout = layoutOf(queue);

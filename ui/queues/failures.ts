@@ -1,0 +1,32 @@
+/** Groups the failures of a queue by their error. Pure. */
+
+export interface Failure {
+  readonly id: string;
+  readonly at: string;
+  readonly name: string;
+  readonly message: string;
+}
+
+/** The failures with one kind of error, newest first. */
+export type FailureGroup = readonly [Failure, ...Failure[]];
+
+/** Messages often name the job's own order or address. A lone number from 400 to 599 stays, because it is probably a status code. */
+const kindOf = ({ name, message }: Failure): string =>
+  `${name} ${message.replace(/[\w.@+-]+/g, (word) => (/[\d@]/.test(word) && !/^[45]\d\d\.?$/.test(word) ? '#' : word))}`;
+
+/** The largest group comes first. */
+export function groupFailures(newestFirst: readonly Failure[]): FailureGroup[] {
+  const groups = new Map<string, FailureGroup>();
+  for (const failure of newestFirst) {
+    const known = groups.get(kindOf(failure));
+    groups.set(kindOf(failure), known ? [...known, failure] : [failure]);
+  }
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+}
+
+/** The index of the step with which the latest run of failures began. A back-off leaves gaps, so only a longer one ends a run. */
+export function firstFailingStep(failed: readonly number[], maxGap: number): number | undefined {
+  let first = failed.findLastIndex((count) => count > 0);
+  for (let i = first - 1; i >= 0 && first - i <= maxGap + 1; i--) if (failed[i]) first = i;
+  return first < 0 ? undefined : first;
+}

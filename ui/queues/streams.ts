@@ -1,0 +1,32 @@
+/** Lists the streams of queues, and finds the queues that have no group yet. It does not import the client library. */
+import { may, readablePrefixes } from '../access.ts';
+import { listAt } from '../api.ts';
+import { layoutOf, listingsFor, queueIn } from './jobs.ts';
+
+export const timeoutMs = 5_000;
+/** Each queue without a group costs a call. */
+const maxQueuesWithoutGroup = 50;
+
+export interface Listed {
+  readonly stream?: string;
+  readonly folder?: string;
+  readonly keep?: boolean;
+}
+export const listStreams = (query: Record<string, string | number>, signal: AbortSignal): Promise<Listed[]> =>
+  listAt('/v1/streams', query, signal, timeoutMs);
+
+export const seesGroupOf = (queue: string): boolean => may(`read:jobs/${queue}/`);
+
+/** The queues that have streams, except the `known` ones. Jobs are kept streams, which tells them from other uses of `jobs/`. */
+export async function otherQueues(known: readonly string[], signal: AbortSignal): Promise<string[]> {
+  const listings = listingsFor(readablePrefixes.value);
+  const lines = await Promise.all(listings.map((query) => listStreams({ ...query, delimiter: '/' }, signal)));
+  const names = new Set(lines.flat().flatMap(({ folder, stream }) => queueIn(folder ?? stream ?? '') ?? []));
+  const others = [...names].filter((name) => !known.includes(name)).slice(0, maxQueuesWithoutGroup);
+  const found = others.map(async (name) => {
+    if (!seesGroupOf(name)) return [name];
+    const [first] = await listStreams({ prefix: layoutOf(name).prefix, limit: 1 }, signal);
+    return first?.keep ? [name] : [];
+  });
+  return (await Promise.all(found)).flat();
+}

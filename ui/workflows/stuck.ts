@@ -1,0 +1,69 @@
+/**
+ * Finds the instances of a workflow that wait for fitting code, or keep retrying a task.
+ *
+ * Reading all instances would take too long. A stuck one leaves a trace in the table: failures in one of the two groups, or a timer in the
+ * stream of a task that has asked for a retry. So only those *suspects* are read.
+ */
+import type { GroupPosition, GroupStatus, ListedStream } from '../../client/index.ts';
+import { instanceStreamOf } from '../../client/workflows/inspection.ts';
+import { listAt } from '../api.ts';
+import { type Glance, glanceAt, listedAs, maxRows, timeoutMs } from './reading.ts';
+import { hasEnded, standingOf, tasksOf } from './steps.ts';
+
+/** A task that has failed less often may only have met a hiccup. */
+export const minTries = 3;
+const maxListedTasks = 1_000;
+
+export interface StuckInstance extends Glance {
+  /** The error with which the workers keep failing it, if they do. */
+  readonly error: string | undefined;
+}
+export interface Stuck {
+  readonly instances: readonly StuckInstance[];
+  /** Whether there are suspects that were not read. */
+  readonly isSample: boolean;
+}
+
+export async function findStuck(name: string, signal: AbortSignal, before?: Stuck): Promise<Stuck> {
+  const heldIn = async (group: string): Promise<GroupPosition[]> => {
+    const [status] = await listAt<GroupStatus>(`/v1/groups/${group}`, {}, signal, timeoutMs);
+    return [...(status?.backoffs ?? []), ...(status?.leases ?? [])];
+  };
+  const query = { prefix: `tasks/${name}/`, has_timers: true, limit: maxListedTasks };
+  const [events, tasks, delayed] = await Promise.all([
+    heldIn(name),
+    heldIn(`${name}.tasks`),
+    listAt<ListedStream>('/v1/streams', query, signal, 60_000),
+  ]);
+  const positions = [...events, ...tasks.map((task) => ({ ...task, stream: instanceStreamOf(task.stream) }))];
+  const errors = new Map(
+    positions.filter(({ failures }) => failures >= minTries).map(({ stream, error }) => [stream, error]),
+  );
+  // A task's stream has a message for each of its tries.
+  const retrying = delayed.filter(({ messages }) => messages >= minTries).sort((a, b) => b.messages - a.messages);
+  // A try that is due or running leaves no trace. So what was stuck before is read again, and so are the longest runs.
+  const known = new Map(before?.instances.map((each) => [each.listed.stream, each]));
+  const running = tasks.filter(({ worker }) => worker !== null).slice(0, maxRows);
+  const suspects = [[...errors.keys()], retrying.map(({ stream }) => instanceStreamOf(stream))];
+  const chosen = new Set([
+    ...suspects.flatMap((streams) => streams.slice(0, maxRows)),
+    ...[...known.keys()].slice(0, 2 * maxRows),
+    ...running.map(({ stream }) => instanceStreamOf(stream)),
+  ]);
+
+  const read = async (stream: string): Promise<StuckInstance[]> => {
+    const listed = stream.startsWith(`${name}/`) && (await listedAs(stream, signal));
+    return listed ? [{ ...(await glanceAt(name, listed, signal, known.get(stream))), error: errors.get(stream) }] : [];
+  };
+  const instances = (await Promise.all([...chosen].sort().map(read))).flat().filter(isStuck);
+  return {
+    instances,
+    isSample: delayed.length === maxListedTasks || suspects.flat().some((each) => !chosen.has(each)),
+  };
+}
+
+/** Failed instances have a list of their own. */
+function isStuck({ instance, problem, error }: StuckInstance): boolean {
+  if (instance && hasEnded(standingOf(instance))) return false;
+  return !!(problem ?? error) || (!!instance && tasksOf(instance).some(({ tries }) => tries >= minTries));
+}
