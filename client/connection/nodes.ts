@@ -79,6 +79,8 @@ interface Node {
   /** The round trip of the initial health check, or -1 if the node was the leader and about as near as any. */
   distanceMs: number;
   readonly failedAt: number[];
+  /** The last attempt that could not connect, and its monotonic time. */
+  unreached?: { readonly at: number; readonly failure: Failure };
 }
 
 /** What a client's platform decides about its requests. */
@@ -93,6 +95,9 @@ export interface Reach {
 
 /** This is more than a first request's timing varies, and less than lies between two regions. */
 const leaderWaitMs = 20;
+/** After this many rounds, a call does not try a node that another has just failed to reach. So hundreds of calls cost little in an outage. */
+const roundsAlone = 4;
+const unreachedMs = 100;
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 
 export class Nodes {
@@ -165,9 +170,12 @@ export class Nodes {
       if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
       const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
       tries.begin();
-      const result = await this.#try(node, question, Math.ceil(tryMs), maySocket);
+      const known = round >= roundsAlone ? this.#justUnreached(node) : undefined;
+      const result = known ?? (await this.#try(node, question, Math.ceil(tryMs), maySocket));
       if ('value' in result) return result.value;
       const { error, retry } = result;
+      if (!known && error.code === 'UNREACHABLE' && error.outcome === 'not_done')
+        node.unreached = { at: this.runtime.monotonicNow(), failure: result };
       tries.note(node.url, error);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
@@ -191,6 +199,10 @@ export class Nodes {
       tried.clear();
       waitMs = 0;
     }
+  }
+
+  #justUnreached({ unreached }: Node): Failure | undefined {
+    return unreached && this.runtime.monotonicNow() < unreached.at + unreachedMs ? unreached.failure : undefined;
   }
 
   /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
