@@ -139,6 +139,8 @@ class Run implements FaultContext {
       timing,
       autoVote: this.plan.autoVote,
       membership: this.#peers,
+      // A cluster with older founders can stay on format 1, and is then upgraded while the faults strike (R40).
+      ...(Number(this.#seed) % 5 === 0 && { foundersFormat: 7 }),
       ...(keyMemory && { keyMemory }),
       ...(namedStreams && { streamSizes: namedStreams.sizes }),
       ...(archive && { archive }),

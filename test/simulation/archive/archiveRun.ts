@@ -101,7 +101,7 @@ export class ArchiveRun {
     this.#note(this.#cluster.leader ?? 1, `the bucket's fault ${name} is ${bucket.faults[name]}`);
   }
 
-  /** A new cluster has an older format until it has agreed on the newest (R40). */
+  /** A cluster may have an older format if its founders were older (R40). */
   #operate(node: NodeId): void {
     const { format } = this.#cluster.node(node).facade.cluster();
     if (format.agreed < formatOfArchives) this.#order(node, { format: formatOfArchives });

@@ -213,7 +213,7 @@ export class StreamClients {
     if (mayRepeat && random.chance(0.2)) attempt(random.pick([0, 2, 50]), 0);
   }
 
-  /** A new cluster has an older format until it has agreed on the newest (R40). */
+  /** A cluster may have an older format if its founders were older (R40). */
   #upgrade(node: NodeId): void {
     const format = this.#random.chance(this.#plan.lifetime) ? formatOfTimers : formatOfStreams;
     const order = { revision: null, change: { format } };
