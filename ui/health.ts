@@ -35,8 +35,8 @@ export const settleMs = 1000;
 const connectSeconds = 3;
 const laggingMs = 3000;
 
-/** A pause is intended, and a back-off ends by itself. Workers that are missing or hang need someone now. */
-export const isUrgent = ({ cause }: GroupStall): boolean => cause === 'unclaimed' || cause === 'leased';
+/** A pause is intended, and work that fails or hangs is tried again. Only missing workers need someone now. */
+export const isUrgent = ({ cause }: GroupStall): boolean => cause === 'unclaimed';
 export const hasTroubles = ({ stalls, dead, failing }: NonNullable<Evidence['application']>): boolean =>
   !!(stalls.length || dead || failing?.length);
 

@@ -103,6 +103,9 @@ export const health = computed(() =>
 );
 export const troubledSinceMs = sinceWhen(() => !['healthy', 'attention', 'waiting'].includes(health.value.kind));
 
+/** Whether the overview has found troubles that the feed does not report (overview/findings.tsx). */
+export const hasFindings = signal(false);
+
 /** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
 export function useSubscription(wanted: Partial<Wish>): void {
   const { trace = false, actors = false, oneOf = 1, everyMs = 100 } = wanted;

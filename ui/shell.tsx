@@ -3,7 +3,7 @@ import { may } from './access.ts';
 import { understoodVersion } from './feed.ts';
 import { Header } from './header.tsx';
 import { type Health, hasTroubles, settleMs } from './health.ts';
-import { health, spoken, state, troubledSinceMs } from './live.ts';
+import { hasFindings, health, spoken, state, troubledSinceMs } from './live.ts';
 import { format, words } from './preferences.ts';
 import { CurrentPage, shown } from './routes.tsx';
 import { useLoaded } from './usePolled.ts';
@@ -38,7 +38,8 @@ function HealthLine() {
   const w = words.value;
   const application = useLoaded(hasTroubles(state.application.value), () => import('./overview/application.tsx'));
   if (state.hello.value === null || !may('read') || state.connection.value.kind === 'mismatch') return null;
-  const { kind, reasons } = health.value;
+  const { kind: reported, reasons } = health.value;
+  const kind = reported === 'healthy' && hasFindings.value ? 'attention' : reported;
   const since = troubledSinceMs.value;
   const isLasting = kind === 'silent' || (since !== null && state.now.value - since >= settleMs);
   if (shown.value !== 'overview' && !isLasting) return null;

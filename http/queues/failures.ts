@@ -73,12 +73,13 @@ function failureOf(id: string, attempt: string, time: number, reason: string = n
   const { ended_at: endedAt, error } = objectIn(attempt);
   const { name, message, cause } = Object(error);
   // Many errors say little without their cause, such as "fetch failed".
-  const texts = [textOf(message) ?? reason, textOf(Object(cause).message)];
+  const because = textOf(Object(cause).message) ?? '';
+  const text = textOf(message) ?? reason;
   return {
     id,
     at: timeText(Date.parse(textOf(endedAt) ?? '') || time),
     name: cut(textOf(name) ?? 'Error'),
-    message: cut(texts.filter(Boolean).join(': ')),
+    message: cut(text.includes(because) ? text : `${text}: ${because}`),
   };
 }
 

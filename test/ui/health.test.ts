@@ -81,7 +81,7 @@ Health('is not healthy with open dead letters or a stalled group', () => {
   assert.match(new Page().health({ application: { stalls: [], dead: 0 } }), /^healthy: /);
   assert.match(new Page().health({ application: { stalls: [], dead: 1 } }), /^attention: The cluster has a leader/);
   assert.match(new Page().health({ application: { stalls: [stall], dead: 1 } }), /^degraded: /);
-  for (const cause of ['paused', 'backing_off'] as const)
+  for (const cause of ['paused', 'backing_off', 'leased'] as const)
     assert.match(new Page().health({ application: { stalls: [{ ...stall, cause }] } }), /^attention: /);
   assert.match(
     new Page().health({ application: { stalls: [], failing: [{ group: 'mail', streams: 46 }] } }),

@@ -41,10 +41,9 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await page.goBack();
 
   await page.getByRole('combobox', { name: w.tenant }).fill('acme');
-  await page.keyboard.press('Enter');
-  await tile(w.dead, 6).waitFor();
-  await press(w.discardAll);
+  await page.getByRole('button', { name: w.discardAll }).press('Enter'); // The list has not followed the tenant yet.
   await see(page, w.discardQuestion(w.someJobs(6, '6')));
+  await page.locator('.job-states').getByText(`${w.dead} 6`).waitFor();
   await press(/^Confirm/);
   await see(page, `✓ ${w.discardCount(name)}: 6.`);
   await page.getByRole('link', { name: w.allTenants }).click();

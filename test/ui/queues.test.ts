@@ -5,7 +5,7 @@ import { queueLink } from '../../ui/consumers/kinds.ts';
 import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
 import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
 import { cut, idOf, listingsFor, reasonOf, type Standing } from '../../ui/queues/jobs.ts';
-import { triesOf } from '../../ui/queues/tries.ts';
+import { hasEarlierFailures, triesOf } from '../../ui/queues/tries.ts';
 import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
 
 const Jobs = suite('a job');
@@ -53,8 +53,16 @@ Jobs('shows each error with its causes, and leaves out tries that are not well f
   );
 });
 
+Jobs('has failed more often than its count says if it was retried by hand', () => {
+  const attempt = { started_at: '2030-01-31T00:00:00Z', ended_at: '2030-01-31T00:00:01Z', error: 'no' };
+  assert.equal(
+    [1, 2].map((failures) => hasEarlierFailures({ state: 'dead', failures, attempts: [attempt, attempt] })),
+    [true, false],
+  );
+});
+
 Jobs('is grouped with those whose errors differ only in an id or an address', () => {
-  const messages = ['404 for order 1', '503 for order 17', '503 for order a3-f9', '503 for order ann@example.com'];
+  const messages = ['404 for order 1', '503 for order 417', '503 for order a3-f9', '503 for order ann@example.com'];
   const groups = groupFailures(messages.map((message, i) => ({ id: `${i}`, at: '', name: 'Error', message })));
   assert.equal(
     groups.map((group) => group.map(({ id }) => id).join()),

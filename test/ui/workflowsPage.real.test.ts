@@ -50,6 +50,10 @@ test('repair failed orders, and show where an order is and why it waits', () =>
       await page.getByRole('button', { name: 'card declined' }).click();
       await page.locator('.state.active', { hasText: 'unpaid' }).waitFor();
       await see(page, '"card": "visa-0002"');
+      await workflows(log, 'returns', anOrderMachine(), { version: 'v1' }).start('1', undefined);
+      await page.getByRole('link', { name: 'Overview' }).click();
+      await see(page, 'These workflows have instances that keep retrying a task: orders');
+      await page.locator('.groups a[href="#workflows/returns"]').waitFor();
       assert.equal(
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],

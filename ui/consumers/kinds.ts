@@ -20,6 +20,10 @@ export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
     const deaths = streams === `jobs/${name}/*` && find(`${name}.dead`, `dead/${name}`);
     if (deaths) return { kind: 'queue', name, main, helper: deaths };
     if ('queue' in main) return { kind: 'queue', name, main };
+    // Until its first worker starts, a workflow has only the group of its tasks.
+    const owner = /^(.+)\.tasks$/.exec(name)?.[1];
+    if (owner && streams === `tasks/${owner}/*` && !groups.some(({ group }) => group === owner))
+      return { kind: 'workflow', name: owner, main };
     const tasks = streams === `${name}/*` && find(`${name}.tasks`, `tasks/${name}/*`);
     return tasks ? { kind: 'workflow', name, main, helper: tasks } : { kind: 'group', name, main };
   });

@@ -25,7 +25,7 @@ export function Troubles() {
   const retried = workers.map((each) => ({
     ...each,
     link: retriesPageOf(each),
-    count: failingIn(each.name) + failingIn(each.helper?.group),
+    count: failingIn(each.main.group) + failingIn(each.helper?.group),
   }));
   return (
     <>
@@ -46,7 +46,7 @@ function WorstStall({ stalls, workers }: Props & Pick<Application, 'stalls'>) {
   const stalled = stalls
     .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.oldest_seconds - a.oldest_seconds)
     .map(({ group, oldest_seconds }) => {
-      const worker = workers.find(({ name, helper }) => name === group || helper?.group === group);
+      const worker = workers.find(({ main, helper }) => main.group === group || helper?.group === group);
       return { kind: worker?.kind ?? 'group', name: worker?.name ?? group, group, oldest_seconds };
     });
   const [worst] = stalled;

@@ -1,51 +1,19 @@
 /** The parts of the overview that only a log with streams or groups has. */
 import { useMemo } from 'preact/hooks';
-import type { GroupSummary } from '../../client/index.ts';
-import { call, listAt } from '../api.ts';
+import { call } from '../api.ts';
 import { GroupsPanel, useGroups } from '../consumers/groups.tsx';
 import { showsHelpers, useWorkers, withoutHelpers } from '../consumers/helpers.tsx';
-import { queueLink } from '../consumers/kinds.ts';
 import { Progress, words } from '../consumers/parts.tsx';
 import { own, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
 import { prefixPage } from '../messages/prefixSource.ts';
 import { shortened } from '../messages/rowWindow.ts';
 import { Table } from '../messages/table.tsx';
-import { queueIn } from '../queues/jobs.ts';
-import { otherQueues, timeoutMs } from '../queues/streams.ts';
 import { usePolled } from '../usePolled.ts';
 
 export { Troubles } from '../consumers/troubles.tsx';
+export { Findings } from './findings.tsx';
 export const Groups = () => <GroupsPanel listed={useGroups()} />;
-
-/** The nodes do not know of a queue that has only prepared jobs, or of any before log format 8, until a worker starts. */
-export function QueuesWithoutWorker() {
-  const { groups } = state.application.value;
-  const find = async (signal: AbortSignal): Promise<string[]> => {
-    const known = await listAt<GroupSummary>('/v1/groups', {}, signal, timeoutMs);
-    // A plain group may read streams below `jobs/` too.
-    const isRead = (name: string): boolean =>
-      known.some(({ streams }) => `jobs/${name}/`.startsWith(streams.replace(/\*$/, '')));
-    const others = await otherQueues(
-      known.flatMap(({ streams }) => queueIn(streams) ?? []),
-      signal,
-    );
-    return others.filter((name) => !isRead(name));
-  };
-  const names = usePolled(find, { pauseMs: () => 10_000, inputs: [groups] }).value ?? [];
-  if (names.length === 0) return null;
-  return (
-    <p class="banner health warn">
-      ⚠ {words.value.withoutWorker}{' '}
-      {names.map((name, i) => (
-        <span key={name}>
-          {i > 0 && ', '}
-          <a href={queueLink(name)}>{name}</a>
-        </span>
-      ))}
-    </p>
-  );
-}
 
 export function StreamMessages() {
   const w = words.value;

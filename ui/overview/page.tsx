@@ -27,7 +27,7 @@ export function OverviewPage() {
   const space = useLoaded(mayNeedSpace.value, () => styled().then(() => import('../membership/space.tsx')));
   return (
     <>
-      {application && <application.QueuesWithoutWorker />}
+      {application && <application.Findings />}
       <Nodes />
       {incidents ? <incidents.LastIncident /> : <p class="last-incident" />}
       {space && <space.SpaceAdvice />}

@@ -7,6 +7,7 @@ import { usePaced } from '../usePaced.ts';
 import { activityOf, type Durations, type QueueActivity } from './calls.ts';
 import { type Failure, firstFailingStep, groupFailures } from './failures.ts';
 import { JobLink, lengthOf, Text, words } from './parts.tsx';
+import { titleOf } from './tries.ts';
 
 const ranges = ['hour', 'day'] as const;
 type Range = (typeof ranges)[number];
@@ -139,7 +140,7 @@ function Failures({ queue, failures }: { readonly queue: string; readonly failur
             <tr key={group[0].id}>
               <th scope="row">
                 <span class="bad">
-                  <Text of={`${group[0].name}: ${group[0].message}`} />
+                  <Text of={titleOf(group[0].name, group[0].message)} />
                 </span>
                 <small class="faint">{w.lastSeen(moment(Date.parse(group[0].at)))}</small>
                 <div class="examples">

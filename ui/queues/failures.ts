@@ -10,9 +10,14 @@ export interface Failure {
 /** The failures with one kind of error, newest first. */
 export type FailureGroup = readonly [Failure, ...Failure[]];
 
-/** Messages often name the job's own order or address. A lone number from 400 to 599 stays, because it is probably a status code. */
-const kindOf = ({ name, message }: Failure): string =>
-  `${name} ${message.replace(/[\w.@+-]+/g, (word) => (/[\d@]/.test(word) && !/^[45]\d\d\.?$/.test(word) ? '#' : word))}`;
+/** A number from 400 to 599 is an HTTP status if it opens the message, or follows a word that announces one. */
+const statusPattern = /(?:^|(?:status|code|http|error|answered|responded|returned|with)\W{1,3})([45]\d\d)\b/i;
+
+/** Messages often name the job's own order or address, so the words with a digit or an @ do not count. */
+function kindOf({ name, message }: Failure): string {
+  const shape = message.replace(/[\w.@+-]+/g, (word) => (/[\d@]/.test(word) ? '#' : word));
+  return `${name} ${statusPattern.exec(message)?.[1]} ${shape}`;
+}
 
 /** The largest group comes first. */
 export function groupFailures(newestFirst: readonly Failure[]): FailureGroup[] {

@@ -14,7 +14,7 @@ import { usePaced } from '../usePaced.ts';
 import { JobButtons, JobOperation } from './actions.tsx';
 import { cut, layoutOf } from './jobs.ts';
 import { viewOf } from './jobView.ts';
-import { Block, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
+import { Block, failuresText, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
 import type { JobView } from './reads.ts';
 import { timeoutMs } from './streams.ts';
 import { TimeLine } from './timeLine.tsx';
@@ -112,7 +112,7 @@ function State({ queue, id, view }: ViewProps) {
       {(failures > 0 || error) && (
         <>
           <h4>
-            {failures > 0 && `${w.failedTimes(failures)}. `}
+            {failures > 0 && `${failuresText(job)}. `}
             {w.lastError}
           </h4>
           <Block of={String(error ?? '')} />

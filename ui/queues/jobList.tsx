@@ -1,5 +1,5 @@
 /** The jobs of a queue: a count for each state, a filter by tenant, and the list of one state. */
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { Progress } from '../consumers/parts.tsx';
@@ -9,10 +9,11 @@ import { usePaced } from '../usePaced.ts';
 import { JobButtons } from './actions.tsx';
 import { jobStates, listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
-import { JobLink, lengthOf, ShortValue, Text, words } from './parts.tsx';
+import { failuresText, JobLink, lengthOf, ShortValue, Text, words } from './parts.tsx';
 import { triesOf } from './tries.ts';
 
 const pageSize = 20;
+const typingMs = 300;
 /** If the address names no state, the page opens with the first of these that has jobs. */
 const byUrgency: readonly JobState[] = ['dead', 'retrying', 'waiting', 'running', 'delayed', 'done', 'cancelled'];
 
@@ -38,10 +39,7 @@ export function Jobs({ queue, state: chosen, tenant, counts, tenants }: JobsProp
   return (
     <section class="panel job-list" aria-label={w.jobs}>
       {tenant ? <TenantCounts key={tenant} {...list} /> : <Counts {...list} counts={counts} />}
-      <div class="panel-head">
-        <TenantFilter {...list} tenants={tenants} />
-        {counts[state] > 0 && <JobButtons queue={queue} filter={{ state, tenant }} />}
-      </div>
+      <Toolbar {...list} tenants={tenants} hasJobs={counts[state] > 0} />
       {mayList(queue, state) ? (
         <List key={`${state} ${tenant}`} {...list} />
       ) : (
@@ -93,24 +91,50 @@ function TenantCounts(props: ListProps) {
   );
 }
 
-function TenantFilter({ queue, state, tenant, tenants }: ListProps & Pick<JobsProps, 'tenants'>) {
+/** The list follows the tenant once the user stops typing. The buttons follow it at once, so that they never reach more jobs than it says. */
+function Toolbar({
+  queue,
+  state,
+  tenant,
+  tenants,
+  hasJobs,
+}: ListProps & Pick<JobsProps, 'tenants'> & { readonly hasJobs: boolean }) {
   const w = words.value;
-  // Leaving the field applies it too. Otherwise the buttons beside it would seem to be about the tenant that it shows.
-  const apply = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }): void => {
-    location.hash = listLink(queue, state, currentTarget.value);
-  };
+  const [draft, setDraft] = useState<string>();
+  const typed = draft ?? tenant;
+  useEffect(() => {
+    if (draft === undefined) return undefined;
+    if (draft === tenant) return setDraft((now) => (now === tenant ? undefined : now));
+    const timer = setTimeout(() => {
+      location.hash = listLink(queue, state, draft);
+    }, typingMs);
+    return () => clearTimeout(timer);
+  }, [draft, tenant, state]);
   return (
-    <div class="tenant-filter">
-      <label>
-        {w.tenant}{' '}
-        <input key={tenant} list="tenants" defaultValue={tenant} placeholder={w.allTenants} onChange={apply} />
-      </label>
-      <datalist id="tenants">
-        {tenants.map((each) => (
-          <option key={each} value={each} />
-        ))}
-      </datalist>
-      {tenant && <a href={listLink(queue, state)}>{w.allTenants}</a>}
+    <div class="panel-head">
+      <div class="tenant-filter">
+        <label>
+          {w.tenant}{' '}
+          <input
+            list="tenants"
+            value={typed}
+            placeholder={w.allTenants}
+            autoCapitalize="off"
+            onInput={({ currentTarget }) => setDraft(currentTarget.value)}
+          />
+        </label>
+        <datalist id="tenants">
+          {tenants.map((each) => (
+            <option key={each} value={each} />
+          ))}
+        </datalist>
+        {tenant && (
+          <a href={listLink(queue, state)} onClick={() => setDraft(undefined)}>
+            {w.allTenants}
+          </a>
+        )}
+      </div>
+      {hasJobs && <JobButtons queue={queue} filter={{ state, tenant: typed }} />}
     </div>
   );
 }
@@ -171,7 +195,7 @@ function Row({ queue, job }: { readonly queue: string; readonly job: ListedJob }
       <td>
         {typeof error === 'string' && (
           <div class="bad">
-            {failures > 0 && `${w.failedTimes(failures)}: `}
+            {failures > 0 && `${failuresText(job)}: `}
             <Text of={error} />
           </div>
         )}

@@ -10,7 +10,8 @@ export const jobWords = dictionary(
     cancelled: 'Cancelled',
     allTenants: 'All tenants',
     counting: 'Counting the jobs…',
-    countedAt: (time: string) => `This tenant’s jobs were counted at ${time}.`,
+    countedAt: (time: string) =>
+      `This tenant’s jobs were counted at ${time}, one state after another. A job that moved meanwhile may be counted twice, or not at all.`,
     noJobsHere: 'No job matches.',
     noMoreJobs: 'There are no more jobs.',
     byId: 'The jobs are sorted by id.',
@@ -70,7 +71,7 @@ export const jobWords = dictionary(
     runningTime: 'Mean running time',
     longestOf: (length: string, count: string) => `Longest: ${length}. Jobs measured: ${count}.`,
     aboutTimes:
-      'The times cover only jobs that are done. The waiting time also leaves out retries, sequences and schedules.',
+      'The times cover only jobs that are done. A run lasts from the worker’s claim until the result is stored. The waiting time also leaves out retries, sequences and schedules.',
     knownSince: (time: string) => `This node has no figures from before ${time}.`,
     newestFailures: 'Newest failures',
     aboutFailures: (count: string) =>
@@ -78,6 +79,7 @@ export const jobWords = dictionary(
     noFailures: 'This node knows of no recent failure.',
     lastSeen: (time: string) => `Last seen: ${time}`,
 
+    sinceRetry: 'since it was last retried by hand',
     tries: 'Tries',
     timeLine: 'The tries on a time line',
     try_succeeded: (length: string) => `Succeeded after ${length}.`,
@@ -96,7 +98,8 @@ export const jobWords = dictionary(
     cancelled: 'Cancelados',
     allTenants: 'Todos los inquilinos',
     counting: 'Contando los trabajos…',
-    countedAt: (time: string) => `Los trabajos de este inquilino se contaron a las ${time}.`,
+    countedAt: (time: string) =>
+      `Los trabajos de este inquilino se contaron a las ${time}, estado por estado. Uno que haya cambiado entretanto puede contar dos veces o ninguna.`,
     noJobsHere: 'Ningún trabajo coincide.',
     noMoreJobs: 'No hay más trabajos.',
     byId: 'Los trabajos están ordenados por id.',
@@ -156,7 +159,7 @@ export const jobWords = dictionary(
     runningTime: 'Duración media',
     longestOf: (length: string, count: string) => `Máxima: ${length}. Trabajos medidos: ${count}.`,
     aboutTimes:
-      'Los tiempos solo cubren los trabajos terminados. La espera excluye además los reintentos, las secuencias y los horarios.',
+      'Los tiempos solo cubren los trabajos terminados. Una ejecución va desde que un trabajador la toma hasta que se guarda el resultado. La espera excluye además los reintentos, las secuencias y los horarios.',
     knownSince: (time: string) => `Este nodo no tiene cifras anteriores a: ${time}.`,
     newestFailures: 'Últimos errores',
     aboutFailures: (count: string) =>
@@ -164,6 +167,7 @@ export const jobWords = dictionary(
     noFailures: 'Este nodo no conoce ningún error reciente.',
     lastSeen: (time: string) => `Última vez: ${time}`,
 
+    sinceRetry: 'desde el último reintento manual',
     tries: 'Intentos',
     timeLine: 'Los intentos en una línea de tiempo',
     try_succeeded: (length: string) => `Terminó bien tras ${length}.`,

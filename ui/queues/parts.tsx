@@ -4,8 +4,9 @@ import type { GroupSummary } from '../../client/index.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
-import { cut, type LimitCause, type Reason, type Standing } from './jobs.ts';
+import { cut, type LimitCause, type Reason, type ShownJob, type Standing } from './jobs.ts';
 import { jobWords } from './jobWords.ts';
+import { hasEarlierFailures } from './tries.ts';
 import { queueWords } from './words.ts';
 
 export const words = computed(() => ({ ...wordsOf(queueWords), ...wordsOf(jobWords) }));
@@ -44,6 +45,9 @@ export function spanOf(ms: number): string {
 
 /** Formats a measured time, which may be anything from a millisecond to days. */
 export const lengthOf = (ms: number): string => (ms < 1_000 ? format.value.duration(ms) : format.value.span(ms));
+
+export const failuresText = (job: ShownJob): string =>
+  words.value.failedTimes(job.failures ?? 0) + (hasEarlierFailures(job) ? ` ${words.value.sinceRetry}` : '');
 
 /** Names a limit with its size. */
 function limitText(group: GroupSummary, cause: LimitCause): string {

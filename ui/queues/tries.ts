@@ -31,9 +31,16 @@ function endedTry(attempt: unknown): Try[] {
   return [{ kind, worker: textOf(worker), startedAt, endedAt, traces }];
 }
 
+export const titleOf = (name: string, message: string): string =>
+  message.startsWith(`${name}:`) ? message : [name, message].filter(Boolean).join(': ');
+
+/** Retrying a dead job starts its count of failures again, but it keeps its tries. */
+export const hasEarlierFailures = (job: ShownJob): boolean =>
+  triesOf(job).filter(({ kind }) => kind === 'failed').length > (job.failures ?? 0);
+
 /** V8 begins a stack with the error's name and message, but other engines and languages do not. */
 function traceOf(error: unknown): string {
   const { name, message = error, stack } = Object(error);
-  const title = [textOf(name), textOf(message)].filter(Boolean).join(': ');
+  const title = titleOf(textOf(name), textOf(message));
   return textOf(stack).includes(title) ? textOf(stack) : `${title}\n${textOf(stack)}`.trimEnd();
 }

@@ -22,14 +22,14 @@ function useWorkflows() {
 }
 
 /** Says why a workflow's events or tasks make no progress, if that is so. */
-function Stalls({ main, helper }: Worker) {
+function Stalls({ name, main, helper }: Worker) {
   const w = words.value;
   return [main, helper].map(
     (group) =>
       group &&
       (group.stalled || group.paused) && (
         <small key={group.group} class="warn">
-          ⚠ <a href={`#consumers/${group.group}`}>{group === main ? w.unhandled : w.tasks}</a>:{' '}
+          ⚠ <a href={`#consumers/${group.group}`}>{group.group === name ? w.unhandled : w.tasks}</a>:{' '}
           {group.stalled && !group.paused ? w[`because_${group.stalled.cause}`] : w.groupPaused}{' '}
           {group.stalled && w.oldest(format.value.span(group.stalled.oldest_seconds * 1000))}
         </small>
@@ -61,7 +61,7 @@ export function AllWorkflows() {
                     <a href={workflowLink(each.name)}>{each.name}</a> <Stalls {...each} />
                   </th>
                   <td class={each.main.dead > 0 ? 'number bad' : 'number'}>{count(each.main.dead)}</td>
-                  <td class="number">{count(each.helper?.lag ?? 0)}</td>
+                  <td class="number">{count((each.helper ?? each.main).lag)}</td>
                 </tr>
               ))}
             </Table>

@@ -4,15 +4,12 @@
  * Reading all instances would take too long. A stuck one leaves a trace in the table: failures in one of the two groups, or a timer in the
  * stream of a task that has asked for a retry. So only those *suspects* are read.
  */
-import type { GroupPosition, GroupStatus, ListedStream } from '../../client/index.ts';
+import type { GroupPosition, GroupStatus } from '../../client/index.ts';
 import { instanceStreamOf } from '../../client/workflows/inspection.ts';
 import { listAt } from '../api.ts';
 import { type Glance, glanceAt, listedAs, maxRows, timeoutMs } from './reading.ts';
+import { minTries, retriedTasksOf } from './retriedTasks.ts';
 import { hasEnded, standingOf, tasksOf } from './steps.ts';
-
-/** A task that has failed less often may only have met a hiccup. */
-export const minTries = 3;
-const maxListedTasks = 1_000;
 
 export interface StuckInstance extends Glance {
   /** The error with which the workers keep failing it, if they do. */
@@ -26,25 +23,24 @@ export interface Stuck {
 
 export async function findStuck(name: string, signal: AbortSignal, before?: Stuck): Promise<Stuck> {
   const heldIn = async (group: string): Promise<GroupPosition[]> => {
-    const [status] = await listAt<GroupStatus>(`/v1/groups/${group}`, {}, signal, timeoutMs);
+    const [status] = await listAt<GroupStatus>(`/v1/groups/${group}`, {}, signal, timeoutMs).catch((error) =>
+      error.code === 'GROUP_NOT_FOUND' ? [] : Promise.reject(error),
+    );
     return [...(status?.backoffs ?? []), ...(status?.leases ?? [])];
   };
-  const query = { prefix: `tasks/${name}/`, has_timers: true, limit: maxListedTasks };
-  const [events, tasks, delayed] = await Promise.all([
+  const [events, tasks, retried] = await Promise.all([
     heldIn(name),
     heldIn(`${name}.tasks`),
-    listAt<ListedStream>('/v1/streams', query, signal, 60_000),
+    retriedTasksOf(name, signal),
   ]);
   const positions = [...events, ...tasks.map((task) => ({ ...task, stream: instanceStreamOf(task.stream) }))];
   const errors = new Map(
     positions.filter(({ failures }) => failures >= minTries).map(({ stream, error }) => [stream, error]),
   );
-  // A task's stream has a message for each of its tries.
-  const retrying = delayed.filter(({ messages }) => messages >= minTries).sort((a, b) => b.messages - a.messages);
   // A try that is due or running leaves no trace. So what was stuck before is read again, and so are the longest runs.
   const known = new Map(before?.instances.map((each) => [each.listed.stream, each]));
   const running = tasks.filter(({ worker }) => worker !== null).slice(0, maxRows);
-  const suspects = [[...errors.keys()], retrying.map(({ stream }) => instanceStreamOf(stream))];
+  const suspects = [[...errors.keys()], retried.streams.map(instanceStreamOf)];
   const chosen = new Set([
     ...suspects.flatMap((streams) => streams.slice(0, maxRows)),
     ...[...known.keys()].slice(0, 2 * maxRows),
@@ -58,7 +54,7 @@ export async function findStuck(name: string, signal: AbortSignal, before?: Stuc
   const instances = (await Promise.all([...chosen].sort().map(read))).flat().filter(isStuck);
   return {
     instances,
-    isSample: delayed.length === maxListedTasks || suspects.flat().some((each) => !chosen.has(each)),
+    isSample: retried.isSample || suspects.flat().some((each) => !chosen.has(each)),
   };
 }
 

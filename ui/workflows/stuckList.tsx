@@ -4,8 +4,9 @@ import { Progress } from '../consumers/parts.tsx';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
 import { Buttons, repairCount, Status, words } from './parts.tsx';
+import { minTries } from './retriedTasks.ts';
 import { tasksOf, textOf } from './steps.ts';
-import { findStuck, minTries, type Stuck, type StuckInstance } from './stuck.ts';
+import { findStuck, type Stuck, type StuckInstance } from './stuck.ts';
 
 export function StuckInstances({ names }: { readonly names: readonly string[] }) {
   const w = words.value;
