@@ -131,7 +131,8 @@ async function startWithLateResult({ client, cluster }: World, id: string): Prom
   const released = new Promise<void>((resolve) => (release = resolve));
   const { log } = client({
     fetch: async (url, init) => {
-      isHeld ||= `${init?.body}`.includes('xstate.done.actor');
+      // The machine's published structure names this event too.
+      isHeld ||= `${url}`.includes('/ack') && `${init?.body}`.includes('xstate.done.actor');
       if (isHeld) await released;
       return fetch(url, init);
     },
@@ -218,10 +219,7 @@ async function survive(world: World, random: SeededRandom): Promise<void> {
   for (const [name, own] of keys) assert.is(new Set(own).size, 1, `${name} has had several keys`);
   assert.is(new Set([...keys.values()].flat()).size, keys.size, 'two tasks have shared a key');
   assert.ok(runs > keys.size, 'no task was repeated');
-  assert.ok(
-    late.some((count) => count > 0),
-    'no result came late',
-  );
+  assert.ok(late[0], 'the result that was held up did not come late');
   assert.ok(leadersKilled > 1, 'too few leaders were killed');
 }
 
