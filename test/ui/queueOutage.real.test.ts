@@ -54,6 +54,8 @@ async function getThrough({ log, cluster, open }: QueuesWorld, language: 'en' | 
   await see(page, `✓ ${w.retryCount(name)}: 40.`);
 
   await tile(w.delayed, 1).click();
+  // The second click of a double click opens no question, which would block the next press.
+  await page.getByRole('button', { name: w.cancelOne }).dispatchEvent('click', { detail: 2 });
   await press(w.runOne);
   await tile(w.waiting, 41).click();
   await page.locator('.job-list').getByText('bill-10', { exact: true }).waitFor();

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { queueLink } from '../../ui/consumers/kinds.ts';
 import { filterIn, listLink, placeIn } from '../../ui/queues/address.ts';
 import { firstFailingStep, groupFailures } from '../../ui/queues/failures.ts';
-import { cut, idOf, listingsFor, reasonOf, type Standing } from '../../ui/queues/jobs.ts';
+import { cut, idOf, listingsFor, reasonOf, reasonOfJob, type Standing } from '../../ui/queues/jobs.ts';
 import { hasEarlierFailures, triesOf } from '../../ui/queues/tries.ts';
 import { lastRunOf, ownerOf, runBodyOf, type Schedule, schedulesIn } from '../../ui/schedules/runs.ts';
 
@@ -59,6 +59,11 @@ Jobs('has failed more often than its count says if it was retried by hand', () =
     [1, 2].map((failures) => hasEarlierFailures({ state: 'dead', failures, attempts: [attempt, attempt] })),
     [true, false],
   );
+});
+
+Jobs('is said to be paused during its back-off', () => {
+  const group = { group: 'q', streams: 'jobs/q/*', ...counts, paused: true };
+  assert.is(reasonOfJob({ state: 'retrying', waits_for: 'pause' }, { group, seesGroup: true }).kind, 'queuePaused');
 });
 
 Jobs('is grouped with those whose errors differ only in an id or an address', () => {

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { may } from '../access.ts';
 import { post } from '../api.ts';
+import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { format } from '../preferences.ts';
 import { words } from './parts.tsx';
@@ -30,7 +31,8 @@ async function act({ group, action, targets = [{}], about }: ActionProps): Promi
       const response = await post(`/v1/groups/${group}/${action}`, target);
       if (about) letters += (await response.json()).letters;
     }
-    outcome.value = { tone: 'good', text: `✓ ${w[`${action}Done`]} ${about ? format.value.count(letters) : ''}` };
+    const done = action === 'pause' && targets[0]?.stream ? w.streamPauseDone : w[`${action}Done`];
+    outcome.value = { tone: 'good', text: `✓ ${done} ${about ? format.value.count(letters) : ''}` };
   } catch (error) {
     outcome.value = { tone: 'bad', text: `${w.actionFailed} (${(error as Error).message})` };
   }
@@ -46,7 +48,7 @@ export function Action(props: ActionProps) {
       class={props.action === 'discard' ? 'small danger' : 'small'}
       disabled={!may(grant)}
       title={may(grant) ? undefined : w.needsRight(grant)}
-      onClick={props.about ? () => (asked.value = props) : () => act(props)}
+      onClick={props.about ? () => (asked.value = props) : onFirstClick(() => act(props))}
     >
       {w[props.action]}
     </button>

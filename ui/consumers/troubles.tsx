@@ -45,9 +45,9 @@ function WorstStall({ stalls, workers }: Props & Pick<Application, 'stalls'>) {
   const w = words.value;
   const stalled = stalls
     .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)) || b.oldest_seconds - a.oldest_seconds)
-    .map(({ group, oldest_seconds }) => {
+    .map(({ group, oldest_seconds, cause }) => {
       const worker = workers.find(({ main, helper }) => main.group === group || helper?.group === group);
-      return { kind: worker?.kind ?? 'group', name: worker?.name ?? group, group, oldest_seconds };
+      return { kind: worker?.kind ?? 'group', name: worker?.name ?? group, group, oldest_seconds, cause };
     });
   const [worst] = stalled;
   if (!worst) return null;
@@ -59,6 +59,7 @@ function WorstStall({ stalls, workers }: Props & Pick<Application, 'stalls'>) {
       {' '}
       {w.stalledSubject(kind)} <a href={pageOf(worst)}>{name}</a>{' '}
       {w.stalled(part, format.value.span(oldest_seconds * 1000), more)}
+      {worst.cause === 'paused' && ` ${w.because_paused}`}
     </>
   );
 }

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { JobState } from '../../client/index.ts';
 import { may } from '../access.ts';
+import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { actionCount } from '../consumers/actions.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
@@ -107,7 +108,7 @@ export function JobButtons({ queue, filter, only }: Omit<Order, 'verb'> & { read
             class={routes[verb] === 'cancel' ? 'small danger' : 'small'}
             disabled={!!missing || isBusy()}
             title={missing && w.needsRight(missing)}
-            onClick={() => begin({ queue, verb, filter })}
+            onClick={onFirstClick(() => begin({ queue, verb, filter }))}
           >
             {w[`${verb}${filter.id === undefined ? 'All' : 'One'}`]}
           </button>

@@ -143,6 +143,9 @@ function Failures({ queue, failures }: { readonly queue: string; readonly failur
                   <Text of={titleOf(group[0].name, group[0].message)} />
                 </span>
                 <small class="faint">{w.lastSeen(moment(Date.parse(group[0].at)))}</small>
+                {group.some(({ message }) => message !== group[0].message) && (
+                  <small class="faint">{w.differing}</small>
+                )}
                 <div class="examples">
                   {group.slice(0, linkedJobs).map(({ id }) => (
                     <JobLink key={id} queue={queue} id={id} />

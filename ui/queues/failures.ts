@@ -11,7 +11,8 @@ export interface Failure {
 export type FailureGroup = readonly [Failure, ...Failure[]];
 
 /** A number from 400 to 599 is an HTTP status if it opens the message, or follows a word that announces one. */
-const statusPattern = /(?:^|(?:status|code|http|error|answered|responded|returned|with)\W{1,3})([45]\d\d)\b/i;
+const statusPattern =
+  /(?:^|(?:status|code|http|error|failed|fetch|answered|responded|response|returned|with)\W{1,3})([45]\d\d)\b/i;
 
 /** Messages often name the job's own order or address, so the words with a digit or an @ do not count. */
 function kindOf({ name, message }: Failure): string {

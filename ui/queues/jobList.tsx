@@ -216,7 +216,8 @@ function summaryOf(job: ListedJob): string {
   const w = words.value;
   const { moment } = format.value;
   const last = triesOf(job).at(-1);
-  if (job.until) return (job.state === 'delayed' ? w.delayedUntil : w.nextTry)(moment(Date.parse(job.until)));
+  if (job.until && job.waits_for !== 'pause')
+    return (job.state === 'delayed' ? w.delayedUntil : w.nextTry)(moment(Date.parse(job.until)));
   if (last && last.endedAt === undefined) return w.runningSince(moment(last.startedAt), last.worker || w.unnamed);
   if (last?.endedAt && (job.state === 'done' || job.state === 'dead'))
     return w.endedAfter(moment(last.endedAt), lengthOf(last.endedAt - last.startedAt));

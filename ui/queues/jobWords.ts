@@ -38,7 +38,7 @@ export const jobWords = dictionary(
     cancelQuestion: (jobs: string) => `Cancel ${jobs}?`,
     discardQuestion: (jobs: string) => `Discard ${jobs}?`,
     runEffect: 'The delays end at once. This cannot be undone.',
-    retryEffect: 'The handler runs again for each job, as soon as a worker is free.',
+    retryEffect: 'The handler runs again for each job, as soon as a worker is free. Pauses and limits still apply.',
     cancelEffect:
       'A cancelled job gets no result. What a running handler has done so far stays done. This cannot be undone.',
     discardEffect: 'A discarded job can never be retried.',
@@ -77,6 +77,7 @@ export const jobWords = dictionary(
     aboutFailures: (count: string) =>
       `This is a sample of the jobs that have failed lately (${count}), grouped by their last error. Some may have succeeded since.`,
     noFailures: 'This node knows of no recent failure.',
+    differing: 'The numbers or addresses in these messages differ.',
     lastSeen: (time: string) => `Last seen: ${time}`,
 
     sinceRetry: 'since it was last retried by hand',
@@ -126,7 +127,8 @@ export const jobWords = dictionary(
     cancelQuestion: (jobs: string) => `¿Cancelar ${jobs}?`,
     discardQuestion: (jobs: string) => `¿Descartar ${jobs}?`,
     runEffect: 'Los aplazamientos terminan de inmediato. No se puede deshacer.',
-    retryEffect: 'El manejador vuelve a ejecutarse para cada trabajo en cuanto haya un trabajador libre.',
+    retryEffect:
+      'El manejador vuelve a ejecutarse para cada trabajo en cuanto haya un trabajador libre. Las pausas y los límites se siguen aplicando.',
     cancelEffect:
       'Un trabajo cancelado no tiene resultado. Lo que un manejador en curso ya ha hecho se queda hecho. No se puede deshacer.',
     discardEffect: 'Un trabajo descartado ya no se puede reintentar.',
@@ -165,6 +167,7 @@ export const jobWords = dictionary(
     aboutFailures: (count: string) =>
       `Es una muestra de los trabajos que han fallado hace poco (${count}), agrupados por su último error. Algunos pueden haber terminado bien después.`,
     noFailures: 'Este nodo no conoce ningún error reciente.',
+    differing: 'Los números o las direcciones de estos mensajes varían.',
     lastSeen: (time: string) => `Última vez: ${time}`,
 
     sinceRetry: 'desde el último reintento manual',

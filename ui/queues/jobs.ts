@@ -89,9 +89,9 @@ export interface Evidence {
 export function reasonOfJob(job: ShownJob, { group, seesGroup, earlier }: Evidence): Reason {
   if (!group) return { kind: seesGroup ? 'noGroup' : 'hidden' };
   if (job.state === 'running') return { kind: 'running', worker: job.worker ?? '', leaseMs: group.lease_ms };
-  if (job.state === 'retrying') return { kind: 'backingOff', untilMs: Date.parse(job.until ?? '') };
   if (job.waits_for === 'pause')
     return { kind: group.position?.paused && !group.paused ? 'streamPaused' : 'queuePaused' };
+  if (job.state === 'retrying') return { kind: 'backingOff', untilMs: Date.parse(job.until ?? '') };
   if (job.waits_for === 'sequence') return { kind: 'sequence', earlier };
   return group.position?.waits_for_archive ? { kind: 'archive' } : reasonOfReady(group, job.limit);
 }

@@ -2,6 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { may } from '../access.ts';
+import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { words as groupWords, StreamLink } from '../consumers/parts.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
@@ -68,7 +69,7 @@ export function Buttons({ hasFailed, ...target }: Target & { readonly hasFailed:
   return (
     <span class="buttons">
       {hasFailed && (
-        <button type="button" class="small" {...shared} onClick={() => act(target, 'retry')}>
+        <button type="button" class="small" {...shared} onClick={onFirstClick(() => act(target, 'retry'))}>
           {w.retryInstance}
         </button>
       )}{' '}
