@@ -13,7 +13,7 @@ const test = hasBrowser() ? Million : Million.skip;
 
 const batchSize = 10_000;
 
-/** 2,000 jobs are done and 2,000 are dead. Of the million that wait, acme has every 50th, and initech only the last. */
+/** Leaves 2,000 jobs done, 2,000 dead and a million waiting. Every 50th waiting job belongs to acme, and the last one to initech. */
 async function fill(mails: Queue<number, void>): Promise<void> {
   const send = ({ value }: { readonly value: number }): void => {
     if (value % 2 === 1)
