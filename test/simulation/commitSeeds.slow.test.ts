@@ -34,7 +34,8 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
 
 for (const [name, kind, busy] of [
   ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
-  ['the library', ['--library'], /^jobs .* [1-9][\d,]* results/m],
+  // A seed runs either plain jobs or a queue, and all five may choose the same.
+  ['the library', ['--library'], /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs/m],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {
     const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', '5'];
