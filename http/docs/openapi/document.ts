@@ -25,7 +25,7 @@ import { type Answer, type Content, type Example, groups, json, type Operation, 
 type Json = Readonly<Record<string, unknown>>;
 
 /** The API version. It must equal the version in package.json. */
-export const version = '0.10.0';
+export const version = '0.11.0';
 
 const summary = 'A replicated message log. Any node can serve any request.';
 const description =
