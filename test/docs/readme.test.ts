@@ -21,37 +21,16 @@ const protocolPages = [
   'docs/how-queues-work.md',
   'docs/how-the-archive-works.md',
 ];
-const guides = readdirSync(join(root, 'docs/guides')).map((file) => `docs/guides/${file}`);
+const pagesIn = (folder: string): string[] =>
+  readdirSync(join(root, folder))
+    .filter((file) => file.endsWith('.md'))
+    .map((file) => `${folder}/${file}`);
+const guides = pagesIn('docs/guides');
 const pages = [
   'README.md',
   'README.es.md',
-  'docs/README.md',
   ...guides,
-  'docs/algorithms.md',
-  'docs/api.md',
-  'docs/archive.md',
-  'docs/backup.md',
-  'docs/client.md',
-  'docs/command.md',
-  'docs/configuration.md',
-  'docs/consumers.md',
-  'docs/jobs.md',
-  'docs/limits.md',
-  'docs/dashboard.md',
-  'docs/kubernetes.md',
-  'docs/operations.md',
-  'docs/proxy.md',
-  'docs/security.md',
-  'docs/socket.md',
-  'docs/state.md',
-  'docs/timers.md',
-  'docs/workflows.md',
-  'docs/streams.md',
-  'docs/testing.md',
-  'docs/speed.md',
-  ...protocolPages,
-  'docs/decisions.md',
-  'docs/experiments.md',
+  ...pagesIn('docs'),
   'docs/monitoring/README.md',
   'CHANGELOG.md',
   'examples/README.md',
@@ -168,6 +147,17 @@ Pages('name only files and folders that exist', () => {
     for (const [path] of textOf(page).matchAll(named)) {
       assert.ok(existsSync(join(root, path)), `${page}: ${path} does not exist`);
     }
+  }
+});
+
+Pages('leave older releases and log formats to the page about upgrading', () => {
+  const { version } = JSON.parse(textOf('package.json')) as { version: string };
+  for (const page of pagesIn('docs')) {
+    if (page === 'docs/upgrading.md' || textOf(page).includes('*Internals*')) continue;
+    const text = textOf(page)
+      .replace(/^\| format \| version \|.*?\n\n/ms, '')
+      .replaceAll(version, '');
+    assert.is(/\bformats?\s+\d|(?<![\d.])0\.\d+\.\d+(?!\.\d)/.exec(text)?.[0], undefined, page);
   }
 });
 

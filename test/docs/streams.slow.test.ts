@@ -29,7 +29,10 @@ async function runExamples(node: TestNode, page: string, count: number): Promise
   const offsets = /\d{16}_/g;
   const blurred = (text: string): string => text.trim().replace(offsets, '_');
   const real = new Map<string, string | undefined>();
-  const examples = blocksOf('console', page).join('').split(/^\$ /m).slice(1);
+  const examples = blocksOf('console', page)
+    .join('')
+    .split(/^\$ /m)
+    .filter((example) => example.startsWith('curl'));
   assert.ok(examples.length >= count);
   for (const example of examples) {
     const [command = '', ...shown] = example.split('\n');

@@ -1,4 +1,4 @@
-/** The rights that docs/security.md lists for queues are enough, and a missing one is an error. */
+/** The rights that docs/jobs.md lists for queues are enough, and a missing one is an error. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PermanentFailure } from '../../../client/node.ts';
