@@ -243,6 +243,13 @@ Arrows('follow the layering', () => {
   );
 });
 
+// The compiler checks this too, except in the code for browsers.
+Arrows('name each file with its extension', () => {
+  const examples = sourcesIn('examples').map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }));
+  for (const { file, text } of [...sources, ...examples])
+    for (const name of importsOf(text)) if (name.startsWith('.')) assert.match(name, /\w\.\w+$/, `${file}: ${name}`);
+});
+
 Arrows('reach the library only through its named modules', () => {
   const others = ['tools', 'examples'].flatMap(sourcesIn);
   const all = [...sources, ...others.map((file) => ({ file, text: readFileSync(join(root, file), 'utf8') }))];
