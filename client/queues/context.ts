@@ -9,6 +9,12 @@ export interface QueueContext {
   source(): WorkerSource;
 }
 
+/** What a node says about a queue when it is declared. */
+export interface QueueSettings {
+  readonly ready: boolean;
+  readonly keep_finished: { readonly seconds?: number; readonly count?: number };
+}
+
 export interface WorkerContext extends QueueContext {
   readonly schema: Schema | undefined;
   /** It is undefined unless the application has set it. */

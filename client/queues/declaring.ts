@@ -3,7 +3,7 @@ import type { Nodes } from '../connection/nodes.ts';
 import { firstTryMs } from '../limits.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions } from '../types.ts';
-import type { QueueContext } from './context.ts';
+import type { QueueContext, QueueSettings } from './context.ts';
 import { askQueue } from './requests.ts';
 
 /** After a failure, a producer tries again this much later. The cluster may have been upgraded by then. */
@@ -18,8 +18,7 @@ export const declareQueue = (
   context: QueueContext,
   options: CallOptions,
   settings: object = {},
-): Promise<{ readonly ready: boolean }> =>
-  askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
+): Promise<QueueSettings> => askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
 
 /** Resolves with false, and creates nothing, if the queue has no streams. */
 export async function declareIfUsed(context: QueueContext, options: CallOptions): Promise<boolean> {
@@ -31,9 +30,14 @@ export async function declareIfUsed(context: QueueContext, options: CallOptions)
 
 /**
  * Runs a producer's write. A client's first one declares the queue at the same time. The write neither waits for that nor depends on
- * it, because the nodes also take over the jobs that were added earlier.
+ * it, because the nodes also take over the jobs that were added earlier. If `check` resolves with false, a later write repeats this.
  */
-export function whileDeclaring<R>(context: QueueContext, options: CallOptions, write: () => Promise<R>): Promise<R> {
+export function whileDeclaring<R>(
+  context: QueueContext,
+  options: CallOptions,
+  write: () => Promise<R>,
+  check: (queue: QueueSettings, bounds: CallOptions) => Promise<boolean> | boolean,
+): Promise<R> {
   const { nodes, runtime, timeoutMs } = context.source();
   const { name } = context.layout;
   const times = nextTimes.get(nodes) ?? new Map<string, number>();
@@ -42,10 +46,12 @@ export function whileDeclaring<R>(context: QueueContext, options: CallOptions, w
   if (times.size === maxRemembered) times.clear();
   nextTimes.set(nodes, times.set(name, now + repeatAfterMs));
   const bounds = { ...options, timeoutMs: Math.min(options.timeoutMs ?? timeoutMs, firstTryMs) };
-  const declaring = declareQueue(context, bounds).then(
-    () => times.set(name, Infinity),
-    () => {},
-  );
+  const declaring = declareQueue(context, bounds)
+    .then((queue) => check(queue, bounds))
+    .then(
+      (isSettled) => isSettled && times.set(name, Infinity),
+      () => {},
+    );
   // The program may end as soon as its call has.
   return write().then((result) => declaring.then(() => result));
 }

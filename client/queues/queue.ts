@@ -2,10 +2,11 @@
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
-import type { Consumer } from '../types.ts';
+import type { CallOptions, Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
+import type { checkCleanup } from './cleanupWarning.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
 import { whileDeclaring } from './declaring.ts';
 import { JobHandle } from './job.ts';
@@ -35,7 +36,8 @@ export type Work = (
 /** What the entry point for browsers leaves out. */
 interface FullClient {
   readonly work: Work;
-  readonly warnOfSchedules: typeof warnOfSchedules | undefined;
+  readonly warnOfSchedules?: typeof warnOfSchedules;
+  readonly checkCleanup?: typeof checkCleanup;
 }
 
 function contextOf(
@@ -58,7 +60,7 @@ function contextOf(
 
 export function queueOf<Value, Result, Delivered>(
   source: QueueContext['source'],
-  { work, warnOfSchedules }: FullClient,
+  { work, warnOfSchedules, checkCleanup }: FullClient,
   name: string,
   options: QueueOptions<Value, Delivered>,
 ): Queue<Value, Result, Delivered> {
@@ -69,6 +71,14 @@ export function queueOf<Value, Result, Delivered>(
   const context = contextOf(source, name, options);
   const { layout } = context;
   const order = new SequenceOrder();
+  let hasWorker = false;
+  const produce = <R>(options: CallOptions, write: () => Promise<R>): Promise<R> =>
+    whileDeclaring(
+      context,
+      options,
+      write,
+      (queue, bounds) => hasWorker || !checkCleanup || checkCleanup(context, queue, bounds),
+    );
 
   // Ids begin with the time, so that they sort roughly by age. The other 64 bits are random.
   const newId = (): string => `${source().runtime.now().toString(36)}-${randomName(source().runtime, 2)}`;
@@ -105,7 +115,7 @@ export function queueOf<Value, Result, Delivered>(
           return addOne(source(), job, bounds, duplicates);
         });
       const { runtime } = source();
-      return added(job, await whileDeclaring(context, bounds, write), duplicates, runtime);
+      return added(job, await produce(bounds, write), duplicates, runtime);
     },
 
     async addAll(values, options = {}, bounds = {}) {
@@ -123,7 +133,7 @@ export function queueOf<Value, Result, Delivered>(
       }
       const duplicates: Duplicates = {};
       const { runtime } = source();
-      const areNew = await whileDeclaring(context, bounds, () => addMany(source(), jobs, bounds, duplicates));
+      const areNew = await produce(bounds, () => addMany(source(), jobs, bounds, duplicates));
       return jobs.map((job, i) => added(job, areNew[i] as boolean, duplicates, runtime));
     },
 
@@ -140,7 +150,7 @@ export function queueOf<Value, Result, Delivered>(
       const append = scheduleAppend(layout, name, value, options);
       await checkValue(value, schema);
       const session = source();
-      await whileDeclaring(context, options, () => appendAll(session, [append], options));
+      await produce(options, () => appendAll(session, [append], options));
       const title = `the schedule ${JSON.stringify(name)} of the queue ${layout.name}`;
       await warnOfSchedules?.(session, [append], options, title);
     },
@@ -161,6 +171,9 @@ export function queueOf<Value, Result, Delivered>(
     cancel: (selection, options = {}) => actOnJobs(context, 'cancel', selection, options),
     pause: (options = {}) => control(context, 'pause', options),
     resume: (options = {}) => control(context, 'resume', options),
-    work: (handle, options = {}) => work(context, handle, options),
+    work(handle, options = {}) {
+      hasWorker = true;
+      return work(context, handle, options);
+    },
   };
 }

@@ -2,6 +2,7 @@
 import type { Append, CallOptions, PendingTimer, Schedule } from '../types.ts';
 import type { StreamSource } from './calls.ts';
 import { listings } from './listings.ts';
+import { warnUser } from './warning.ts';
 
 /** `at: new Date()` asks for a run at once, and is a little in the past by the time that we look at it. */
 const recentMs = 60_000;
@@ -57,9 +58,7 @@ async function warnOf(
   const warn = (doubt: string, more: string): void => {
     if (!isNew(doubt)) return;
     known.add(`${subject} ${doubt}`);
-    const text = `${subject} ${doubt}${more}`;
-    if (nodes.hasNotice) nodes.notice(text, new Error(text));
-    else runtime.warn(`distributed-log: ${text}`);
+    warnUser({ nodes, runtime }, `${subject} ${doubt}${more}`);
   };
 
   const { cron, timeZone = 'UTC' } = schedule;

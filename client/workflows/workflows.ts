@@ -4,6 +4,7 @@ import type { AnyStateMachine } from 'xstate';
 import { sourceOf } from '../copies.ts';
 import { randomName, standardRuntime } from '../runtime/runtime.ts';
 import type { StreamSource } from '../streams/calls.ts';
+import { warnUser } from '../streams/warning.ts';
 import type { CallOptions, Session } from '../types.ts';
 import { beforeWriting } from './calls.ts';
 import { checkClasses, checkDurable, checkXState } from './checks.ts';
@@ -44,8 +45,7 @@ function warningOnce({ nodes, runtime }: StreamSource, name: string): (text: str
     const whole = `workflow ${name}: ${text}`;
     if (texts.has(whole) || texts.size === maxWarnings) return;
     texts.add(whole);
-    if (nodes.hasNotice) nodes.notice(whole, new Error(whole));
-    else runtime.warn(`distributed-log: ${whole}`);
+    warnUser({ nodes, runtime }, whole);
   };
 }
 
