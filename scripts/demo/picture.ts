@@ -35,7 +35,7 @@ const margin = 10;
 const heightFor = (events: number): number => 60 + 19 * events;
 
 /** Saves a screenshot with a palette of 256 colours, which looks the same and is much smaller. */
-function savePng(ffmpeg: string, screenshot: Buffer, path: string): void {
+export function savePng(ffmpeg: string, screenshot: Buffer, path: string): void {
   const palette = 'split[a][b];[a]palettegen=reserve_transparent=0[p];[b][p]paletteuse=dither=none';
   const args = ['-v', 'error', '-y', '-f', 'png_pipe', '-i', '-', '-vf', palette, '-update', '1', path];
   execFileSync(ffmpeg, args, { input: screenshot });
