@@ -424,6 +424,8 @@ export class HeldLease implements LeaseControl {
   #fieldsOf(failure: Failure): FailureFields {
     const fields = { ...failure.fields, thrown: this.job && storedErrorOf(failure.cause) };
     // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
-    return this.#observer?.failed && this.#isLast(failure) ? { ...fields, permanent: true } : fields;
+    return this.#observer?.failed && this.#isLast(failure)
+      ? { ...fields, permanent: true, retry_after_ms: undefined }
+      : fields;
   }
 }

@@ -31,10 +31,10 @@ export function stackOf(thrown: unknown, depth = 0): string {
   const { stack, message, cause, errors } = Object(thrown);
   if (typeof stack !== 'string') return reasonOf(thrown);
   // A message that was changed after the error was made is not in its stack.
-  const own = (stack.includes(message ?? '') ? stack : `${message}\n${stack}`).replace(
-    /^.{1000,}$/gm,
-    (line) => `${line.slice(0, 1_000)}…`,
-  );
+  const own = (stack.includes(message ?? '') ? stack : `${message}\n${stack}`)
+    .split('\n')
+    .map((line) => (line.length < 1_000 ? line : `${line.slice(0, 1_000)}…`))
+    .join('\n');
   const inner = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
   const more = inner === undefined || depth === maxCauses ? '' : `\nCaused by: ${stackOf(inner, depth + 1)}`;
   return `${own.slice(0, maxStackLength)}${more}`;
@@ -63,6 +63,7 @@ export function originOf(thrown: unknown): string {
 function textOf(value: unknown): string {
   if (typeof value !== 'object') return String(value);
   const tag = Object.prototype.toString.call(value);
+  if (tag === '[object Response]') return `a response with the status ${(value as Response).status}`;
   try {
     const json = JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? `${part}` : part));
     return json === '{}' ? tag : json;

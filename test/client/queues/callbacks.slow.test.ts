@@ -209,6 +209,19 @@ test('`isLast` holds even if a deploy raises the tries while the job runs', asyn
   assert.equal(heard, [true]);
 });
 
+test('a job whose last try asks for a later one is dead, and its worker goes on', async ({ log }) => {
+  const queue = log.queue<boolean>('q');
+  const heard: boolean[] = [];
+  queue.work(({ value: isBusy }) => (isBusy ? Promise.reject(new RetryLater({ afterMs: 1 })) : 'done'), {
+    tries: 2,
+    onFailed: (_job, _error, { isLast }) => heard.push(isLast),
+  });
+  assert.is((await failureOf((await queue.add(true)).result({ timeoutMs: 30_000 }))).code, 'JOB_DEAD');
+  assert.is(await (await queue.add(false)).result(), 'done');
+  await untilTrue('both callbacks', () => heard.length === 2);
+  assert.equal(heard, [false, true]);
+});
+
 test('a handler of consume may return a boolean', async ({ log, printed }) => {
   await log.stream('carts').append(['cart/1']);
   log.consume<string>('paid', { streams: 'carts' }, ({ value }) => log.stream(value).cancel('reminder'));

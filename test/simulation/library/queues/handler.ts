@@ -39,7 +39,7 @@ export class Handler {
       await (run.entry ? this.#perform(run, run.entry, job, crash) : this.#performScheduled(process));
       return id;
     } catch (error) {
-      run.ending ??= error instanceof RetryLater ? 'held' : 'failed';
+      run.ending ??= error instanceof RetryLater && error.hold ? 'held' : 'failed';
       journal.tell(`run ${id.run} has ${run.ending}`);
       throw error;
     } finally {
@@ -83,7 +83,10 @@ export class Handler {
     if ((kind === 'holding' && this.keepsHolding) || (kind === 'holdsTwice' && earlierRuns < 2))
       throw new RetryLater(hold);
     if (kind === 'permanent' && !isFixed) throw new PermanentFailure(`job ${n} cannot succeed`);
-    if ((kind === 'failing' && !isFixed) || (kind === 'flaky' && isFirst)) throw new Error(`job ${n} has failed`);
+    if ((kind === 'failing' && !isFixed) || (kind === 'flaky' && isFirst)) {
+      const reason = `job ${n} has failed`;
+      throw n % 3 === 0 ? new RetryLater({ afterMs: 100, reason }) : new Error(reason);
+    }
   }
 
   /** Takes this long, unless the job heeds its signal and that aborts. */
