@@ -3,7 +3,7 @@
 import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
-import { checkCleanup } from './queues/cleanupWarning.ts';
+import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { TurnoverSet } from './runtime/turnoverSet.ts';
@@ -32,7 +32,7 @@ export const connectIn = (
       group: groupOf,
       workOnQueue,
       warnOfSchedules,
-      checkCleanup,
+      queueWarnings,
       drain: drainWorkers,
       consume,
       startWorkers: watching(startWorkersAs(workerName)),

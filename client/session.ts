@@ -9,8 +9,8 @@ import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
-import type { checkCleanup } from './queues/cleanupWarning.ts';
 import { queueOf, type Work } from './queues/queue.ts';
+import type { queueWarnings } from './queues/warnings.ts';
 import type { workOnQueue } from './queues/worker.ts';
 import type { SetLike } from './runtime/turnoverSet.ts';
 import { within } from './runtime/waiting.ts';
@@ -70,7 +70,7 @@ export interface Platform extends Reach {
       readonly group: typeof groupOf;
       readonly workOnQueue: typeof workOnQueue;
       readonly warnOfSchedules: typeof warnOfSchedules;
-      readonly checkCleanup: typeof checkCleanup;
+      readonly queueWarnings: typeof queueWarnings;
     };
 }
 
@@ -141,7 +141,7 @@ class ClientSession<T> implements Session<T> {
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
     const work: Work = (...work) => this.#full().workOnQueue(...work);
-    return queueOf(() => this.#source(), { ...this.#shared.full, work }, name, options);
+    return queueOf(() => this.#source(), { work, warnings: this.#shared.full?.queueWarnings }, name, options);
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);

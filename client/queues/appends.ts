@@ -7,6 +7,7 @@ import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
 
 const maxTimerBytes = 4_096;
 const maxUniqueBytes = 255;
+const defaultPriority = 3;
 
 /** A job without an id of the caller's cannot be known, so its append needs no condition. */
 export function jobAppend(layout: Layout, value: unknown, options: JobOptions, newId: () => string): PreparedJob {
@@ -65,7 +66,8 @@ export function copyOf(layout: Layout, id: string, job: JobMessage, { tenant, pr
 }
 
 export function scheduleAppend(layout: Layout, name: string, value: unknown, options: Schedule & JobSettings): Append {
-  const { headers, tenant, priority, cron, everyMs } = options;
+  // Without a priority, the stream would keep that of the schedule's last version.
+  const { headers, tenant, priority = defaultPriority, cron, everyMs } = options;
   checkKey('the name of a schedule', name);
   checkHeaders(headers);
   if ((cron ?? everyMs) === undefined) throw new TypeError('a schedule needs cron or everyMs');

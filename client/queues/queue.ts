@@ -1,12 +1,10 @@
 /** Implements `queue()`. It is built on streams, timers and a consumer group; layout.ts shows how. */
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
-import type { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import type { CallOptions, Consumer } from '../types.ts';
 import { addMany, addOne, SequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
-import type { checkCleanup } from './cleanupWarning.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
 import { whileDeclaring } from './declaring.ts';
 import { JobHandle } from './job.ts';
@@ -21,6 +19,7 @@ import type {
   QueueOptions,
   QueueWorkerOptions,
 } from './types.ts';
+import type { queueWarnings } from './warnings.ts';
 
 const settings = ['headers', 'tenant', 'priority'];
 const jobOptions = ['id', 'sequence', 'at', 'afterMs', 'unique', 'replace', ...settings];
@@ -36,8 +35,7 @@ export type Work = (
 /** What the entry point for browsers leaves out. */
 interface FullClient {
   readonly work: Work;
-  readonly warnOfSchedules?: typeof warnOfSchedules;
-  readonly checkCleanup?: typeof checkCleanup;
+  readonly warnings: typeof queueWarnings | undefined;
 }
 
 function contextOf(
@@ -60,7 +58,7 @@ function contextOf(
 
 export function queueOf<Value, Result, Delivered>(
   source: QueueContext['source'],
-  { work, warnOfSchedules, checkCleanup }: FullClient,
+  { work, warnings }: FullClient,
   name: string,
   options: QueueOptions<Value, Delivered>,
 ): Queue<Value, Result, Delivered> {
@@ -77,7 +75,7 @@ export function queueOf<Value, Result, Delivered>(
       context,
       options,
       write,
-      (queue, bounds) => hasWorker || !checkCleanup || checkCleanup(context, queue, bounds),
+      (queue, bounds) => hasWorker || !warnings || warnings.checkCleanup(context, queue, bounds),
     );
 
   // Ids begin with the time, so that they sort roughly by age. The other 64 bits are random.
@@ -152,7 +150,7 @@ export function queueOf<Value, Result, Delivered>(
       const session = source();
       await produce(options, () => appendAll(session, [append], options));
       const title = `the schedule ${JSON.stringify(name)} of the queue ${layout.name}`;
-      await warnOfSchedules?.(session, [append], options, title);
+      await warnings?.checkSchedule(session, append, options, title);
     },
 
     async unschedule(name, options = {}) {

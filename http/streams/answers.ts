@@ -82,7 +82,10 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   notFound: ['STREAM_NOT_FOUND', 'does not exist'],
   deleted: ['STREAM_GONE', 'has been deleted, but still has forks'],
   settingsDiffer: ['STREAM_CONFLICT', 'already exists with other settings'],
-  tenantDiffers: ['STREAM_CONFLICT', 'belongs to another tenant, which cannot change'],
+  tenantDiffers: [
+    'STREAM_CONFLICT',
+    'belongs to another tenant, which cannot change; give this tenant a stream, sequence or schedule with another name',
+  ],
   timerNotPending: ['TIMER_NOT_PENDING', 'does not have every timer in "expected_timers"'],
   closed: ['STREAM_CLOSED', 'is closed'],
   typeDiffers: ['STREAM_CONFLICT', 'must keep the content type that it, or its source, was created with'],

@@ -1,0 +1,41 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { clientTests } from '../world.ts';
+
+const Warnings = suite('queues: warnings for a producer');
+const test = clientTests(Warnings);
+
+test(
+  'keepFinished gets a warning only once the workers are known to keep less',
+  async ({ log, client }) => {
+    const warningsFor = async (seconds: number): Promise<string[]> => {
+      const { log, notices } = client();
+      await log.queue('q', { keepFinished: { seconds } }).add(1);
+      return notices;
+    };
+    assert.equal(await warningsFor(604_800), []);
+
+    const queue = log.queue('q', { keepFinished: { seconds: 172_800 } });
+    queue.work(() => {});
+    await (await queue.add(2)).result();
+    assert.equal(await warningsFor(172_800), []);
+    assert.match((await warningsFor(604_800)).join(), /after 172800 seconds .* where you call work/);
+  },
+  { nodes: 1 },
+);
+
+test(
+  'a schedule that is set again loses its priority, and says that it keeps its tenant',
+  async ({ log, notices }) => {
+    const queue = log.queue('q');
+    await queue.schedule('a', 1, { cron: '0 3 * * *', tenant: 'acme', priority: 5 });
+    await queue.schedule('b', 1, { cron: '0 3 * * *' });
+    assert.equal(notices, []);
+    await queue.schedule('a', 1, { cron: '0 3 * * *' });
+    assert.is((await log.listStreams({ prefix: 'jobs/q/schedules/a' }))[0]?.priority ?? 3, 3);
+    assert.match(notices.join(), /"a" of the queue q keeps its tenant "acme"/);
+  },
+  { nodes: 1 },
+);
+
+Warnings.run();
