@@ -1,5 +1,7 @@
 /** The package's main entry point, for programs that run a node in their own process. */
-export { type Config, readConfig } from './config.ts';
+// A program can export an inferred type only if an entry point that it imports has a name for it.
+export type * from '../client/types.ts';
+export { type Config, type ConfigFault, type ConfigOutcome, readConfig } from './config.ts';
 export { openLog } from './embedded/openLog.ts';
 export type { OpenLogOptions } from './embedded/options.ts';
 export type { Logger } from './logger.ts';

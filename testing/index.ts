@@ -9,6 +9,7 @@ import { callThread } from './thread.ts';
 import { checkHandlerWait, TimeTravel } from './timeTravel.ts';
 import type { TestLog, TestLogOptions } from './types.ts';
 
+export type * from '../client/types.ts';
 export type * from './types.ts';
 
 /** An idle consumer would otherwise hold up each test for a second, waiting for the answer to its claim. */

@@ -73,7 +73,8 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
 testModuleSystems(Installed, folder, () => tarball);
 
 const nodeProgram = `
-import { type Config, type Logger, readConfig, type Serving, serve } from 'distributed-log';
+import { type Config, type Logger, openLog, readConfig, type Serving, serve } from 'distributed-log';
+export const inferred = async () => [(await openLog({ dir: 'data' })).queue('q'), readConfig({}, () => '')] as const;
 export async function start(logger: Logger): Promise<Serving | undefined> {
   const outcome = readConfig(process.env, (path: string) => path);
   if ('faults' in outcome) return undefined;
@@ -147,7 +148,13 @@ await log.advance('30m');`;
 
 /** The compiler's errors for a program, with the package's own types checked too. It compiles to program.mjs. */
 function faultsIn(program: string, lib: readonly string[], types: readonly string[]): string {
-  const compilerOptions = { strict: true, skipLibCheck: false, target: 'es2023', module: 'nodenext' };
+  const compilerOptions = {
+    strict: true,
+    declaration: true,
+    skipLibCheck: false,
+    target: 'es2023',
+    module: 'nodenext',
+  };
   writeFileSync(join(folder, 'program.mts'), program);
   writeFileSync(
     join(folder, 'tsconfig.json'),
