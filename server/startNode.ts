@@ -8,7 +8,7 @@
  * missing disk would start as a voter that has forgotten everything.
  */
 import { accessSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
@@ -28,6 +28,7 @@ import { NodeChaos } from './chaos.ts';
 import { type Config, loopbackSecret } from './config.ts';
 import { CredentialFiles, clearTextWarning } from './credentialFiles.ts';
 import { CuttableLinks } from './cuttableLinks.ts';
+import { emptyLogWarning, ownerOf } from './dataFolders.ts';
 import { HistoryInFolder } from './historyFile.ts';
 import type { Logger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
@@ -138,6 +139,10 @@ export async function startNode(
   if (fileSystem.forgets !== null && !config.memory) {
     logger.write('warn', 'disk_may_forget', `a power cut may lose the data in ${dataDir}: ${fileSystem.forgets}`);
   }
+  const isNamedById = basename(dataDir) === `${config.nodeId}`;
+  const emptyLog = isNamedById && emptyLogWarning(dirname(dataDir), [config.nodeId, ...config.voters]);
+  if (emptyLog)
+    logger.write('warn', 'other_data_found', `${emptyLog}. To go on with that, start the node with its old NODE_ID`);
 
   const links = new WebSocketLinks({
     self: config.nodeId,
@@ -153,7 +158,9 @@ export async function startNode(
     closers.push(() => links.stop());
   }
 
-  const historyFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
+  // The node will refuse another node's folder, which must then be as it was.
+  const isForeign = (ownerOf(dataDir) ?? config.nodeId) !== config.nodeId;
+  const historyFile = config.memory || isForeign ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
   closers.push(() => historyFile?.close());
   const incidentHistory = new IncidentHistory({ nodeId: config.nodeId, release, file: historyFile });
   const cuttable = config.chaos ? new CuttableLinks(links) : undefined;

@@ -10,6 +10,7 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
+import { emptyLogWarning } from '../dataFolders.ts';
 import { blockedPortWarning } from '../portAdvice.ts';
 import type { ClusterOptions, Plan } from './plan.ts';
 
@@ -47,6 +48,11 @@ export function prepareFolder(plan: Plan, options: ClusterOptions): Preparation 
 /** Warnings about ports and folders that the user would otherwise find only in a node's log, or nowhere. */
 export function warningsOf(plan: Plan, options: ClusterOptions): readonly string[] {
   const said = plan.started.flatMap(({ port }) => blockedPortWarning(port) ?? []);
+  const emptyLog = emptyLogWarning(
+    options.dataDir,
+    plan.nodes.map(({ id }) => id),
+  );
+  if (emptyLog) said.push(`warning: ${emptyLog}. To go on with that, start the cluster with its old --port`);
   const { forgets } = fileSystemAt(options.dataDir);
   if (forgets !== null && !options.memory)
     said.push(`warning: a power cut may lose the data in ${options.dataDir}: ${forgets}`);

@@ -1,5 +1,5 @@
 /** What a program can rely on when `serve` resolves. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
@@ -62,6 +62,27 @@ for (const [what, [method, path, body]] of Object.entries(firstWrites))
       }
     }
   });
+
+Serve('a changed id leaves the old folder as it is, and names it when it starts an empty log', async (folder) => {
+  const config = await configFor(join(folder, '1'));
+  await (await serve(config, silent)).stop();
+  const history = (): string => readFileSync(join(folder, '1', 'diary'), 'utf8');
+  const before = history();
+
+  const renamed = { ...config, nodeId: 2, voters: [2] };
+  assert.match(await serve(renamed, silent, { failed: () => {} }).then(String, String), /belongs to node 1/);
+  assert.is(history(), before);
+
+  const lines: string[] = [];
+  const logger: Logger = {
+    ...silent,
+    write: (_level, event, text) => void (event === 'other_data_found' && lines.push(text)),
+  };
+  for (let start = 0; start < 2; start++)
+    await (await serve({ ...renamed, dataDir: join(folder, '2') }, logger)).stop();
+  assert.is(lines.length, 1);
+  assert.match(lines.join(), `there is data in ${join(folder, '1')}`);
+});
 
 Serve('a node with peers waits neither for them nor for its log', async (folder) => {
   const node = await serve(await configFor(folder, 3), silent);
