@@ -67,7 +67,7 @@ export class Scrubber implements Pace {
         this.#log.write(
           'error',
           'log_damaged',
-          `the log is damaged: ${why}. Restart this node and it will repair itself`,
+          `the log is damaged: ${why}. Restart this node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"`,
           {
             segment: next.segment,
           },

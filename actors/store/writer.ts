@@ -410,7 +410,7 @@ export class Writer {
     // The node stops without a reply, because an empty one would tell the reader that the entries are gone.
     const fail = (why: string): void => this.#fail(`the log cannot be read: ${why}`);
     if (outcome.kind === 'failed') return fail(outcome.error.message);
-    const why = `${outcome.why}; restart the node and it will repair itself`;
+    const why = `${outcome.why}; restart the node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"`;
     this.#input.queue.segments.distrust(outcome.at.segment, () => fail(why));
   }
 

@@ -90,7 +90,7 @@ export function adviceFor(
 ): readonly string[] {
   if (nodes.every(({ health }) => health === undefined))
     return [
-      `No node answers. Give their addresses with --urls or the folder of openLog() with --dir, or start three nodes on this machine: ${called} start`,
+      `No node answers. If one has exited, the end of its log says why. Otherwise give their addresses with --urls or the folder of openLog() with --dir, or start three nodes on this machine: ${called} start`,
     ];
   // A node that was left behind has an outdated view of the membership.
   if (!hasLeader(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);

@@ -158,7 +158,7 @@ const damaged: Kind = (status) => {
   if (isLeftBehind(status)) return null;
   if (damageFound) {
     const hint =
-      'The log on this disk is damaged. Restart this node: it will fetch the damaged part from the other nodes.';
+      'The log on this disk is damaged. Restart this node: it will fetch the damaged part from the other nodes. If it has no peers, restore a backup, or run distributed-log rescue FOLDER, which keeps the log up to the damage.';
     return { code: 'DAMAGED', hint };
   }
   if (identityTrouble !== 'DAMAGED') return null;
