@@ -4,6 +4,7 @@
  * The token itself is printed once, to standard output, and is never stored.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { prefixWarning } from '../../http/auth/covers.ts';
 import { rights } from '../../http/auth/rights.ts';
 import { makeToken, nameAccepted, namePattern, rightsAccepted, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { messageOf } from '../../server/messageOf.ts';
@@ -22,7 +23,7 @@ export const token: Command = {
 Prints a new token, which is shown only once. For nodes to accept it, add its line to the file named by their TOKENS_FILE.
 
   --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas, or of these:
-                          read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX
+                          read:PREFIX, write:PREFIX   only the streams whose names begin with PREFIX, such as orders/
                           read=NAME, write=NAME       only this stream; write=dead/GROUP opens one consumer group
                           key:PREFIX/                 reserves the idempotency keys that begin with PREFIX/
                           no-fork                     may fork only the streams that it may write
@@ -59,6 +60,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
       return exitCodes.failed;
     }
     io.stderr.write(`This token will not be shown again. ${where}\n`);
+    for (const warning of may.map(prefixWarning)) if (warning) io.stderr.write(`Warning: ${warning}.\n`);
     if (may.some((grant) => /^(?:\w+=|key:|no-fork)/.test(grant)))
       io.stderr.write('Nodes of release 0.8.0 or older refuse a file with these rights, so update all nodes first.\n');
     return exitCodes.done;

@@ -13,7 +13,7 @@ import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../answer/errors.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { opensWrites } from '../connections/upgrades.ts';
-import { covers } from './covers.ts';
+import { covers, prefixWarning } from './covers.ts';
 import { type Caller, type Grant, rights, type TokenFor } from './rights.ts';
 
 /** One line of the token file. */
@@ -110,10 +110,11 @@ export class Access {
     const caller = this.callerOf(req);
     if (caller === undefined) return new HttpError('TOKEN_REQUIRED');
     if (enough.length === 0 || enough.some((right) => caller.may.some((held) => covers(held, right)))) return undefined;
-    return new HttpError(
-      'RIGHT_MISSING',
-      `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,
-    );
+    // The empty prefix stands for all streams, and only the plain right covers those.
+    const needed = enough.map((grant) => grant.replace(/^(\w+):$/, '$1')).join(' or ');
+    const detail = `this needs ${needed}; ${caller.name} only has ${caller.may.join(', ')}`;
+    const warning = enough.map(prefixWarning).find(Boolean);
+    return new HttpError('RIGHT_MISSING', warning ? `${detail}. Check the prefix of the call: ${warning}` : detail);
   }
 
   /**

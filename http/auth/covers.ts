@@ -11,3 +11,10 @@ export function covers(held: Grant, needed: Grant): boolean {
   if (/^\w+=/.test(held)) return false;
   return needed.replace(/^(\w+)=/, '$1:').startsWith(held.includes(':') ? held : `${held}:`);
 }
+
+/** A prefix that does not end in a slash opens more than it seems to. Returns undefined for any other grant. */
+export function prefixWarning(grant: Grant): string | undefined {
+  const [, right, prefix] = /^(read|write):(.*[^/])$/.exec(grant) ?? [];
+  if (prefix === undefined) return undefined;
+  return `${grant} opens every stream whose name begins with "${prefix}", such as ${prefix}-old. ${grant}/ opens only the streams below ${prefix}/, and ${right}=${prefix} only that one stream`;
+}

@@ -130,7 +130,7 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         await judge(phone, 'consumers group-limited');
         assert.is(await phone.locator('.consumers button:enabled', { hasText: /Pausar|Reintentar/ }).count(), 0);
         await phone.getByRole('link', { name: /Mensajes fallidos/ }).click();
-        await see(phone, 'Necesita el permiso read:dead/billing.');
+        await see(phone, 'Necesita el permiso read=dead/billing.');
         await phone.getByLabel('Buscar flujo o mensaje').fill('poison');
         await phone.keyboard.press('Enter');
         await phone.getByRole('link', { name: 'orders/poison' }).click();

@@ -44,7 +44,7 @@ test('show a limited token only what it may read, and offer it no button', () =>
       ['mail'],
     );
     await goTo(page, '#queues/mail');
-    await see(page, 'This needs a token with the right read:dead/mail.');
+    await see(page, 'This needs a token with the right read=dead/mail.');
     await see(page, 'digest');
     assert.is(await page.locator('.queues button:enabled').count(), 0);
     await goTo(page, '#queues/mail/second');

@@ -76,7 +76,7 @@ test('show a token only the instance that it may read, and let it change nothing
       await see(page, 'Last error: the bank answered 503');
       assert.ok(await page.getByRole('button', { name: 'Cancel' }).isDisabled());
       await page.evaluate("location.hash = '#workflows/orders/1235'");
-      await see(page, 'Reading this needs a token with the right read:orders/1235.');
+      await see(page, 'Reading this needs a token with the right read:orders/.');
       assert.not.match(await page.locator('main').innerText(), 'address');
     }).finally(() => stop().then(() => log.close()));
   }));

@@ -22,7 +22,7 @@ export const consumerWords = dictionary(
     open: 'Details',
     lost: (count: string) => `Messages that were removed before the group acknowledged them: ${count}`,
     notALetter: 'This message is not a dead letter.',
-    mayNotRead: (group: string) => `Your token may not read the dead letters. It needs the right read:dead/${group}.`,
+    mayNotRead: (group: string) => `Your token may not read the dead letters. It needs the right read=dead/${group}.`,
     unnamed: 'an unnamed worker',
     rate: 'Rate',
     progress: 'Progress',
@@ -119,7 +119,7 @@ export const consumerWords = dictionary(
     lost: (count: string) => `Mensajes eliminados antes de que el grupo los confirmara: ${count}`,
     notALetter: 'Este mensaje no describe ningún fallo.',
     mayNotRead: (group: string) =>
-      `Tu token no puede leer los mensajes fallidos. Necesita el permiso read:dead/${group}.`,
+      `Tu token no puede leer los mensajes fallidos. Necesita el permiso read=dead/${group}.`,
     unnamed: 'un trabajador sin nombre',
     rate: 'Ritmo',
     progress: 'Progreso',

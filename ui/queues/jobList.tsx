@@ -43,7 +43,7 @@ export function Jobs({ queue, state: chosen, tenant, counts, tenants }: JobsProp
       {mayList(queue, state) ? (
         <List key={`${state} ${tenant}`} {...list} />
       ) : (
-        <p>{w.needsRight(`read:dead/${queue}`)}</p>
+        <p>{w.needsRight(`read=dead/${queue}`)}</p>
       )}
     </section>
   );

@@ -53,7 +53,7 @@ export function InstancePage({ name, id }: Place) {
         )}
       </div>
       <Progress {...read} />
-      {detail === null && <p class="banner warn">{may(grant) ? w.noSuchInstance : w.needsRead(grant)}</p>}
+      {detail === null && <p class="banner warn">{may(grant) ? w.noSuchInstance : w.needsRead(`read:${name}/`)}</p>}
       {detail && <Problems {...detail} />}
       {detail && <Stage name={name} id={id} detail={detail} slowTasks={slowTasks} />}
     </>

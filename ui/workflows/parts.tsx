@@ -64,8 +64,8 @@ async function act({ name, id }: Target, action: 'retry' | 'cancel'): Promise<vo
 export function Buttons({ hasFailed, ...target }: Target & { readonly hasFailed: boolean }) {
   const w = words.value;
   const stream = `${target.name}/${target.id}`;
-  const lacking = ([`write:${stream}`, `read:${stream}`] as const).find((grant) => !may(grant));
-  const shared = { disabled: lacking !== undefined, title: lacking && w.needsRight(lacking) };
+  const lacking = (['write', 'read'] as const).find((right) => !may(`${right}:${stream}`));
+  const shared = { disabled: lacking !== undefined, title: lacking && w.needsRight(`${lacking}:${target.name}/`) };
   return (
     <span class="buttons">
       {hasFailed && (

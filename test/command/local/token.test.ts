@@ -45,4 +45,11 @@ Token('says what is wrong with a name or a right', async () => {
   assert.match(err, /NAME: anna\/ben; accepted/);
   assert.match(err, /--may: all; accepted: one or more of metrics, read, write, admin/);
 });
+
+Token('warns about a prefix that does not end in a slash, and accepts it', async () => {
+  const { code, err } = await make('anna', '--may', 'read:orders,write:orders/,write=dead/billing');
+  assert.is(code, 0);
+  assert.match(err, /^Warning: read:orders opens .* orders-old\. read:orders\/ opens .* read=orders /m);
+  assert.not.match(err, 'Warning: write');
+});
 Token.run();

@@ -52,6 +52,8 @@ test(
       assert.is(errorOf(await one(asked, body)), '403 RIGHT_MISSING', asked);
       assert.ok((await other(asked, body)).status < 300, asked);
     }
+    assert.match(JSON.stringify(await one('GET /v1/streams?prefix=orders')), 'such as orders-old');
+    assert.match(JSON.stringify(await one('GET /v1/streams')), 'this needs read;');
   },
 );
 

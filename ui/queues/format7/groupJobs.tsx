@@ -171,7 +171,7 @@ function DeadJobs({ group: { group: queue, dead } }: { readonly group: GroupSumm
       <h3>
         {w.dead} <Count shown={letters.length} of={dead} />
       </h3>
-      {isReadable ? <Progress {...read} /> : <p>{w.needsRight(`read:dead/${queue}`)}</p>}
+      {isReadable ? <Progress {...read} /> : <p>{w.needsRight(`read=dead/${queue}`)}</p>}
       {letters.length > 0 && (
         <>
           <Table label={w.tableOf(w.dead)} texts={[w.job, w.error]} numbers={[w.actions]}>
