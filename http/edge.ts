@@ -66,6 +66,10 @@ export interface Edge {
   openConnections(): number;
   /** The validity of the HTTPS certificate in use; null without HTTPS. */
   certificateValidity(): Validity | null;
+  /** The credentials whose files could not be reloaded, so that an earlier version is still in use. */
+  refusedCredentials(): readonly Credential[];
   /** Peers whose handshake recently failed because their cluster secret differs from ours. */
   wrongSecretWith(): readonly number[];
 }
+
+export type Credential = 'tokens' | 'certificate';

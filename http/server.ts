@@ -78,6 +78,7 @@ export interface HttpOptions extends AccessOptions {
   readonly inspect?: Inspect;
   /** The peers that recently failed the handshake because their secret differs. /health reports them. */
   readonly wrongSecretWith?: () => readonly number[];
+  readonly refusedCredentials?: Edge['refusedCredentials'];
   /** The node's incident history. The default is kept in memory only, and sees only the audit log. */
   readonly incidentHistory?: IncidentHistory;
   readonly dashboardFolder?: string;
@@ -163,6 +164,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     dashboardFolder: options.dashboardFolder,
     openConnections: () => connections.size,
     certificateValidity: () => listener.validity,
+    refusedCredentials: options.refusedCredentials ?? (() => []),
     wrongSecretWith: options.wrongSecretWith ?? (() => []),
   };
   edge.webSockets.on('headers', (headers) => {

@@ -3,28 +3,37 @@ import type { LogLines } from '../actors/ports.ts';
 import type { NamedToken } from '../http/auth/access.ts';
 import { tokensIn } from '../http/auth/tokenFile.ts';
 import { type Certificate, describeValidity, isValidAt, validityOf } from '../http/connections/certificate.ts';
+import type { Credential } from '../http/edge.ts';
 import type { HttpServer } from '../http/server.ts';
 import { isLoopback } from './config/reader.ts';
 import type { Config } from './config.ts';
-import { followFiles } from './followedFiles.ts';
+import { type Following, followFiles } from './followedFiles.ts';
 
 export class CredentialFiles {
   certificate: Certificate | undefined;
   tokens: readonly NamedToken[] | undefined;
   /** Set once the server exists. From then on it receives every change. */
   server: Pick<HttpServer, 'useCertificate' | 'useTokens'> | undefined;
-  readonly #ends: (() => void)[] = [];
+  readonly #followed = new Map<Credential, Following>();
 
   /** Throws if a file is invalid. */
   constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines) {
     if (tls) {
       const take = ([cert = '', key = '']: readonly string[]): string => this.#takeCertificate({ cert, key });
-      this.#ends.push(followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log));
+      this.#followed.set(
+        'certificate',
+        followFiles({ what: 'certificate (TLS_CERT, TLS_KEY)', paths: [tls.cert, tls.key], take }, log),
+      );
     }
     if (tokensFile) {
       const take = ([text = '']: readonly string[]): string => this.#takeTokens(tokensIn(text));
-      this.#ends.push(followFiles({ what: 'tokens (TOKENS_FILE)', paths: [tokensFile], take }, log));
+      this.#followed.set('tokens', followFiles({ what: 'tokens (TOKENS_FILE)', paths: [tokensFile], take }, log));
     }
+  }
+
+  /** The credentials whose files could not be reloaded. */
+  get refused(): readonly Credential[] {
+    return [...this.#followed].flatMap(([credential, files]) => (files.isRefused() ? [credential] : []));
   }
 
   /** A certificate that clients would refuse never replaces one that they accept. */
@@ -46,7 +55,7 @@ export class CredentialFiles {
   }
 
   stop(): void {
-    for (const end of this.#ends) end();
+    for (const files of this.#followed.values()) files.stop();
   }
 }
 

@@ -22,8 +22,14 @@ export interface Followed {
   take(texts: readonly string[]): string;
 }
 
-/** Applies the current contents, or throws. Returns a function that stops watching. */
-export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = checkEveryMs): () => void {
+export interface Following {
+  /** Whether the files were refused at the last check, so that an earlier version is still in use. */
+  isRefused(): boolean;
+  stop(): void;
+}
+
+/** Applies the current contents, or throws. */
+export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = checkEveryMs): Following {
   const judged = (texts: readonly string[]): void => {
     log.write('info', 'settings_read', `${what}: ${take(texts)}`, { files: [...paths] });
   };
@@ -67,5 +73,5 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
     });
   }, everyMs);
   timer.unref();
-  return () => clearInterval(timer);
+  return { isRefused: () => refused !== '', stop: () => clearInterval(timer) };
 }

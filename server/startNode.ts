@@ -209,6 +209,7 @@ export async function startNode(
     incidentHistory,
     apiToken: config.apiToken ?? undefined,
     tokens: credentials.tokens,
+    refusedCredentials: () => credentials.refused,
     tokenFor: config.tokenFor,
     // During rotation there are two secrets. Sorting makes all nodes pick the same one.
     sessionSecret: config.clusterSecret?.split(' ').sort()[0],

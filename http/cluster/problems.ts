@@ -6,7 +6,7 @@
  */
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
 import { describeValidity, expiresSoon, isValidAt } from '../connections/certificate.ts';
-import type { Edge } from '../edge.ts';
+import type { Credential, Edge } from '../edge.ts';
 import { archiveProblem } from './archiveProblems.ts';
 import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
@@ -19,7 +19,7 @@ import { spaceFactsOf } from './space/route.ts';
 
 export type HealthNeeds = Pick<
   Edge,
-  'node' | 'access' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity'
+  'node' | 'access' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity' | 'refusedCredentials'
 >;
 
 export const problemCodes = [
@@ -48,6 +48,8 @@ export const problemCodes = [
   'FEW_CONNECTIONS_LEFT',
   'CERTIFICATE_INVALID',
   'CERTIFICATE_EXPIRING',
+  'CERTIFICATE_NOT_RELOADED',
+  'TOKENS_NOT_RELOADED',
 ] as const;
 export interface HealthProblem {
   readonly code: (typeof problemCodes)[number];
@@ -240,6 +242,19 @@ const certificate: Kind = ({ nodeId }, { certificateValidity }) => {
   return expiresSoon(validity, now) ? { code: 'CERTIFICATE_EXPIRING', hint: `${state}. ${step}` } : null;
 };
 
+/** /health needs no token, so the reason stays in the log: it may name a path. */
+const reloadProblems: Readonly<Record<Credential, HealthProblem>> = {
+  tokens: {
+    code: 'TOKENS_NOT_RELOADED',
+    hint: 'TOKENS_FILE is invalid or unreadable, so this node still uses its previous tokens: revoked ones work, and new ones do not. Correct the file before you restart the node. The event settings_refused in its log says what is wrong.',
+  },
+  certificate: {
+    code: 'CERTIFICATE_NOT_RELOADED',
+    hint: 'The files TLS_CERT and TLS_KEY cannot be used, so this node still uses its previous certificate. Correct them before you restart the node. The event settings_refused in its log says what is wrong.',
+  },
+};
+const notReloaded: Kind = (_, { refusedCredentials }) => refusedCredentials().map((one) => reloadProblems[one]);
+
 const archive: Kind = (status, { node }, mayRead) => archiveProblem(status, node.cluster(), mayRead);
 
 const kinds = (space: Situation): readonly Kind[] => [
@@ -256,6 +271,7 @@ const kinds = (space: Situation): readonly Kind[] => [
   certificate,
   () => fullDisks(space),
   voterDown,
+  notReloaded,
   archive,
   () => spaceWarnings(space),
   nearLimits,

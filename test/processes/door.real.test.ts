@@ -79,6 +79,10 @@ Door("exposes neither messages nor tokens over HTTPS, and enforces each token's 
 
     const tail = new Running(urls, ['read', '--follow'], envOf(token));
     await tail.says(new RegExp(message));
+    save('tokens', `${watcher.line}\n${token}\n`);
+    await node.logged('settings_refused');
+    assert.is((await call(node.port, '/health', { ca: certificate.cert })).status, 200);
+    assert.match((await command(['status'])).err, /^TOKENS_NOT_RELOADED: \[node 1\] .* revoked ones work/m);
     save('tokens', `${watcher.line}\n`);
     assert.match((await tail.ended).err, 'Token required');
     const text = readFileSync(node.logFile, 'utf8');

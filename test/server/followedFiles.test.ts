@@ -15,6 +15,7 @@ async function withPair(
     save(text: string, which?: 'a' | 'b'): void;
     remove(which: 'a'): void;
     readonly taken: string[];
+    isRefused(): boolean;
     /** Waits until the last log line matches. */
     told(pattern: RegExp): Promise<void>;
   }) => Promise<void>,
@@ -34,16 +35,17 @@ async function withPair(
   };
   const followed = { what: 'the pair', paths: [pathOf('a'), pathOf('b')], take };
   const log = { write: (level: string, event: string, message: string) => lines.push(`${level} ${event} ${message}`) };
-  const end = followFiles(followed, log, 5);
+  const { isRefused, stop } = followFiles(followed, log, 5);
   try {
     await body({
       save,
       remove: (which) => rmSync(pathOf(which)),
       taken,
+      isRefused,
       told: (pattern) => until(() => pattern.test(lines.at(-1) ?? ''), `${pattern}, not ${lines.join('\n')}`),
     });
   } finally {
-    end();
+    stop();
     rmSync(folder, { recursive: true });
   }
 }
@@ -60,13 +62,16 @@ Files('are loaded at once, and again when they change', () =>
 );
 
 Files('that are half written, invalid or missing change nothing, and the log says why', () =>
-  withPair(async ({ save, remove, taken, told }) => {
+  withPair(async ({ save, remove, taken, told, isRefused }) => {
     save('two', 'a');
     await told(
       /^warn settings_refused the pair could not be reloaded, so the previous version stays in use: they differ$/,
     );
     remove('a');
     await told(/^warn settings_refused .*ENOENT/);
+    assert.ok(isRefused());
+    save('one');
+    await until(() => !isRefused(), 'the refusal to end when the edit is undone');
     assert.equal(taken, ['one']);
     save('two');
     await told(/^info settings_read the pair: two$/);

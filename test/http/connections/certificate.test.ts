@@ -84,11 +84,13 @@ slow(Certificates)('that is valid stays in use until its replacement is valid to
     await until(() => warnings.length === 1, 'the expired certificate to be refused');
     assert.match(warnings[0] ?? '', /the new certificate expired at/);
     assert.equal(files.certificate, valid);
+    assert.equal(files.refused, ['certificate']);
 
     const early = save(aCertificate('early', 30, 6 / daySeconds));
     await until(() => files.certificate?.cert === early.cert, 'the new certificate to be used');
     assert.ok(Date.now() >= validityOf(early).from, 'it was used before it was valid');
     assert.ok(warnings.length <= 2, 'each refusal is logged once');
+    assert.equal(files.refused, []);
   } finally {
     files.stop();
     rmSync(folder, { recursive: true });
