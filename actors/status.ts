@@ -145,6 +145,8 @@ export interface NodeStatus {
   readonly logBytes: number | null;
   /** The identity problem that keeps this node from voting, or null. */
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
+  /** An operator has removed this disk from the voters (R59). */
+  readonly wasRemoved: boolean;
   /** The known duplicates of this node and of other nodes. */
   readonly doubles: readonly DuplicateNode[];
   /** Peers that were refused in the last seconds, by ascending id. */

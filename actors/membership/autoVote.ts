@@ -6,7 +6,8 @@
  * - The request is an ordinary admin request, so the leader applies the same checks and joint consensus (R28). If a majority of
  *   the disks is lost, there is no leader to ask, and the cluster stays down until an operator rescues it.
  * - The node's own log may be out of date, so it first completes a linearizable read.
- * - A process that has voted never asks again. Otherwise an operator could not remove a running node.
+ * - The leader refuses the request if it would bring back a disk that an operator has removed, be it this node's or another's.
+ * - A process that has voted never asks again. Before log format 8, only this keeps a removed node out.
  */
 import { assign, setup } from 'xstate-pinned';
 import type { OrderOutcome } from '../facade.ts';

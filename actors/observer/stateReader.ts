@@ -212,6 +212,7 @@ export class StateReader {
       diskUsed: this.inside('metrics')?.diskUsed ?? null,
       logBytes: this.inside('writer')?.bytes ?? null,
       identityTrouble: cannotVote ?? (this.#ballot?.damaged ? 'DAMAGED' : null),
+      wasRemoved: formation?.configuration.wasRemoved(nodeId, formation.identity.incarnation) ?? false,
       doubles: this.inside('doubles')?.known ?? [],
       refused,
       memoryLost: formation?.memoryLost ?? false,

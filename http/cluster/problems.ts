@@ -136,11 +136,13 @@ const notVoting: Kind = (status, { node }) => {
     code === 'IDENTITY_LOST'
       ? 'The cluster knows this node with another data folder, so it does not vote. If you still have the original folder, start the node with it.'
       : 'This node is not one of the voters, which may be intentional.';
+  const removal =
+    'An operator has removed this node from the voters, and AUTO_VOTE does not undo that for this data folder. Stop the node if you no longer need it.';
   const next =
     leaderId === null
       ? 'It cannot replicate the log until it reaches a leader.'
       : `It replicates the log as a learner. ${commandsFor(nodeId, viewOf(node.cluster()))}`;
-  return { code, hint: `${cause} ${next}` };
+  return { code, hint: `${status.wasRemoved ? removal : cause} ${next}` };
 };
 
 /** Both sides report a mismatch, because neither knows which of them is wrong. */

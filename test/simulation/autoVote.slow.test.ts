@@ -80,16 +80,38 @@ AutoVote('a node whose PEERS lack the newer voters replaces only its own disk', 
   assert.equal(scenario.verdict(five), []);
 });
 
-AutoVote('a node that lost its vote while it was down asks when it returns', () => {
+AutoVote('a removed disk stays out until an operator adds it, even if the log no longer has its removal', () => {
   const scenario = aCluster();
+  const { cluster } = scenario;
+  const setVoters = (ids: readonly NodeId[]): void =>
+    assert.is(scenario.ordered(1, { voters: ids.map((id) => ({ id })) }).kind, 'done');
+  const removed = (): NodeId[] => five.filter((id) => cluster.node(id).facade.status().wasRemoved);
   for (const id of [4, 5]) add(scenario, id);
   scenario.run(6000);
-  for (const id of [4, 5]) scenario.cluster.kill(id);
+  cluster.kill(4);
+  setVoters([1, 2, 3]);
+  scenario.run(1000);
+  cluster.kill(5);
   scenario.run(2000);
-  assert.is(scenario.ordered(1, { voters: [{ id: 1 }, { id: 2 }, { id: 3 }] }).kind, 'done');
-  scenario.cluster.start(4, 5);
+  assert.is(scenario.ordered(1, { first_id: cluster.node(1).facade.status().lastId }).kind, 'done');
+  cluster.start(4, 5);
   scenario.run(7000);
+  assert.equal(votersOf(scenario), [1, 2, 3]);
+  assert.equal(removed(), [4, 5]);
+
+  loseDisk(scenario, 4);
+  scenario.run(6000);
+  assert.equal(votersOf(scenario), [1, 2, 3], 'a new disk does not take a removed one with it');
+  assert.ok(scenario.lines('vote_refused').some(({ message }) => message.includes('an operator has removed node 5')));
+  loseDisk(scenario, 5);
+  scenario.run(6000);
   assert.equal(votersOf(scenario), five);
+
+  setVoters([1, 2, 3]);
+  scenario.run(1000);
+  setVoters(five);
+  scenario.run(1000);
+  assert.equal(removed(), []);
   assert.equal(scenario.verdict(five), []);
 });
 

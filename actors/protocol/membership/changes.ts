@@ -13,7 +13,17 @@
  */
 
 import { type Index, isNodeId, type NodeId } from '../epoch.ts';
-import { Configuration, type Incarnation, maxVoters, minIdGap, newestFormat, type Voter } from './configuration.ts';
+import {
+  Configuration,
+  formatOfRemovedDisks,
+  type Incarnation,
+  maxRemovedDisks,
+  maxVoters,
+  minIdGap,
+  newestFormat,
+  type RemovedDisk,
+  type Voter,
+} from './configuration.ts';
 
 export interface VoterChoice {
   readonly id: NodeId;
@@ -37,6 +47,8 @@ export interface Order {
    */
   readonly revision: Index | null;
   readonly change: Change;
+  /** Set if a node asks for its own vote. Such a request cannot undo an operator's removal (R59). Older releases ignore it. */
+  readonly isAutomatic?: true;
 }
 
 /** A node as its leader sees it. */
@@ -69,7 +81,7 @@ const listed = (ids: readonly NodeId[]): string => ids.join(', ');
  * `nextId` is the next id after the end of the log.
  */
 export function judgeAdminRequest(
-  { revision, change }: Order,
+  { revision, change, isAutomatic }: Order,
   configuration: Configuration,
   connected: readonly Candidate[],
   lastId = 0,
@@ -79,7 +91,7 @@ export function judgeAdminRequest(
   const verdict =
     'next_id' in change
       ? judgeNextId(change.next_id, configuration, nextId)
-      : judgeChange(change, configuration, connected, lastId, minRetainedBytes);
+      : judgeChange(change, configuration, connected, lastId, minRetainedBytes, isAutomatic);
   const isOutdated = revision !== null && revision !== configuration.revision;
   if (verdict.kind === 'done' || !isOutdated) return verdict;
   const reason = `the cluster has changed in the meantime: the voters are now ${listed(configuration.ids)}. Check its status and try again`;
@@ -92,12 +104,13 @@ function judgeChange(
   connected: readonly Candidate[],
   lastId: number,
   minRetainedBytes: number,
+  isAutomatic = false,
 ): Verdict {
   if ('format' in change) return judgeFormat(change.format, configuration, connected);
   if ('first_id' in change) return judgeStart(change.first_id, configuration, lastId);
   if ('keep' in change) return judgeRetention(change.keep, configuration, minRetainedBytes);
   if ('archive' in change) return judgeArchive(change.archive, configuration, connected);
-  return judgeVoters(change.voters, configuration, connected);
+  return judgeVoters(change.voters, configuration, connected, isAutomatic);
 }
 
 /** The first log format in which a log can start at any index. */
@@ -210,6 +223,7 @@ function judgeVoters(
   wanted: readonly VoterChoice[],
   configuration: Configuration,
   connected: readonly Candidate[],
+  isAutomatic: boolean,
 ): Verdict {
   const { format } = configuration;
   const voters = configuration.voters.map((voter) => located(voter, connected));
@@ -225,10 +239,14 @@ function judgeVoters(
       return refuse(
         `node ${id} is not connected${disk === undefined ? '' : ' on that disk'}: start it and let it copy the log`,
       );
+    else if (isAutomatic && configuration.wasRemoved(id, joining.disk))
+      return refuse(
+        `an operator has removed node ${id}: add it with "distributed-log voters", or give it an empty data folder`,
+      );
     else if (!joining.isNear) return refuse(`node ${id} is still copying the log: wait until it has caught up`);
     else chosen.push({ id, disk: joining.disk, address: joining.address, isNow: true, isBefore: false });
   }
-  const has = (those: readonly Voter[], { id, disk }: Voter): boolean =>
+  const has = (those: readonly Voter[], { id, disk }: RemovedDisk): boolean =>
     those.some((one) => one.id === id && one.disk === disk);
   if (chosen.length === voters.length && chosen.every((voter) => has(voters, voter))) return { kind: 'done' };
   if (format < 2)
@@ -245,9 +263,14 @@ function judgeVoters(
     ...voters.map((voter) => ({ ...voter, isNow: has(chosen, voter), isBefore: true })),
     ...chosen.filter((voter) => !has(voters, voter)),
   ].sort((a, b) => a.id - b.id);
+  const isRemembered = !isAutomatic && format >= formatOfRemovedDisks;
+  const removed = [...configuration.removed, ...(isRemembered ? voters : [])]
+    .filter((one) => !has(chosen, one))
+    .map(({ id, disk }) => ({ id, disk }))
+    .slice(-maxRemovedDisks);
   return {
     kind: 'append',
-    configuration: (index) => new Configuration({ ...configuration, revision: index, voters: both }),
+    configuration: (index) => new Configuration({ ...configuration, revision: index, voters: both, removed }),
   };
 }
 
@@ -270,10 +293,11 @@ const maxId = 2 ** 52;
 /** Validates an admin request from untrusted input. Returns null if it is invalid. */
 export function orderIn(value: unknown): Order | null {
   if (typeof value !== 'object' || value === null) return null;
-  const { revision = null, change } = value as { readonly revision?: unknown; readonly change?: unknown };
+  const { revision = null, change, isAutomatic } = value as Partial<Record<keyof Order, unknown>>;
   const read = changeIn(change);
   const isRevision = revision === null || (Number.isSafeInteger(revision) && (revision as number) >= 0);
-  return read && isRevision ? { revision: revision as Index | null, change: read } : null;
+  if (!read || !isRevision) return null;
+  return { revision: revision as Index | null, change: read, ...(isAutomatic === true && { isAutomatic }) };
 }
 export function changeIn(value: unknown): Change | null {
   if (typeof value !== 'object' || value === null || Object.keys(value).length !== 1) return null;

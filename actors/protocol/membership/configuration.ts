@@ -8,6 +8,7 @@
  * - `reached` is the only place that counts a majority.
  *
  *   format u16 | revision f64 | voters varint | then each: id u16, disk text, sets u8 (1 now, 2 before), address text
+ *   | in format 8, the removed disks follow the voters and are counted with them, with sets 0 and no address
  *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
  *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
  *   | in format 5, once the log has streams or an archive: table from f64 | Lamport time of the start f64
@@ -34,6 +35,10 @@ export const maxAddressBytes = 300;
 export const newestFormat = 8;
 /** Releases that know this format record the founders' format when they form a cluster. */
 export const formatOfFounding = 8;
+/** From this format on, a configuration lists the disks that operators have removed (R59). */
+export const formatOfRemovedDisks = 8;
+/** Every configuration repeats that list, so it keeps only the newest ones. */
+export const maxRemovedDisks = 16;
 
 /** What is decided once, when a cluster forms (R25). Every node stores it in its identity file. */
 export interface Founding {
@@ -51,6 +56,8 @@ export interface Voter {
   readonly isNow: boolean;
   readonly isBefore: boolean;
 }
+
+export type RemovedDisk = Pick<Voter, 'id' | 'disk'>;
 
 /** The minimum width of an id gap, except before the first message, so that lines missing from a backup never pass for a gap. */
 export const minIdGap = 1_000_000;
@@ -74,6 +81,8 @@ export interface ConfigurationFields extends Partial<Extent> {
   readonly revision: Index;
   /** Sorted by id. */
   readonly voters: readonly Voter[];
+  /** The disks whose votes an operator has taken away, oldest first. Only an operator can give them back (R59). */
+  readonly removed?: readonly RemovedDisk[];
   /** The first entry of the newest checkpoint of the stream table, or 0 if the log has never had a stream (R49). */
   readonly tableFrom?: Index;
   /** Stream messages before this Lamport time have been trimmed (R50). */
@@ -105,6 +114,7 @@ export class Configuration implements ConfigurationFields, Extent {
   readonly format: number;
   readonly revision: Index;
   readonly voters: readonly Voter[];
+  readonly removed: readonly RemovedDisk[];
   readonly time: number;
   readonly start: Extent['start'];
   readonly keysFrom: Index;
@@ -123,6 +133,7 @@ export class Configuration implements ConfigurationFields, Extent {
     this.format = format;
     this.revision = revision;
     this.voters = voters;
+    this.removed = fields.removed ?? [];
     this.time = fields.time ?? whole.time;
     this.start = fields.start ?? whole.start;
     this.keysFrom = fields.keysFrom ?? whole.keysFrom;
@@ -150,6 +161,9 @@ export class Configuration implements ConfigurationFields, Extent {
   /** Whether the node is in the new set, which remains after the change. */
   isNow(id: NodeId, disk: Incarnation | undefined): boolean {
     return this.#now.some((voter) => voter.id === id && voter.disk === disk);
+  }
+  wasRemoved(id: NodeId, disk: Incarnation): boolean {
+    return this.removed.some((one) => one.id === id && one.disk === disk);
   }
   /** The id of the first message after this entry: `nextId`, unless the gap starts there (R42). */
   nextIdFrom(nextId: number): number {
@@ -186,15 +200,19 @@ export const formedWith = (roster: Roster): Configuration =>
   });
 
 export function encodeConfiguration(configuration: Configuration): Buffer {
-  const { format, revision, voters } = configuration;
+  const { format, revision, voters, removed } = configuration;
   const out = new ByteWriter(256);
-  out.u16(format).f64(revision).varint(voters.length);
+  out
+    .u16(format)
+    .f64(revision)
+    .varint(voters.length + removed.length);
   for (const { id, disk, address, isNow, isBefore } of voters)
     out
       .u16(id)
       .text(disk)
       .u8((isNow ? 1 : 0) | (isBefore ? 2 : 0))
       .text(address);
+  for (const { id, disk } of removed) out.u16(id).text(disk).u8(0).text('');
   if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
   if (configuration.needsFormat5) out.f64(configuration.tableFrom).f64(configuration.startLamport);
   if (configuration.archive) writeArchiveState(out, configuration.archive);
@@ -206,18 +224,21 @@ export function readConfiguration(reader: ByteReader): Configuration {
   const format = reader.u16();
   const revision = reader.integer();
   const count = reader.varint();
-  if (format < 1 || count < 1 || count > 2 * maxVoters) reader.fail();
+  if (format < 1 || count < 1 || count > 2 * maxVoters + maxRemovedDisks) reader.fail();
   const voters: Voter[] = [];
+  const removed: RemovedDisk[] = [];
   for (let i = 0; i < count && reader.ok; i++) {
     const [id, disk, sets, address] = [reader.u16(), reader.text(64), reader.u8(), reader.text(maxAddressBytes)];
-    if (!isNodeId(id) || disk === '' || sets < 1 || sets > 3) reader.fail();
-    voters.push({ id, disk, address, isNow: (sets & 1) !== 0, isBefore: (sets & 2) !== 0 });
+    if (!isNodeId(id) || disk === '' || sets > 3) reader.fail();
+    if (sets === 0 && address === '' && format >= formatOfRemovedDisks) removed.push({ id, disk });
+    else if (sets === 0 || removed.length > 0) reader.fail();
+    else voters.push({ id, disk, address, isNow: (sets & 1) !== 0, isBefore: (sets & 2) !== 0 });
   }
   const extent = reader.left > 0 ? readExtent(reader) : whole;
   const streams = reader.left > 0 ? { tableFrom: reader.integer(), startLamport: reader.integer() } : null;
   const archive = reader.left > 0 ? readArchiveState(reader) : null;
   if (streams?.tableFrom === 0 && !archive) reader.fail();
-  const configuration = new Configuration({ format, revision, voters, ...extent, ...streams, archive });
+  const configuration = new Configuration({ format, revision, voters, removed, ...extent, ...streams, archive });
   const sets = [voters.filter(({ isNow }) => isNow), voters.filter(({ isBefore }) => isBefore)];
   if (!sets.every(isElectorate) || configuration.hasExtent !== (extent !== whole)) reader.fail();
   return configuration;

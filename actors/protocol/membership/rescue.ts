@@ -87,6 +87,7 @@ export function entryOfRescue(
     ...startAtFiles(newest, log),
     revision: baseIndex,
     voters,
+    removed: [],
     gap,
   });
   const header = { epoch, type: 'config', baseIndex, baseLamport: leapFrom(lastLamport), count: 1 } as const;

@@ -18,5 +18,6 @@ export function voteRequest(
 ): Order {
   const present = committed.voters.filter(({ isNow }) => isNow).map(({ id }) => id);
   const ids = present.includes(self) ? present : [...new Set([...present, ...peers])].sort((a, b) => a - b);
-  return { revision: committed.revision, change: { voters: ids.map((id) => (id === self ? { id, disk } : { id })) } };
+  const voters = ids.map((id) => (id === self ? { id, disk } : { id }));
+  return { revision: committed.revision, change: { voters }, isAutomatic: true };
 }

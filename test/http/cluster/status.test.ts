@@ -55,6 +55,8 @@ Status('names the command that makes a learner a voter', { nodes: 3 }, async ({ 
   node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
   node.clusterPatch = { format, nodes: [two, three, { ...one, id: 4 }, copying] };
   assert.match(await hint(), 'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters');
+  node.statusPatch = { identityTrouble: 'NOT_A_VOTER', wasRemoved: true };
+  assert.match(await hint(), /^An operator has removed this node .* Stop the node .* distributed-log voters LIST/);
 });
 Status('lists the nodes that it is waiting for before the cluster has formed', async ({ url, node }) => {
   node.statusPatch = { leaderId: null, clusterId: null, voters: [1, 2, 3] };
