@@ -7,6 +7,8 @@ import { shareClass } from './copies.ts';
  * - `not_done`: it is not in the log, so it is safe to append it again.
  * - `unknown`: it may be in the log, or may still be committed. Repeating it is safe only with the same `key`.
  * - `done`: it is committed, but the response with its ids was lost.
+ *
+ * An outcome covers all attempts of one call, but no other call. So after `unknown`, keep the `key` even if a repeat is `not_done`.
  */
 export type Outcome = 'done' | 'not_done' | 'unknown';
 

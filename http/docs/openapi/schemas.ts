@@ -64,7 +64,7 @@ const errorMembers: Properties = {
     type: 'string',
     enum: ['not_done', 'unknown'],
     description:
-      '`not_done`: nothing was written, so a retry is safe. `unknown`: the write may be in the log, or may still be committed.',
+      '`not_done`: this request wrote nothing, so a retry is safe. `unknown`: the write may be in the log, or may still be committed. That stays so even if a retry is `not_done`, so keep its `Idempotency-Key`.',
   },
   hint: { type: 'string', description: 'What to do about it.' },
 };

@@ -62,6 +62,22 @@ test("the outcome is unknown with the caller's key, which stays usable", async (
   assert.equal(await world.values('keyed'), ['old', 'new']);
 });
 
+test('a repeat with the key speaks only for itself, and an empty write with the key settles the first call', async (world) => {
+  for (const isSettled of [false, true]) {
+    const { log, deliver } = delayed(world);
+    const key = `settled-${isSettled}`;
+    const append = () => log.stream(key).append(['new'], { ...ifEmpty, key });
+    const settle = () => log.appendAll([{ stream: key, timers: { none: null } }], { key });
+    await world.log.stream(key).append(['old']);
+    assert.is(await refusalOf(append()), 'OFFSET_CONFLICT unknown');
+    assert.is(await refusalOf(append()), 'OFFSET_CONFLICT not_done');
+    if (isSettled) await settle();
+    await world.log.stream(key).delete();
+    assert.is(await deliver(), isSettled ? 'KEY_REUSED' : 'committed');
+    if (!isSettled) assert.is(await refusalOf(settle()), 'KEY_REUSED not_done');
+  }
+});
+
 for (const ids of [['known'], ['known', 'other']])
   test(`a known job is not added again after its record is gone, in a call with ${ids.length}`, async (world) => {
     const { log, deliver } = delayed(world);
