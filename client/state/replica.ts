@@ -250,6 +250,14 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     try {
       for await (const page of this.#pages({ ...options, after }, follows)) {
         this.#checkTail(page.next, after);
+        const before = page.messages[0]?.offset;
+        // The offset of a stream without events of its own is at most its id.
+        if (
+          before &&
+          mayCrossRescue(after, before) &&
+          Number.parseInt(after, 10) > Number(page.headers.get('stream-id'))
+        )
+          await this.#checkPrevious(after, { ...(follows && { timeoutMs: Infinity }), ...options, before });
         this.#fold(page);
         after = page.next;
       }
@@ -296,6 +304,17 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     if (tail && tail < offset) this.#fail('STREAM_REPLACED', `the stream was cut back to ${tail}`);
   }
 
+  /** New events hide that a tail went back, so this checks that the event before them is still the one at `offset`. */
+  async #checkPrevious(offset: string, options: StreamReadOptions): Promise<void> {
+    try {
+      for await (const { messages } of this.#pages({ ...options, last: 1 }))
+        this.#checkTail(messages[0]?.offset ?? noOffset, offset);
+    } catch (error) {
+      // A stream may be truncated right up to the replica's offset, which leaves nothing to compare.
+      if ((error as LogError).code !== 'OFFSET_GONE') throw error;
+    }
+  }
+
   /** Throws the reason for which the replica has ended, which may be an earlier one. */
   #fail(code: string, reason: string, cause?: unknown, offset = this.#offset): never {
     const [ended, stream] = [this.#ended, this.#stream];
@@ -307,6 +326,9 @@ export class StreamReplica<S, E> implements Replica<S, E> {
     throw ended.signal.reason;
   }
 }
+
+/** After a rescue, offsets continue at a higher multiple of a billion (R42). Their first seven digits count the billions. */
+const mayCrossRescue = (from: string, to: string): boolean => !to.startsWith(from.slice(0, 7));
 
 /** An event is tried as readers will get it. Otherwise one with a Date, say, could pass at its sender and fail every replica. */
 const asRead = <E>(event: E): E => (isBytes(event) ? event : JSON.parse(json().encode(event)));

@@ -291,12 +291,15 @@ test(
   'fails when a rescue has lost its events, and when the log is replaced',
   async (log, client, cluster) => {
     const survivor = cluster.node(1);
-    await log.appendAll(['rescued', 'untouched'].map((stream) => ({ stream, values: [1] })));
+    await log.appendAll(['rescued', 'untouched', 'continued', 'truncated'].map((stream) => ({ stream, values: [1] })));
     assert.is((await callAt(survivor, '/v1/stream/rescued')).status, 200);
     await survivor.kill();
     const offset = await log.stream('rescued').append([2]);
     const [following, untouched] = [await log.state('rescued', account), await log.state('untouched', account)];
     const sending = await stale(client(), 'rescued', account);
+    await log.stream('continued').append([2]);
+    const continued = await stale(client(), 'continued', account);
+    const truncated = await stale(client(), 'truncated', account);
     await Promise.all(cluster.nodes.map((node) => node.kill()));
     await rescue(survivor);
     await survivor.start();
@@ -307,6 +310,10 @@ test(
         new RegExp(`^STREAM_REPLACED: .* at offset ${offset}: the stream was cut back`),
       );
     assert.is(await untouched.send(1), 2);
+    await log.stream('continued').append([4]);
+    assert.match((await failureOf(continued.send(1))).message, 'the stream was cut back');
+    await log.stream('truncated').truncate({ before: await log.stream('truncated').append([4]) });
+    assert.is(await truncated.send(1), 6);
 
     await survivor.kill();
     for (const node of cluster.nodes) {
