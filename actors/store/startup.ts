@@ -1,5 +1,5 @@
 /**
- * Starts a node from its disk: reads the identity and the log, and increments the boot number. What it finds there decides who
+ * Starts a node from its disk: reads the identity and the log, and raises the boot number. What it finds there decides who
  * this node is (R-D1a, R-D3, R-D4, R25).
  *
  *   read identity --empty--> draw an incarnation, save --> read log --clean, torn--> count the boot, save --> recovered
@@ -12,7 +12,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import type { Disk, DiskError, Failpoints, LogLines, RandomSource } from '../ports.ts';
+import type { Disk, DiskError, Failpoints, LogLines, RandomSource, WallClock } from '../ports.ts';
 import type { HashSeed } from '../protocol/dedup/keyHash.ts';
 import { type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
@@ -34,6 +34,8 @@ export interface RecoveryInput {
   readonly voters: readonly NodeId[];
   readonly disk: Disk;
   readonly random: RandomSource;
+  /** Varies the boot number. A tool that opens the folder and sends no writes does not need it. */
+  readonly wallClock?: WallClock | undefined;
   readonly log: LogLines;
   readonly failpoints: Failpoints;
   readonly segmentBytes: number;
@@ -48,6 +50,12 @@ export interface RecoveryInput {
 
 /** A new disk starts at a random boot number below this. */
 export const firstBoots = 2 ** 40;
+/**
+ * A folder that is restored from a snapshot must not repeat the boot numbers that were used since. The node would take the writes of
+ * those boots for its pending ones, and acknowledge these with wrong ids (R10a). So the step depends on the millisecond of the start.
+ * It stays far below the 2^20 boots after which the ranges of nonces wrap around.
+ */
+const bootStep = ({ wallClock }: RecoveryInput): number => 1 + ((wallClock?.now() ?? 0) & 0xffff);
 /** Log the progress every this many segments. Those without a summary are read in full, which can take minutes. */
 const logProgressEvery = 50;
 
@@ -202,7 +210,7 @@ function recoverLog(
     const { rescue, ...kept } = identity;
     const saved: Identity = {
       ...kept,
-      boot: identity.boot + 1,
+      boot: identity.boot + bootStep(input),
       promised: Math.max(identity.promised, outcome.last.epoch),
       promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
       damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost,

@@ -11,7 +11,7 @@
  * - A full disk is not a failure: writes are refused, but reads continue.
  */
 import { assign, enqueueActions, fromCallback, setup } from 'xstate-pinned';
-import type { Clock, LogLines } from '../ports.ts';
+import type { Clock, LogLines, WallClock } from '../ports.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { Index } from '../protocol/epoch.ts';
 import { streamSizes } from '../protocol/streams/limits.ts';
@@ -26,6 +26,7 @@ import type { WriteQueue } from './writeQueue.ts';
 import { writer } from './writer.ts';
 
 export interface StoreInput extends RecoveryInput {
+  readonly wallClock: WallClock;
   readonly clock: Clock;
 }
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Scenario } from '../support/scenario.ts';
+import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 
@@ -152,6 +152,26 @@ Doubles('the duplicate cannot help to lose entries that the original acknowledge
     cluster.kill(copy);
     assertAgrees(scenario, `seed ${seed}`);
   }
+});
+
+Doubles('a node that is restored from a snapshot does not take an old write for a new one', () => {
+  const scenario = Scenario.up();
+  const { cluster } = scenario;
+  scenario.written(1);
+  scenario.run(500);
+  const snapshot = cluster.copy(1);
+  const idAfterStart = (): number | string => {
+    cluster.start(1);
+    cluster.runUntil(() => cluster.node(1).facade.status().serving, 1000);
+    const answer = scenario.written(1);
+    return answer.kind === 'done' ? answer.firstId : answer.code;
+  };
+  cluster.kill(1);
+  assert.is(idAfterStart(), 2);
+  cluster.kill(1);
+  cluster.wipe(1);
+  cluster.disk(1).copyFrom(cluster.disk(snapshot));
+  assert.is(idAfterStart(), 3);
 });
 
 Doubles.run();

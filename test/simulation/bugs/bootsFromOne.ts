@@ -12,5 +12,5 @@ const namedBy = 4;
 export function recoverNode(...[input, done]: Parameters<typeof real.recoverNode>): void {
   let drawn = 0;
   const next = (): number => (++drawn > namedBy ? 0 : input.random.next());
-  real.recoverNode({ ...input, random: { next } }, done);
+  real.recoverNode({ ...input, random: { next }, wallClock: undefined }, done);
 }
