@@ -52,3 +52,6 @@ export function reachedByMajority(reached: readonly number[]): number {
   }
   return best;
 }
+
+/** Only the leap of a restore puts one node's Lamport time this far ahead of another's. */
+export const lamportGuard = 2 ** 32;

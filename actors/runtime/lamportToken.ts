@@ -4,10 +4,8 @@
  * never advances the clock (PROTOCOL §8).
  */
 import { errorKind, type RequestError } from '../facade.ts';
-import type { Lamport } from '../protocol/epoch.ts';
+import { type Lamport, lamportGuard } from '../protocol/epoch.ts';
 
-/** No real log gets this far ahead of another. */
-export const lamportGuard = 2 ** 32;
 const retryAfterMs = 200;
 
 const detailOf = (token: Lamport, commitLamport: Lamport): string =>

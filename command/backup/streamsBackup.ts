@@ -197,6 +197,7 @@ function headerFor(source: Source, { offset, groups }: Listing, { isStale }: Bac
   return {
     log_id: source.calls.logId,
     up_to: offset,
+    time: new Date().toISOString(),
     rescue: source.rescue,
     ...(isStale && { stale: true }),
     ...(names.length > 0 && { groups: names, saved_groups: groups }),

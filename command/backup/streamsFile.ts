@@ -43,6 +43,8 @@ export const streamsPathOf = (path: string): string => `${path}.streams`;
 export interface Header {
   readonly log_id: string | null;
   readonly up_to: string;
+  /** When the backup was made. Releases before 0.11.0 did not record it. */
+  readonly time?: string;
   /** The `next_id` of the log's most recent rescue. */
   readonly rescue?: number | undefined;
   /** No majority confirmed `up_to`. */

@@ -14,6 +14,7 @@ import { QueuesRestore } from './queuesRestore.ts';
 import { RowFinder } from './rowFinder.ts';
 import type { KeepLimits } from './savedFinish.ts';
 import {
+  type Header,
   headerOf,
   jsonLine,
   piecesIn,
@@ -36,7 +37,7 @@ export interface StreamsPlan {
   readonly verified: Totals | undefined;
   /** The streams that are restored without their expiry time. */
   readonly overdue: ReadonlySet<string>;
-  readonly isStale: boolean;
+  readonly header: Header;
   readonly beganAt: number;
 }
 
@@ -57,8 +58,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const addedTimes = new AddedTimes([...queues.saved.keys()]);
   const checkpoint = new Checkpoint(header, calls);
   const verified = await checkpoint.read();
-  const isStale = header.stale === true;
-  const plan = { calls, names, groups, queues, addedTimes, checkpoint, verified, overdue, isStale };
+  const plan = { calls, names, groups, queues, addedTimes, checkpoint, verified, overdue, header };
   const finder = new RowFinder(calls);
   let needsFormat7 = false;
   let hasFinishes = false;

@@ -6,12 +6,14 @@
  *
  * An interrupted restore can be run again. It succeeds only after it has read all streams back and found them equal to the file.
  */
+
 import { maxStreamsInWrite } from '../../actors/protocol/streams/limits.ts';
 import { LogError } from '../../client/node.ts';
 import { resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import type { RestoreJob } from './jobs.ts';
+import { skipOldOffsets } from './newOffsets.ts';
 import type { Totals } from './streamsFile.ts';
 import type { StreamsPlan } from './streamsPlan.ts';
 import { type LateLimits, verifyAndPlace } from './streamsVerify.ts';
@@ -31,11 +33,15 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     if (hasCheckpoint) await checkpoint.remove();
     const expired = plan.names.size - totals.streams;
     if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
-    if (plan.isStale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
+    if (plan.header.stale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
     warn(
       'Streams have new offsets, so readers must start again. Forks are now ordinary streams.\n' +
         'Not restored: producers, Stream-Seq, the times of messages, and the order between messages of different streams.\n',
     );
+    if (plan.header.saved_groups?.some(({ streams }) => streams.startsWith('tasks/')))
+      warn(
+        'If a workflow went on after the backup, its next tasks get the keys of the lost ones, even if they now do something else.\n',
+      );
     return { ...totals, groups: groups.count || undefined };
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
@@ -46,6 +52,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
 async function writeAndVerify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { groups, queues } = plan;
   if (!groups.isInUse) {
+    await skipOldOffsets(plan.header, plan.calls, job);
     await groups.createPaused();
     await queues.suspend();
     await writeStreams(plan, job);

@@ -68,7 +68,7 @@ function revisionIn(header: string | undefined): number | null | HttpError {
   return revision ?? new HttpError('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
 }
 
-function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): HttpError {
+export function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): HttpError {
   if (isError(outcome)) return refusalOf(outcome);
   if (outcome.kind === 'refused') return new HttpError(outcome.code, outcome.reason);
   const hint =

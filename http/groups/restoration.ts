@@ -5,6 +5,7 @@ import type { PlaceRequest } from '../../actors/protocol/groups/requests.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
+import { maxFirstOffset } from '../../actors/protocol/membership/changes.ts';
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
@@ -27,10 +28,15 @@ export interface Restoration {
   readonly isEnd: boolean;
   /** A call with these has no other fields. */
   readonly queues: readonly PutQueueRequest[] | undefined;
+  /** A call with this has no other fields either. */
+  readonly firstOffset: number | null;
 }
 
 export function restorationIn(body: Buffer): Restoration | HttpError {
-  const fields = new Fields(body, ['positions', 'resume', 'queues']);
+  const fields = new Fields(body, ['positions', 'resume', 'queues', 'first_offset']);
+  const firstOffset = fields.integer('first_offset', 1, maxFirstOffset);
+  if (firstOffset !== null && ['positions', 'resume', 'queues'].some((name) => fields.has(name)))
+    fields.fail('"first_offset" cannot go with other fields');
   const positions: NamedPosition[] = [];
   for (const json of fields.list('positions', positionsInWrite)) {
     const position = positionIn(json);
@@ -43,7 +49,9 @@ export function restorationIn(body: Buffer): Restoration | HttpError {
   const resume = names.filter((name) => typeof name === 'string');
   if (new Set(resume).size < names.length) fields.fail('"resume" must list the names of groups, each once');
   const queues = fields.has('queues') ? queuesIn(fields) : undefined;
-  return fields.error ?? { positions, resume, isEnd: fields.has('resume') && positions.length === 0, queues };
+  return (
+    fields.error ?? { positions, resume, isEnd: fields.has('resume') && positions.length === 0, queues, firstOffset }
+  );
 }
 
 function queuesIn(fields: Fields): PutQueueRequest[] {

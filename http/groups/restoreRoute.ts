@@ -1,4 +1,5 @@
 /** `POST /v1/restore`: sets the positions of paused groups, and resumes groups, in one write (R82). It also begins and ends the restore of queues. */
+
 import type { StreamsView } from '../../actors/facade.ts';
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
@@ -7,6 +8,8 @@ import type { RefusalReason } from '../../actors/protocol/streams/operations.ts'
 import { refuse, sendNothing } from '../answer/answer.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import { requireRights } from '../auth/routeRights.ts';
+import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { putQueues, releasesFor } from '../queues/restoring.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { callOf } from '../request/writes.ts';
@@ -24,8 +27,9 @@ export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void
   if (restoration instanceof HttpError) return refuse(ctx, restoration);
   const view = await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true });
   if (view instanceof HttpError) return refuse(ctx, view);
-  if (view.format < (restoration.queues ? formatOfJobs : formatOfRestoredGroups))
+  if (view.format < (restoration.queues || restoration.firstOffset ? formatOfJobs : formatOfRestoredGroups))
     return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
+  if (restoration.firstOffset) return skipOffsets(edge, ctx, restoration.firstOffset, view);
   const ids = new Map<string, GroupId>();
   for (const name of new Set([...restoration.positions.map(({ group }) => group), ...restoration.resume])) {
     const row = view.table.groups.named(name)?.row;
@@ -44,6 +48,18 @@ export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void
   const result = await submit(edge, ctx, steps, call);
   if (result?.head?.kind === 'refused') refuse(ctx, errorFor(result.head.reason));
   else if (result) sendNothing(ctx);
+}
+
+/** Offsets and lease numbers are Lamport times, so all later ones are at least `firstOffset`. */
+async function skipOffsets(edge: WriteNeeds, ctx: Exchange, firstOffset: number, view: StreamsView): Promise<void> {
+  const denial = requireRights(edge, ctx, ['write']);
+  if (denial) return refuse(ctx, denial);
+  if (view.table.size > 0 && view.commit < firstOffset)
+    return refuse(ctx, invalid('"first_offset" needs a new cluster, but this one has streams'));
+  const outcome = await edge.node.order({ revision: null, change: { first_offset: firstOffset } });
+  if (outcome.kind !== 'done') return refuse(ctx, refusalIn(outcome), true);
+  setHeaders(ctx, { 'Lamport-Time': view.commit });
+  sendNothing(ctx);
 }
 
 function requestsFor(

@@ -8,9 +8,10 @@
  * A node that is merely lagging is never mistaken for another log. While it has no entries, it reports that it has not caught up.
  * Only the leader decides whether the log ever reached the client's time.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { errorKind, isError, type NodeFacade, type RequestError } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { type Lamport, lamportGuard } from '../../actors/protocol/epoch.ts';
 import { HttpError } from '../answer/errors.ts';
 import { parseInteger } from './query.ts';
 
@@ -22,6 +23,12 @@ export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): L
   const text = headers['lamport-time'];
   if (text === undefined) return undefined;
   const value = typeof text === 'string' ? parseInteger(text) : undefined;
+  // A restore makes the log's time leap. To a node that has not got that far, a real token of this log would look absurd.
+  if (meant !== undefined && value !== undefined && value > lamportGuard) {
+    const view = node.streams.view();
+    if (!isError(view) && value > view.commit + lamportGuard)
+      return new HttpError('LOG_NOT_CAUGHT_UP', `Lamport-Time ${value}, this node has ${view.commit}`);
+  }
   return value ?? new HttpError('HEADER_INVALID', 'Lamport-Time must be an integer from an earlier response');
 }
 

@@ -150,4 +150,18 @@ Rescue('differs from a restore, which starts and continues with the ids of its b
   assert.is(cluster.node(2).facade.cluster().rescue, null);
 });
 
+Rescue('differs from a restore, whose leap in Lamport time reaches a node that was down, and outlives restarts', () => {
+  const scenario = Scenario.up({ seed: 4 });
+  const { cluster } = scenario;
+  cluster.kill(1);
+  for (const _ of [1, 2]) assert.is(order(scenario, 2, { first_offset: 1e12 }).kind, 'done');
+  for (const id of [2, 3]) cluster.kill(id);
+  for (const id of [1, 2, 3]) cluster.start(id);
+  cluster.run(2000);
+  assert.is(idOf(scenario, 1), 1);
+  const view = cluster.node(1).facade.streams.view();
+  assert.ok(view.kind === 'view' && view.commit > 1e12);
+  assert.equal(scenario.verdict(), []);
+});
+
 Rescue.run();

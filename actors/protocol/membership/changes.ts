@@ -6,13 +6,14 @@
  *   {first_id: 1200000}                               trim the messages before this id (R32)
  *   {keep: {bytes: 50e9, seconds: 0}}                 set the retention; 0 means no limit (R37)
  *   {next_id: 1200000}                                set the next message's id, so that a restore keeps the backup's ids
+ *   {first_offset: 1e12}                              skip the Lamport times below this one, so that a restore reuses no offset
  *   {archive: {seconds: 2592000}}                     set the archive's retention; 0 keeps everything (R68)
  *   {archive: 'off'}                                  forget the archive, so that trims no longer wait for it
  *
  * A dangerous request is refused, with the reason and the next step.
  */
 
-import { type Index, isNodeId, type NodeId } from '../epoch.ts';
+import { type Index, isNodeId, type Lamport, type NodeId } from '../epoch.ts';
 import {
   Configuration,
   formatOfRemovedDisks,
@@ -35,6 +36,7 @@ export type Change =
   | { readonly format: number }
   | { readonly first_id: number }
   | { readonly next_id: number }
+  | { readonly first_offset: Lamport }
   | { readonly keep: Keep }
   | { readonly archive: ArchiveChange };
 export type ArchiveChange = 'off' | { readonly seconds: number };
@@ -69,6 +71,8 @@ export type Verdict =
   | { readonly kind: 'append'; readonly configuration: (index: Index) => Configuration | null }
   /** Move the start of the log to this message. That takes more than one entry. */
   | { readonly kind: 'trim'; readonly firstId: number }
+  /** Make the log reach this Lamport time, unless it has already. */
+  | { readonly kind: 'skip'; readonly lamport: Lamport }
   /** The cluster is already in the requested state. */
   | { readonly kind: 'done' }
   | { readonly kind: 'refused'; readonly code: 'CLUSTER_CHANGED' | 'CLUSTER_REFUSED'; readonly reason: string };
@@ -108,6 +112,7 @@ function judgeChange(
 ): Verdict {
   if ('format' in change) return judgeFormat(change.format, configuration, connected);
   if ('first_id' in change) return judgeStart(change.first_id, configuration, lastId);
+  if ('first_offset' in change) return { kind: 'skip', lamport: change.first_offset };
   if ('keep' in change) return judgeRetention(change.keep, configuration, minRetainedBytes);
   if ('archive' in change) return judgeArchive(change.archive, configuration, connected);
   return judgeVoters(change.voters, configuration, connected, isAutomatic);
@@ -289,12 +294,14 @@ export const settled = (configuration: Configuration): Configuration =>
 
 /** Keeps a mistyped id from using up the safe integers. */
 const maxId = 2 ** 52;
+/** Leaves most of the Lamport times that peers accept. */
+export const maxFirstOffset = 2 ** 50;
 
 /** Validates an admin request from untrusted input. Returns null if it is invalid. */
 export function orderIn(value: unknown): Order | null {
   if (typeof value !== 'object' || value === null) return null;
   const { revision = null, change, isAutomatic } = value as Partial<Record<keyof Order, unknown>>;
-  const read = changeIn(change);
+  const read = changeIn(change) ?? skipIn(change);
   const isRevision = revision === null || (Number.isSafeInteger(revision) && (revision as number) >= 0);
   if (!read || !isRevision) return null;
   return { revision: revision as Index | null, change: read, ...(isAutomatic === true && { isAutomatic }) };
@@ -313,6 +320,11 @@ export function changeIn(value: unknown): Change | null {
 }
 const isCount = (value: unknown, least: number): value is number =>
   Number.isSafeInteger(value) && (value as number) >= least;
+/** Only `POST /v1/restore` makes this request, and only from log format 8, because an older leader cannot parse it. */
+function skipIn(value: unknown): Change | null {
+  const { first_offset } = Object(value);
+  return isCount(first_offset, 1) && first_offset <= maxFirstOffset ? { first_offset } : null;
+}
 function keepIn(value: unknown): Change | null {
   if (typeof value !== 'object' || value === null) return null;
   const { bytes, seconds, ...rest } = value as Readonly<Record<string, unknown>>;

@@ -123,11 +123,13 @@ export class Changes {
     for (const ask of this.#asks) {
       const verdict = this.#judge(ask.order);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);
+      if (verdict.kind === 'skip' && log.commitLamport < verdict.lamport)
+        return this.#dated({ type: 'config', content: () => newest, floor: verdict.lamport });
       if (verdict.kind === 'trim' && (this.archiving.allows({ id: verdict.firstId }) || this.#mayWait(ask)))
         return this.#trim({ id: verdict.firstId });
       this.#asks = this.#asks.slice(1);
       this.#waiting = null;
-      if (verdict.kind === 'done') this.#succeed(ask, newest.revision);
+      if (verdict.kind === 'done' || verdict.kind === 'skip') this.#succeed(ask, newest.revision);
       else this.#answer(ask, verdict.kind === 'trim' ? this.#notArchived : verdict);
     }
     const due = this.retention.next();
@@ -206,7 +208,7 @@ export class Changes {
     if (entry?.type !== 'config' || log.configurations.newest.format < formatOfTrims) return entry;
     const { content } = entry;
     return {
-      type: 'config',
+      ...entry,
       content: (index) => {
         const configuration = content(index);
         if (!configuration) return null;

@@ -5,6 +5,7 @@ import type { EncodedWrite } from '../../protocol/formats/write.ts';
 import type { Configuration } from '../../protocol/membership/configuration.ts';
 
 export type InternalEntry =
-  | { readonly type: 'config'; readonly content: (index: Index) => Configuration | null }
+  /** The entry's Lamport time will be above `floor`. */
+  | { readonly type: 'config'; readonly content: (index: Index) => Configuration | null; readonly floor?: Lamport }
   | { readonly type: 'keys'; readonly content: (index: Index) => CheckpointEntry }
   | { readonly type: 'streams'; readonly count: number; readonly writes: (first: Lamport) => readonly EncodedWrite[] };

@@ -258,7 +258,14 @@ export class Leader {
   #form(forming: Forming): void {
     this.#forming = forming;
     const { scope, log } = this.#core;
-    tell(scope, 'clock', { type: 'batch.stamp', epoch: this.epoch, count: forming.count, floor: log.lastLamport });
+    const { entry, count } = forming;
+    const wanted = entry !== 'barrier' && entry?.type === 'config' ? entry.floor : undefined;
+    tell(scope, 'clock', {
+      type: 'batch.stamp',
+      epoch: this.epoch,
+      count,
+      floor: Math.max(log.lastLamport, wanted ?? 0),
+    });
   }
 
   /** The clock has assigned the Lamport times. Encodes the batch, and sends it to the followers and the writer. */

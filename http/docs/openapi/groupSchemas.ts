@@ -1,6 +1,8 @@
 /** The schemas of consumer groups. */
+
 import { holdScopes, limitBounds } from '../../../actors/protocol/groups/limits.ts';
 import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/rows.ts';
+import { maxFirstOffset } from '../../../actors/protocol/membership/changes.ts';
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
 import { namePattern } from '../../auth/tokenFile.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
@@ -426,6 +428,13 @@ export const groupSchemas = {
     'A step of a restore.',
     {},
     {
+      first_offset: {
+        type: 'integer',
+        minimum: 1,
+        maximum: maxFirstOffset,
+        description:
+          'Makes a cluster without streams skip all lower offsets and lease numbers. It cannot go with the other fields. It needs log format 8, and `write` for all streams.',
+      },
       positions: {
         type: 'array',
         items: ref('RestoredPosition'),

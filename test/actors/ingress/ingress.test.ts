@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, RequestError } from '../../../actors/facade.ts';
+import { lamportGuard } from '../../../actors/protocol/epoch.ts';
 import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
 import { readWrite } from '../../../actors/protocol/formats/write.ts';
-import { lamportGuard } from '../../../actors/runtime/lamportToken.ts';
 import { e } from '../../support/actorWorld.ts';
 import { anIngressWorld, e1, IngressWorld } from '../../support/ingressWorld.ts';
 

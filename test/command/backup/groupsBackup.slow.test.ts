@@ -91,6 +91,24 @@ Groups('each group continues where it was, with its settings, pauses, failures a
   })();
 });
 
+Groups('offsets and lease numbers continue above those that the old cluster gave after the backup', async (user) => {
+  await create(user, 'g');
+  await put(user, 'jobs/a', 'a1');
+  const file = await backUp(user);
+  await put(user, 'lost', Array(200).fill('later').join(' '));
+  const leaseAt = async (each: User) => JSON.parse(`${await post(each, 'g/claim')}`);
+  const old = await leaseAt(user);
+  await asUser(async (other) => {
+    // This is how a client that has seen the leap looks to a node that has not.
+    const url = `${other.node.url}/v1/streams`;
+    const headers = { 'Log-Id': `${(await fetch(url)).headers.get('Log-Id')}`, 'Lamport-Time': `${1e12}` };
+    assert.match(await (await fetch(url, { headers })).text(), 'LOG_NOT_CAUGHT_UP');
+    await other.succeeds(['restore', file]);
+    const { lease, messages } = await leaseAt(other);
+    assert.ok(Math.min(lease, Number.parseInt(messages[0].offset, 10)) > old.lease);
+  })();
+});
+
 Groups('a group comes back even if there is no stream', async (user) => {
   await create(user, 'early');
   const file = await backUp(user);
