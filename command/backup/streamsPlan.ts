@@ -113,8 +113,9 @@ export function piecesToRestore(
 export const wantedOf = (settings: StreamSettings, { overdue }: Pick<StreamsPlan, 'overdue'>): StreamSettings =>
   overdue.has(settings.stream) ? { ...settings, expires_at: undefined } : settings;
 
-export async function checkNothingElse({ calls, names }: Pick<StreamsPlan, 'calls' | 'names'>): Promise<void> {
-  for await (const rows of calls.list()) for (const { stream } of rows) if (!names.has(stream)) throw notNew(stream);
+export async function checkNothingElse({ calls, names, checkpoint }: Omit<StreamsPlan, 'beganAt'>): Promise<void> {
+  for await (const rows of calls.list())
+    for (const { stream } of rows) if (!names.has(stream) && stream !== checkpoint.stream) throw notNew(stream);
 }
 
 /** Whether the stream's time can have run out by now. */

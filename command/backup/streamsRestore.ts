@@ -24,13 +24,14 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
   const { groups, queues, checkpoint } = plan;
   try {
     const totals = plan.verified ?? (await writeAndVerify(plan, job));
-    const hasCheckpoint = queues.count > 0 && !groups.isInUse;
-    if (hasCheckpoint && !plan.verified) await checkpoint.write(totals);
+    // Without queues, a repeated restore can compare the streams again, so it needs no checkpoint from here on.
+    if (queues.count === 0) await checkpoint.remove();
+    else if (!groups.isInUse && !plan.verified) await checkpoint.write(totals);
     await queues.release();
     await groups.resumeHelpers();
     await queues.untilReady();
     await groups.resume();
-    if (hasCheckpoint) await checkpoint.remove();
+    await checkpoint.remove();
     const expired = plan.names.size - totals.streams;
     if (expired > 0) warn(`Not restored: ${counted(expired, 'expired stream')}.\n`);
     if (plan.header.stale) warn('The streams were saved with --stale: their newest messages may be missing.\n');
@@ -52,9 +53,10 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
 async function writeAndVerify(plan: StreamsPlan, job: RestoreJob): Promise<Totals> {
   const { groups, queues } = plan;
   if (!groups.isInUse) {
-    await skipOldOffsets(plan.header, plan.calls, job);
     await groups.createPaused();
     await queues.suspend();
+    await skipOldOffsets(plan.header, plan.calls, job);
+    if (groups.count + queues.count > 0) await plan.checkpoint.begin();
     await writeStreams(plan, job);
   }
   const { totals, lateLimits } = await verifyAndPlace(plan, job);

@@ -301,6 +301,11 @@ export const errors = {
     error: 'Group is running',
     hint: 'A position can be restored only while its group is paused, and no worker holds its stream.',
   },
+  RESTORE_UNFINISHED: {
+    status: 409,
+    error: 'Restore unfinished',
+    hint: 'Wait for "distributed-log restore", or run it again if it has stopped. To give the restore up and resume anyway, delete its stream first.',
+  },
   GROUP_LIMIT: {
     status: 403,
     error: 'Group limit reached',

@@ -13,6 +13,7 @@ import { type Result, submit, type WriteNeeds } from '../streams/calls.ts';
 import { putRequestIn } from './bodies.ts';
 import { denialToUse, errorFor, groupFor, sayFormat } from './calls.ts';
 import { settingsOf } from './listing.ts';
+import { refusalToResume } from './restoreGuard.ts';
 import { retryAll } from './retryAll.ts';
 
 export async function putGroup(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
@@ -74,7 +75,11 @@ export async function writeTo(
   for (;;) {
     const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs });
     if (group instanceof HttpError) return void refuse(ctx, group);
-    const result = await submit(edge, ctx, [{ head: requestFor(group.row.id), messages: [] }], call);
+    const head = requestFor(group.row.id);
+    const resumesGroup = head.kind === 'control' && head.action === 'resume' && head.stream === null;
+    const refusal = resumesGroup && (await refusalToResume(edge, call));
+    if (refusal) return void refuse(ctx, refusal);
+    const result = await submit(edge, ctx, [{ head, messages: [] }], call);
     if (result?.head?.kind !== 'refused') return result;
     // This node may have been behind, and a newer group may have the name by now.
     if (result.head.reason !== 'groupNotFound') return void refuse(ctx, errorFor(result.head, name));

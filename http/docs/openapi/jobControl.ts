@@ -14,12 +14,15 @@ export const committed: Answer = { status: 204, description: 'The change is comm
 const call = (action: string, words: Words) =>
   ({ ...writing, ...words, method: 'POST', path: `/v1/groups/:name/${action}`, bodyOptional: true }) as const;
 
+export const controlErrors = (action: string): Operation['errors'] =>
+  action === 'resume' ? ['RESTORE_UNFINISHED'] : [];
+
 const control = (action: string, words: Words): Operation => ({
   ...call(action, words),
   parameters: [groupParameter, ...writeParameters, ...keyParameters],
   body: jsonContent(schema('StreamChoice')),
   answers: [committed],
-  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND'],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND', 'STREAM_NOT_FOUND', ...controlErrors(action)],
   examples: [example(`/v1/groups/audit/${action}`, { stream: 'bank/a' }, 204, undefined)],
 });
 

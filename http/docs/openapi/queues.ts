@@ -4,7 +4,7 @@ import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
 import { pageSizes } from '../../queues/listingQuery.ts';
 import { answerOf, bodyErrors, example, resultErrors } from './groups.ts';
-import { committed } from './jobControl.ts';
+import { committed, controlErrors } from './jobControl.ts';
 import { inPath, keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { jobId, jobState, jobTenant, queueName } from './queueSchemas.ts';
 import { schema } from './schemas.ts';
@@ -346,7 +346,7 @@ const control = (call: string, words: Words): Operation => ({
   ...words,
   path: `${path}/${call}`,
   answers: [committed],
-  errors: [...ofDeclaring, 'QUEUE_NOT_FOUND', 'GROUP_NOT_FOUND'],
+  errors: [...controlErrors(call), ...ofDeclaring, 'QUEUE_NOT_FOUND', 'GROUP_NOT_FOUND'],
   examples: [{ path: `${mails}/${call}`, status: 204 }],
 });
 

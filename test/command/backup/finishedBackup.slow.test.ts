@@ -133,7 +133,7 @@ Backup('the cleanup may run during a backup and a restore, but spares what a pau
   await asUser(async (other) => {
     let pause: Promise<void> | undefined;
     const waitBeforePositions = async (path: string): Promise<void> => {
-      if (path.startsWith('/v1/stream/')) pause ??= other.node.cluster.advance(61_000);
+      if (path.startsWith('/v1/stream/') && !path.includes('restore-')) pause ??= other.node.cluster.advance(61_000);
       await pause;
     };
     const ran = await runWith(other, waitBeforePositions, ['restore', file]);

@@ -237,6 +237,24 @@ Groups('connected workers get only open messages, although the restore fails at 
   })();
 });
 
+Groups('a half-restored group cannot be resumed by hand, unless the restore is given up', async (user) => {
+  await create(user, 'g');
+  await put(user, 'jobs/a', 'a1');
+  const file = await backUp(user);
+  await asUser(async (other) => {
+    await behindProxy(
+      other.node.url,
+      ({ url }, res) =>
+        url?.startsWith('/v1/append') && res.writeHead(403).end('{"code":"RIGHT_MISSING","error":"No"}'),
+      (url) => run([url], ['restore', file]),
+    );
+    const { err } = await other.exits(1, 'group g --resume');
+    assert.match(err, 'run it again');
+    await other.succeeds(`streams --delete ${/restore-\w+/.exec(err)}`);
+    await other.succeeds('group g --resume');
+  })();
+});
+
 Groups('restore pauses nothing in a cluster that is in use, and refuses groups that do not fit', async (user) => {
   await create(user, 'g');
   await put(user, 'jobs/a', 'a1 a2');
