@@ -9,18 +9,27 @@ import type { ListedStream } from '../../client/node.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
 import type { ScratchFile } from './scratchFile.ts';
 
+/** In the file, each entry is followed by its message's value. */
 type Entry = [
   previousStart: number,
   previousBytes: number,
   stream: string,
   offset: string,
-  base64: string,
+  valueBytes: number,
   timeMs: number | null,
 ];
 
+interface Found {
+  readonly offset: string;
+  readonly timeMs: number | null;
+  readonly valueStart: number;
+  readonly valueBytes: number;
+}
+
 const slots = 2 ** 21;
-/** A search gives up after this much of the file, which bounds its time and memory. */
-const maxSearchBytes = 1024 * 1024;
+/** A search gives up after this many entries, which bounds its time and memory. */
+const maxSearched = 100_000;
+const pageBytes = 1024 * 1024;
 
 export class RecentMessages {
   readonly #file: ScratchFile;
@@ -35,46 +44,66 @@ export class RecentMessages {
     this.#calls = calls;
   }
 
-  /** Reads up to the log's commit, but nothing at or before `after`. */
-  async catchUp(after: string): Promise<void> {
+  /** Reads up to the log's commit, or until it has passed `upTo`, but nothing at or before `after`. */
+  async catchUp(after: string, upTo?: string): Promise<void> {
     for await (const { messages, next } of this.#calls.scan(this.#after > after ? this.#after : after)) {
-      let [text, end] = ['', this.#file.size];
-      for (const { stream, offset, time, value } of messages) {
-        const slot = crc32(stream) % slots;
-        const record = JSON.stringify([
-          this.#starts[slot],
-          this.#sizes[slot],
-          stream,
-          offset,
-          value.toString('base64'),
-          time?.getTime(),
-        ]);
-        const bytes = Buffer.byteLength(record);
-        [this.#starts[slot], this.#sizes[slot], end, text] = [end, bytes, end + bytes, text + record];
-      }
-      this.#file.append(text);
+      this.add(messages);
       this.#after = next;
+      if (upTo && next >= upTo) return;
     }
   }
 
-  /** The `count` messages between `after` and the listed tail of a stream, or undefined unless all of them are here. */
-  find(row: ListedStream, after: string, count: number): RawMessage[] | undefined {
-    const [slot, found] = [crc32(row.stream) % slots, [] as RawMessage[]];
-    let [start, bytes] = [this.#starts[slot] ?? 0, this.#sizes[slot] ?? 0];
-    for (let searched = bytes; found.length < count; searched += bytes) {
-      if (bytes === 0 || searched > maxSearchBytes) return undefined;
-      const [previousStart, previousBytes, stream, offset, base64, timeMs]: Entry = JSON.parse(
+  /** Takes messages in log order, and ignores those that are not newer than what it has. */
+  add(messages: readonly (RawMessage & { readonly stream: string })[]): void {
+    const parts: Buffer[] = [];
+    let end = this.#file.size;
+    for (const { stream, offset, time, value } of messages) {
+      if (offset <= this.#after) continue;
+      const slot = crc32(stream) % slots;
+      const entry = Buffer.from(
+        JSON.stringify([this.#starts[slot], this.#sizes[slot], stream, offset, value.length, time?.getTime()]),
+      );
+      this.#starts[slot] = end;
+      this.#sizes[slot] = entry.length;
+      this.#after = offset;
+      parts.push(entry, value);
+      end += entry.length + value.length;
+    }
+    this.#file.append(Buffer.concat(parts));
+  }
+
+  /** The `count` messages between `after` and the listed tail of a stream, in pages, or undefined unless all of them are here. */
+  find(row: ListedStream, after: string, count: number): Iterable<RawMessage[]> | undefined {
+    if (count > maxSearched) return undefined;
+    const slot = crc32(row.stream) % slots;
+    const found: Found[] = [];
+    let start = this.#starts[slot] ?? 0;
+    let bytes = this.#sizes[slot] ?? 0;
+    for (let searched = 0; found.length < count; searched++) {
+      if (bytes === 0 || searched === maxSearched) return undefined;
+      const [previousStart, previousBytes, stream, offset, valueBytes, timeMs]: Entry = JSON.parse(
         `${this.#file.read(start, bytes)}`,
       );
       if (offset <= after) return undefined;
       if (stream === row.stream && offset <= row.tail)
-        found.push({
-          offset,
-          time: timeMs === null ? undefined : new Date(timeMs),
-          value: Buffer.from(base64, 'base64'),
-        });
-      [start, bytes] = [previousStart, previousBytes];
+        found.push({ offset, timeMs, valueStart: start + bytes, valueBytes });
+      start = previousStart;
+      bytes = previousBytes;
     }
-    return found.reverse();
+    return this.#pagesOf(found.reverse());
+  }
+
+  *#pagesOf(found: readonly Found[]): Generator<RawMessage[]> {
+    const page: RawMessage[] = [];
+    let bytes = 0;
+    for (const { offset, timeMs, valueStart, valueBytes } of found) {
+      const time = timeMs === null ? undefined : new Date(timeMs);
+      page.push({ offset, time, value: this.#file.read(valueStart, valueBytes) });
+      bytes += valueBytes;
+      if (bytes < pageBytes) continue;
+      yield page.splice(0);
+      bytes = 0;
+    }
+    yield page;
   }
 }

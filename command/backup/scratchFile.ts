@@ -4,6 +4,7 @@ import { appendFileSync, closeSync, fsyncSync, ftruncateSync, openSync, readSync
 import { streamsPathOf } from './streamsFile.ts';
 
 const copyBytes = 1024 * 1024;
+const searchBytes = 4000;
 
 export class ScratchFile {
   readonly path: string;
@@ -26,6 +27,14 @@ export class ScratchFile {
     const bytes = Buffer.allocUnsafe(length);
     if (readSync(this.#fd, bytes, { position }) < length) throw new Error(`${this.path} was cut short`);
     return bytes;
+  }
+  /** Returns where the next line begins. */
+  endOfLine(position: number): number {
+    for (let at = position; at < this.size; at += searchBytes) {
+      const index = this.read(at, Math.min(this.size - at, searchBytes)).indexOf('\n');
+      if (index >= 0) return at + index + 1;
+    }
+    return this.size;
   }
   truncate(size: number): void {
     ftruncateSync(this.#fd, size);

@@ -4,8 +4,9 @@
  * All streams are saved up to one offset, the commit when they were listed, so a write to several streams is whole or absent. The
  * same listing has the consumer groups and their positions, so an acknowledgement is in the backup exactly if its results are.
  * A stream that is deleted or truncated before it has been read cannot be left out: the file would show a state that the log never
- * had. The backup then moves on to a later offset. That draft copies what the previous one has, and reads only the messages since.
- * It fetches them just before and just after it lists the streams, so that later deletions no longer matter.
+ * had. The backup then moves on to a later offset. That draft copies what the previous one has, and needs only the messages since.
+ * Those come with its listing, so later deletions no longer matter. Before log format 8, it fetches them just before and just after
+ * the listing, which leaves a short race.
  *
  * The file is written under another name and then renamed: after any failure, the previous one is still there. Whatever grows with
  * the number of streams is in temporary files too.
@@ -14,7 +15,7 @@ import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
-import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
+import { formatOfJobs, formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';
@@ -28,8 +29,8 @@ import {
   isMissing,
   lacksStreams,
   offsetsPerRequest,
-  type Page,
   parallelStreams,
+  type RawMessage,
   StreamCalls,
 } from '../shared/streamCalls.ts';
 import type { BackupJob } from './jobs.ts';
@@ -46,13 +47,15 @@ import {
   timerLines,
   unsavedGroupsIn,
 } from './streamsFile.ts';
-import { downloadListing, type Entry, entriesIn, type Listing } from './streamsListing.ts';
+import { downloadListing, type Entry, entriesIn, type Listing, messagesIn } from './streamsListing.ts';
 
 interface Source {
   readonly offset: string;
   readonly calls: StreamCalls;
   readonly rescue: Header['rescue'];
   readonly groups: readonly string[];
+  /** Whether every node is new enough to add messages to a listing. */
+  readonly listsMessages: boolean;
 }
 
 export interface SavedStreams {
@@ -113,13 +116,13 @@ async function replaceFile(path: string, replaced: Header | undefined, source: S
   try {
     for (let count = 0; count < maxDrafts; count++) {
       const [previous] = drafts;
-      const catchUp = previous && (() => recent.catchUp(previous.offset));
-      await catchUp?.();
-      const listing = await downloadListing(source.calls, job, catchUp);
+      const listing = await listAfter(previous, source, recent, job);
       try {
+        if (previous) for await (const messages of messagesIn(listing.file, job)) recent.add(messages);
         if (!previous && listing.count > parallelStreams)
           await recent.catchUp(
             offsetText(Math.max(0, Number.parseInt(listing.offset, 10) - listing.count * offsetsPerRequest)),
+            listing.offset,
           );
         const draft = new Draft(source, listing, job);
         drafts.unshift(draft);
@@ -144,6 +147,19 @@ async function replaceFile(path: string, replaced: Header | undefined, source: S
   );
 }
 
+async function listAfter(
+  previous: Draft | undefined,
+  { calls, listsMessages }: Source,
+  recent: RecentMessages,
+  job: BackupJob,
+): Promise<Listing> {
+  if (!previous) return downloadListing(calls, job);
+  if (listsMessages) return downloadListing(calls, job, { messagesAfter: previous.offset });
+  const catchUp = (): Promise<void> => recent.catchUp(previous.offset);
+  await catchUp();
+  return downloadListing(calls, job, { onBegun: catchUp });
+}
+
 /** Chooses the nodes to read from. Returns undefined if the cluster is too old to have streams. */
 async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const { target, isStale } = job;
@@ -152,6 +168,7 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const seen = await clusterSeenBy(nodes, target);
   if (seen && ('view' in seen ? seen.view.format.agreed < formatOfStreams : seen.isTooOld)) return undefined;
   const view = seen && 'view' in seen ? seen.view : undefined;
+  const listsMessages = (view?.format.agreed ?? 0) >= formatOfJobs;
   const listAt = async (urls: readonly string[]): Promise<Source> => {
     const calls = new StreamCalls(
       { ...job, target: { ...target, urls } },
@@ -159,7 +176,13 @@ async function findStreams(job: BackupJob): Promise<Source | undefined> {
     );
     const groups = (await calls.listGroups()).map(({ group }) => group);
     // The answer has moved the session to its commit.
-    return { calls, rescue: view?.rescue?.next_id, groups, offset: offsetText(calls.source.memory.lamport) };
+    return {
+      calls,
+      rescue: view?.rescue?.next_id,
+      groups,
+      listsMessages,
+      offset: offsetText(calls.source.memory.lamport),
+    };
   };
   const running = nodes.flatMap(({ url, health }) => (health ? [url] : []));
   const urls = running.length > 0 ? running : target.urls;
@@ -184,8 +207,12 @@ interface Task extends Entry {
   readonly known: Saved | undefined;
 }
 interface Beginning extends Task {
-  readonly page: Page;
+  readonly pages: Iterable<readonly RawMessage[]> | AsyncIterable<readonly RawMessage[]>;
+  /** Where the first page ends. */
+  readonly next: string;
   readonly isTrimmed: boolean;
+  /** The stream was truncated after the listing. What remains of it is saved only for the next draft. */
+  readonly isOvertaken?: boolean;
 }
 
 function unlessOvertaken(error: unknown): undefined {
@@ -257,7 +284,7 @@ class Draft {
       let saved = (await index?.next())?.value;
       for await (const { row, timers } of entriesIn(this.#listing.file, this.#job)) {
         while (saved && saved.stream < row.stream) saved = (await index?.next())?.value;
-        const known = saved?.id === row.id && saved.truncated_to === row.truncated_to ? saved : undefined;
+        const known = earlier && saved?.id === row.id ? earlier.#remainsOf(saved, row) : undefined;
         if (tasks.push({ row, timers, known }) < parallelStreams) continue;
         yield tasks;
         tasks = [];
@@ -267,40 +294,52 @@ class Draft {
       await index?.return(undefined);
     }
   }
+  /** Leaves out the messages that have been truncated since this draft was listed. */
+  #remainsOf(saved: Saved, { truncated_to }: ListedStream): Saved {
+    if (saved.truncated_to === truncated_to) return saved;
+    const lastGone = Buffer.from(`{"offset":"${truncated_to}`);
+    let { start, count } = saved;
+    for (; count > 0 && this.file.read(start, lastGone.length).compare(lastGone) <= 0; count--)
+      start = this.file.endOfLine(start);
+    return { ...saved, start, count, messages: count };
+  }
   async *#saved(): AsyncGenerator<Saved, undefined> {
     for await (const lines of linesOf(this.#index.path, this.#job))
       for (const { text } of lines) yield JSON.parse(text);
   }
 
-  /** If retention overtakes the reading of a stream, this starts that stream again with the messages that remain. */
+  /** If a trim or a truncation overtakes the reading of a stream, this starts that stream again with the messages that remain. */
   async #writeRemains(beginning: Beginning, earlier: Draft | undefined): Promise<void> {
     const { size } = this.file;
     try {
       await this.#writeStream(beginning, earlier);
     } catch (error) {
       const later = await beginningAfterTrim(beginning, this.#source.calls, error);
-      if (later.page.next <= beginning.page.next) throw error;
+      if (later.next <= beginning.next) throw error;
       this.file.truncate(size);
       await this.#writeRemains(later, earlier);
     }
   }
 
-  async #writeStream({ row, timers, known, page, isTrimmed }: Beginning, earlier: Draft | undefined): Promise<void> {
+  async #writeStream(beginning: Beginning, earlier: Draft | undefined): Promise<void> {
+    const { row, timers, known, pages, isOvertaken } = beginning;
     const { file, totals } = this;
     const { finished_to, finish, positions } = row;
     file.append(jsonLine({ ...settingsOf(row), finished_to, finish, positions }));
     const start = file.size;
     if (earlier && known) file.appendFrom(earlier.file, known.start, known.end);
     let count = known?.count ?? 0;
-    for await (const messages of this.#source.calls.pages(row, page)) {
+    for await (const messages of pages) {
       const wanted = messages.filter((message) => message.offset <= this.offset);
       file.append(messageLines(row, wanted, count === 0));
       count += wanted.length;
       if (wanted.length < messages.length) break;
     }
     const { stream, id, truncated_to, messages } = row;
+    const isTrimmed = beginning.isTrimmed && (!known || count < messages);
     const saved = { stream, id, truncated_to, messages, start, end: file.size, count, isTrimmed };
     this.#index.append(`${JSON.stringify(saved)}\n`);
+    if (isOvertaken) return;
     if (timers.length > 0) file.append(timerLines(timers));
     const allTimers = (totals.timers ?? 0) + timers.length;
     this.totals = { streams: totals.streams + 1, messages: totals.messages + count, timers: allTimers || undefined };
@@ -316,25 +355,28 @@ async function beginningOf(
   knownUpTo: string,
 ): Promise<Beginning> {
   const { row, known } = task;
-  const after = known ? knownUpTo : (row.truncated_to ?? offsetText(row.id));
+  const after = known && knownUpTo > (row.truncated_to ?? '') ? knownUpTo : row.truncated_to;
   // A fork also has messages that were written under another name.
-  const messages = (known || !row.forked_from) && recent.find(row, after, row.messages - (known?.messages ?? 0));
+  const pages =
+    (known || !row.forked_from) && recent.find(row, after ?? offsetText(row.id), row.messages - (known?.messages ?? 0));
   const isTrimmed = known?.isTrimmed ?? false;
-  if (messages) return { ...task, page: { messages, next: row.tail, isLast: true }, isTrimmed };
+  if (pages) return { ...task, pages, next: row.tail, isTrimmed };
   try {
-    return { ...task, page: await calls.read(row, known ? knownUpTo : (row.truncated_to ?? '-1')), isTrimmed };
+    const page = await calls.read(row, after ?? '-1');
+    return { ...task, pages: calls.pages(row, page), next: page.next, isTrimmed };
   } catch (error) {
     return beginningAfterTrim(task, calls, error);
   }
 }
 
-/** Reads the oldest messages that a trim has left. Rethrows the error of the failed read if that had another cause. */
+/** Reads the oldest messages that a trim or a truncation has left. Rethrows the error of the failed read if that had another cause. */
 async function beginningAfterTrim(task: Task, calls: StreamCalls, error: unknown): Promise<Beginning> {
   if (!hasCode(error, 'OFFSET_GONE')) throw error;
   const { row } = task;
   // What retention has removed is lost anyway. But `first` also skips a truncation that came after the listing.
   const page = await calls.read(row, 'first');
   const [now] = await calls.listPage({ prefix: row.stream, limit: 1 });
-  if (now?.id !== row.id || now.truncated_to !== row.truncated_to || now.keep !== row.keep) throw error;
-  return { ...task, known: undefined, page, isTrimmed: true };
+  if (now?.id !== row.id || now.keep !== row.keep) throw error;
+  const isOvertaken = now.truncated_to !== row.truncated_to;
+  return { ...task, known: undefined, pages: calls.pages(row, page), next: page.next, isTrimmed: true, isOvertaken };
 }

@@ -7,7 +7,14 @@ import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts'
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';
-import { byDueTime, listedAtOnce, type SavedTimer, type StreamCalls } from '../shared/streamCalls.ts';
+import {
+  byDueTime,
+  type ListingOptions,
+  listedAtOnce,
+  type RawMessage,
+  type SavedTimer,
+  type StreamCalls,
+} from '../shared/streamCalls.ts';
 import type { BackupJob } from './jobs.ts';
 import { areGroups } from './savedGroups.ts';
 import { ScratchFile } from './scratchFile.ts';
@@ -27,17 +34,16 @@ export interface Entry {
 
 const maxDownloads = 3;
 
-/** `onBegun` runs as soon as the node has chosen the listing's commit. */
 export async function downloadListing(
   calls: StreamCalls,
   job: BackupJob,
-  onBegun?: () => Promise<void>,
+  options: ListingOptions = {},
 ): Promise<Listing> {
   for (let downloads = 1; downloads <= maxDownloads; downloads++) {
     const file = new ScratchFile(job.path);
     let count: number | undefined;
     try {
-      const offset = await calls.downloadAll((bytes) => file.append(bytes), onBegun);
+      const offset = await calls.downloadAll((bytes) => file.append(bytes), options);
       count = offset === undefined ? undefined : await countIfWhole(file, offset, calls, job);
       if (offset !== undefined && count !== undefined)
         return { file, offset, count, groups: await groupsIn(file, job) };
@@ -74,11 +80,27 @@ async function groupsIn({ path }: ScratchFile, reading: Reading): Promise<Listed
   return undefined;
 }
 
+const isMessage = (line: string): boolean => line.startsWith('{"offset":');
+
+export async function* messagesIn(
+  { path }: ScratchFile,
+  reading: Reading,
+): AsyncGenerator<(RawMessage & { stream: string })[]> {
+  for await (const lines of linesOf(path, reading))
+    yield lines
+      .filter(({ text, isEnded }) => isEnded && isMessage(text))
+      .map(({ text }) => {
+        const { stream, offset, time, base64 } = JSON.parse(text);
+        return { stream, offset, time: time && new Date(time), value: Buffer.from(base64, 'base64') };
+      });
+}
+
 export async function* entriesIn({ path }: ScratchFile, reading: Reading): AsyncGenerator<Entry, undefined> {
   let entry: Entry | undefined;
   const ended = ({ row, timers }: Entry): Entry => ({ row, timers: timers.sort(byDueTime) });
   for await (const lines of linesOf(path, reading))
     for (const { number, text } of lines) {
+      if (isMessage(text)) continue;
       const fields = objectIn(text);
       if (number === 1 && areGroups(fields.groups)) continue;
       if (typeof fields.stream !== 'string') throw new InputFault(path, number, 'this is not a line of a listing');

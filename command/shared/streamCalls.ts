@@ -74,6 +74,13 @@ export interface Page {
   readonly isLast: boolean;
 }
 
+export interface ListingOptions {
+  /** Runs as soon as the node has chosen the listing's commit. */
+  readonly onBegun?: () => Promise<void>;
+  /** Makes the listing end with the messages after this offset. Nodes before 0.11.0 cannot do that. */
+  readonly messagesAfter?: string;
+}
+
 type PageChoice = { readonly prefix?: string; readonly after?: string | undefined; readonly limit?: number };
 type Caller = Pick<CommandContext, 'target' | 'signal' | 'progress'>;
 
@@ -129,7 +136,10 @@ export class StreamCalls {
     return this.#lines(`/v1/streams?${new URLSearchParams({ prefix, after, limit: `${limit}` })}`);
   }
   /** Passes on one listing of all streams, timers and groups as it arrives. Resolves with its commit, or with undefined if it breaks off. */
-  async downloadAll(take: (bytes: Uint8Array) => void, onBegun?: () => Promise<void>): Promise<string | undefined> {
+  async downloadAll(
+    take: (bytes: Uint8Array) => void,
+    { onBegun, messagesAfter }: ListingOptions,
+  ): Promise<string | undefined> {
     const [{ nodes, memory, timeoutMs }, { signal }] = [this.source, this.#caller];
     const open = (query: string) =>
       nodes.ask({
@@ -138,7 +148,7 @@ export class StreamCalls {
         read: async (answer) => answer,
       });
     const [newest, ...older] = wholeListings;
-    let opening = open(newest);
+    let opening = open(messagesAfter ? `${newest}&messages_after=${messagesAfter}` : newest);
     for (const query of older)
       opening = opening.catch((error) =>
         hasCode(error, 'PARAMETER_INVALID', 'UNKNOWN_PARAMETER') ? open(query) : Promise.reject(error),

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
-import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
+import { offsetText, parseOffset, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
@@ -16,6 +16,7 @@ import type { Edge } from '../edge.ts';
 import { groupsLineOf, type ListedPosition, positionsIn } from '../groups/progress.ts';
 import { finishJsonOf } from '../request/finish.ts';
 import { booleanOf, integerOf, parametersOf } from '../request/query.ts';
+import { messageLinesOf } from './listedMessages.ts';
 import { type Folder, matchesOf, pageOf } from './listingPage.ts';
 import { timerLineOf } from './timers.ts';
 import { viewFor } from './views.ts';
@@ -33,6 +34,7 @@ const parameters = [
   'limit',
   'timers',
   'groups',
+  'messages_after',
   'consistency',
   'timeout',
 ];
@@ -57,6 +59,9 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
   const withGroups = booleanOf(query, 'groups', false);
   if (withGroups instanceof HttpError) return refuse(ctx, withGroups);
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
+  const messagesAfter = parseOffset(query.get('messages_after') ?? '');
+  if (query.has('messages_after') && messagesAfter === undefined)
+    return refuse(ctx, invalid('messages_after must be an offset from an earlier response'));
   // All groups are listed, whichever streams they read.
   const denial = requireRights(edge, ctx, [withGroups ? 'read' : `read:${prefix}`]);
   const view = denial ?? (await viewFor(edge.node, ctx, query));
@@ -72,7 +77,11 @@ export async function listStreams(edge: Needs, ctx: Context): Promise<void> {
     name.toLowerCase().includes(contains ?? '') && (!needsTimers || timerCountOf(snapshot.timers, id) > 0);
   const entries =
     contains || needsTimers ? matchesOf(snapshot.streams, request, isWanted) : pageOf(snapshot.streams, request);
-  await sendLines(edge, ctx, linesOf(snapshot, groups, entries, withTimers, sourceOf)).finally(snapshot.release);
+  const messages =
+    messagesAfter === undefined ? undefined : messageLinesOf(edge.node.streams, view, snapshot, prefix, messagesAfter);
+  await sendLines(edge, ctx, linesOf(snapshot, groups, entries, withTimers, sourceOf), messages).finally(
+    snapshot.release,
+  );
 }
 
 /** An empty text stands for work that has found nothing. */
@@ -95,23 +104,34 @@ function* linesOf(
   }
 }
 
-async function sendLines(edge: Needs, ctx: Context, lines: Iterable<string>): Promise<void> {
+async function sendLines(
+  edge: Needs,
+  ctx: Context,
+  lines: Iterable<string>,
+  more?: AsyncIterable<string>,
+): Promise<void> {
   let response: ResponseStream | undefined;
   let piece: string[] = [];
   let turnEndsAt = performance.now() + turnMs;
+  const flush = async (): Promise<void> => {
+    if (!response) begin(ctx, 200, ndjson, []);
+    response ??= new ResponseStream(edge, ctx);
+    await response.write(piece.join(''));
+    piece = [];
+  };
   for (const line of lines) {
-    if (piece.length === pageRows) {
-      if (!response) begin(ctx, 200, ndjson, []);
-      response ??= new ResponseStream(edge, ctx);
-      await response.write(piece.join(''));
-      if (response.closed) return;
-      piece = [];
-    }
+    if (piece.length === pageRows) await flush();
+    if (response?.closed) return;
     if (line !== '') piece.push(line);
     if (performance.now() < turnEndsAt) continue;
     await nextTurn();
     if (ctx.res.closed) return;
     turnEndsAt = performance.now() + turnMs;
+  }
+  for await (const text of more ?? []) {
+    piece.push(text);
+    await flush();
+    if (response?.closed) return;
   }
   if (response) response.end(piece.join(''));
   else send(ctx, 200, ndjson, piece.join(''));

@@ -151,7 +151,7 @@ export async function indexAt(streams: StreamsFacade, view: StreamsView, offset:
 
 /** The messages of a prefix that these batches hold between two offsets. */
 export function messagesBelow(
-  { table }: StreamsView,
+  { table }: { readonly table: Pick<StreamsView['table'], 'named'> },
   prefix: string,
   batches: readonly Batch[],
   after: Lamport,

@@ -290,13 +290,18 @@ const list: Operation = {
       boolean,
       'Begin with a line that has all consumer groups, and add their positions to each stream. It needs `read` for all streams.',
     ),
+    query(
+      'messages_after',
+      string,
+      'For backups: end with the messages that the streams below `prefix` had after this offset at the time of the listing, in base64. Those that the node cannot read from its disk are left out.',
+    ),
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
     lineLimit(maxListedStreams, 1_000),
     ...readParameters,
   ],
   answers: [
     linesAnswer('One line per stream or folder.', {
-      oneOf: [schema('Stream'), schema('Folder'), schema('Timer'), schema('ListedGroups')],
+      oneOf: [schema('Stream'), schema('Folder'), schema('Timer'), schema('ListedGroups'), schema('Envelope')],
     }),
   ],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],

@@ -171,4 +171,33 @@ Streams(
   },
 );
 
+Streams(
+  'backup succeeds although a large stream is replaced and a backlog truncated before each request',
+  largeSegments,
+  async (user) => {
+    const file = join(user.folder, 'backup');
+    const backlog = Array.from({ length: 200 }, (_, i) => i);
+    await user.call('PUT', 'line', json, JSON.stringify(backlog));
+    const first = (await user.node.json<{ id: number }>('GET', '/v1/streams')).id + 1;
+    await user.call('PUT', 'job', json);
+    let done = 0;
+    const work = async (): Promise<void> => {
+      await user.call('POST', 'line', json, `${backlog.length + done++}`);
+      await user.node.call('POST', '/v1/truncate', { stream: 'line', before: offsetText(first + done) });
+      await user.call('DELETE', 'job');
+      await user.call('PUT', 'job', json, JSON.stringify([done, '.'.repeat(1_100_000)]));
+    };
+    let turn = Promise.resolve();
+    const before = (path: string): Promise<void> => {
+      if (path.startsWith('/v1/stream')) turn = turn.then(work);
+      return turn;
+    };
+    const { code, err } = await runWith(user, before, ['backup', file]);
+    assert.equal([code, err], [0, '']);
+    const lines = readFileSync(`${file}.streams`, 'utf8').trim().split('\n');
+    const [moment, large, ...line] = lines.flatMap((text) => JSON.parse(text).value ?? []);
+    assert.equal([large.length, line], [1_100_000, backlog.map((i) => moment + i)]);
+  },
+);
+
 Streams.run();

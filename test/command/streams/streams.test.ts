@@ -1,8 +1,10 @@
 /** The commands for named streams. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
+import { useFormat } from '../../formats/format5.ts';
 import { redirecting, withServer } from '../../support/loopbackServer.ts';
 import { Call, run } from '../running.ts';
 import { json, runWith, userSuite } from '../user.ts';
@@ -100,8 +102,9 @@ Streams(
 );
 
 Streams(
-  'backup moves on to a later offset when a stream is deleted under it, and does not restart a time to live',
+  'in log format 7, backup moves on to a later offset when a stream is deleted under it, and does not restart a time to live',
   async (user) => {
+    await useFormat(user.node.cluster, 7);
     const file = join(user.folder, 'backup');
     const commit = async () => (await fetch(`${user.node.url}/v1/streams`)).headers.get('Lamport-Time');
     await user.call('PUT', 'quiet', { ...json, 'Stream-TTL': '3600' }, '"same"');

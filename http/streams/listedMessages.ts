@@ -1,0 +1,40 @@
+/**
+ * The messages that `messages_after` adds to a listing. They are chosen by the listing's snapshot, so a backup gets them even if their streams
+ * are deleted or truncated a moment later. Messages that the node cannot read from its disk are left out, so a client must count what it gets.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
+import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
+import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
+import { HttpError } from '../answer/errors.ts';
+import { indexAt, messagesBelow } from './prefixReader.ts';
+import { pieceBytes } from './reader.ts';
+
+/** Yields the lines for one piece of the log at a time. */
+export async function* messageLinesOf(
+  streams: StreamsFacade,
+  view: StreamsView,
+  snapshot: TableSnapshot,
+  prefix: string,
+  after: Lamport,
+): AsyncGenerator<string> {
+  const table = { named: (name: string) => snapshot.streams.named(name)?.row };
+  let index = await indexAt(streams, view, Math.max(after, view.localStart - 1));
+  while (!(index instanceof HttpError) && index < view.commitIndex) {
+    const batches = await streams.scan(index, pieceBytes);
+    if ('kind' in batches) return;
+    yield messagesBelow({ table }, prefix, batches, after, view.commit).map(lineOf).join('');
+    index = batches.at(-1)?.endIndex ?? view.commitIndex;
+    await nextTurn();
+  }
+}
+
+const lineOf = ({ row, offset, time, value }: StreamMessage): string =>
+  `${JSON.stringify({
+    offset: offsetText(offset),
+    stream: row.name,
+    time: time > 0 ? timeText(time) : undefined,
+    base64: value.toString('base64'),
+  })}\n`;
