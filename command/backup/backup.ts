@@ -14,7 +14,7 @@ import { ExitError } from '../shared/exitError.ts';
 import { fileError } from '../shared/inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
 import { askNodes, hasLeader } from '../shared/nodes.ts';
-import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
+import { bookmarkPathOf, fingerprintOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import type { BackupJob } from './jobs.ts';
 import { checkStreamsFile, saveStreams } from './streamsBackup.ts';
@@ -40,9 +40,13 @@ FILE.streams, which every run writes anew. restore reads both files.
     try {
       const job = { ...context, log, path, isStale };
       await checkStreamsFile(job);
-      const { count, added, bytes } = await saveLog(job);
+      const { file, added } = await saveLog(job);
+      const { count, bytes } = file;
       if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
-      const saved = await saveStreams(job);
+      const saved = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
+      await saveBookmark(file, log.bookmark, saved ? 'streams' : 'plain').catch((error: Error) =>
+        context.warn(`Warning: ${error.message}\n`),
+      );
       const streams = saved?.totals;
       if (isJson)
         await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
@@ -64,7 +68,7 @@ const withoutGroups = (names: readonly string[]): ExitError =>
       'Nodes before 0.10.0 cannot list their positions. Restart all nodes with the new release, then run backup again.',
   );
 
-export async function saveLog(job: BackupJob): Promise<{ count: number; added: number; bytes: number }> {
+export async function saveLog(job: BackupJob): Promise<{ file: BackupFile; added: number }> {
   const { log, path, isStale, warn } = job;
   const file = await BackupFile.open(path);
   const countBefore = file.count;
@@ -84,7 +88,7 @@ export async function saveLog(job: BackupJob): Promise<{ count: number; added: n
       `No majority confirmed this backup: acknowledged messages after id ${file.lastId} may be missing.\n` +
         `A cluster restored from it continues at id ${file.trailer?.nextId}, so that their ids are not reused.\n`,
     );
-  return { count: file.count, added: file.count - countBefore, bytes: file.bytes };
+  return { file, added: file.count - countBefore };
 }
 
 /** A new backup begins with the messages that retention removes next. If it loses that race, it starts again, up to this often. */
@@ -146,7 +150,7 @@ const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): Exit
   );
 
 async function confirmByBookmark(file: BackupFile, log: Log<string>, options: ReadOptions): Promise<void> {
-  const bookmark = await loadBookmark(file);
+  const { bookmark } = await loadBookmark(file);
   if (bookmark === undefined)
     throw file.refusal(
       `its last message was trimmed from the log, and without ${bookmarkPathOf(file)} nothing shows that this is the same log`,

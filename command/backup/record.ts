@@ -32,6 +32,7 @@ export const mayFollow = (before: number, id: number): boolean =>
 export class BackupParser {
   /** The id of the last message so far, or 0. */
   lastId = 0;
+  firstLine = '';
   trailer: Trailer | undefined;
   readonly #file: string;
 
@@ -64,6 +65,7 @@ export class BackupParser {
     if (!mayFollow(this.lastId, id))
       throw fault(`expected message ${this.lastId + 1}; a backup must list every message in order`);
     this.lastId = id;
+    this.firstLine ||= json;
     return { id, content: storable(this.#file, number, content) };
   }
 }

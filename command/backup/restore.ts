@@ -7,6 +7,7 @@
 
 import { createHash, type Hash } from 'node:crypto';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
+import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { LogError, type Message } from '../../client/node.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
@@ -16,6 +17,7 @@ import { isPipe, linesOf, nameOf } from '../shared/inputs.ts';
 import { idAfter, lastIdIn, readAcrossGaps } from '../shared/missing.ts';
 import { Pieces } from '../shared/pieces.ts';
 import type { RestoreJob } from './jobs.ts';
+import { checkPairing } from './pairing.ts';
 import { BackupParser } from './record.ts';
 import { wordsOfTotals } from './streamsFile.ts';
 import { planStreams } from './streamsPlan.ts';
@@ -28,37 +30,37 @@ export const restore = clientCommand({
   word: 'restore',
   mayCreateLog: true,
   summary: 'load a backup into a new cluster',
-  usage: 'FILE',
+  usage: 'FILE [--partial]',
   help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
 upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
 Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
-streams get new offsets. The groups are paused until all is restored, and then continue where they were.
+streams get new, higher offsets. The groups are paused until all is restored, and then continue where they were.
 
+  --partial             restore even if FILE.streams is missing, or does not belong to FILE
   --json                print JSON: {"count":1000}`,
-  flags: [],
+  flags: ['partial'],
   values: [],
   files: [1, 1],
-  plan:
-    ({ files: [path = '-'] }) =>
-    async (context) => {
-      const { isJson, out, warn } = context;
-      const job = { ...context, path };
-      const plan = await planStreams(job);
-      const count = await restoreLog(job);
-      const streams = plan && (await restoreStreams(plan, job));
-      if (isPipe(path))
-        warn(
-          `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
-        );
-      const words = `${count} messages restored\n${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
-      await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
-    },
+  plan: (given) => async (context) => {
+    const [path = '-'] = given.files;
+    const { isJson, out, warn } = context;
+    const job = { ...context, path };
+    const plan = await planStreams(job);
+    const count = await restoreLog(job, given.has('partial'));
+    const streams = plan && (await restoreStreams(plan, job));
+    if (isPipe(path))
+      warn(
+        `No named streams were restored from ${nameOf(path)}. If the backup has FILE.streams, run: ${called} restore FILE\n`,
+      );
+    const words = `${count} messages restored\n${streams ? `${wordsOfTotals(streams)} restored\n` : ''}`;
+    await out.say(isJson ? `${JSON.stringify({ count, streams })}\n` : words);
+  },
 });
 
 /** Returns the number of messages in the backup. */
-export async function restoreLog(job: RestoreJob): Promise<number> {
+export async function restoreLog(job: RestoreJob, isPartial = false): Promise<number> {
   const { log, path, signal, progress, warn } = job;
-  const total = await checkFile(job);
+  const total = await checkFile(job, isPartial);
   const options = { linearizable: true, signal };
   const there = await lastIdIn(log, options);
   if (there > 0) warn(`The cluster already has messages up to id ${there}\n`);
@@ -86,7 +88,9 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
       throw new ExitError('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
     if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
     await verify(parser, digest, job);
+    const endId = trailer?.nextId ?? lastId + 1;
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
+    else if (endId > firstFreeId) warn(wordsOfReusedIds(endId));
     return count;
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
@@ -97,11 +101,17 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
   }
 }
 
+const wordsOfReusedIds = (nextId: number): string =>
+  `The next message gets id ${nextId}, which the old cluster may have used after the backup. ` +
+  `To avoid reusing ids, send PATCH /cluster with {"next_id":${leapFrom(nextId)}} before clients write.\n`;
+
 /** Parses the whole file before anything is written, unless it can be read only once. Returns the number of messages. */
-async function checkFile(job: RestoreJob): Promise<number | undefined> {
+async function checkFile(job: RestoreJob, isPartial: boolean): Promise<number | undefined> {
   if (isPipe(job.path)) return undefined;
   let count = 0;
-  for await (const { texts } of piecesIn(new BackupParser(nameOf(job.path)), job)) count += texts.length;
+  const parser = new BackupParser(nameOf(job.path));
+  for await (const { texts } of piecesIn(parser, job)) count += texts.length;
+  if (!isPartial) await checkPairing({ path: job.path, firstLine: parser.firstLine }, parser.lastId, job);
   return count;
 }
 

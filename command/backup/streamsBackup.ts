@@ -219,12 +219,13 @@ function unlessOvertaken(error: unknown): undefined {
   if (!isMissing(error) && !hasCode(error, 'OFFSET_GONE')) throw error;
 }
 
-function headerFor(source: Source, { offset, groups }: Listing, { isStale }: BackupJob): Header {
+function headerFor(source: Source, { offset, groups }: Listing, { isStale, plain }: BackupJob): Header {
   const names = groups?.map(({ group }) => group) ?? source.groups;
   return {
     log_id: source.calls.logId,
     up_to: offset,
     time: new Date().toISOString(),
+    plain,
     rescue: source.rescue,
     ...(isStale && { stale: true }),
     ...(names.length > 0 && { groups: names, saved_groups: groups }),

@@ -45,6 +45,8 @@ export interface Header {
   readonly up_to: string;
   /** When the backup was made. Releases before 0.11.0 did not record it. */
   readonly time?: string;
+  /** The first file as the same run left it (pairing.ts). Releases before 0.11.0 did not record it. */
+  readonly plain?: { readonly fingerprint: string; readonly last_id: number } | undefined;
   /** The `next_id` of the log's most recent rescue. */
   readonly rescue?: number | undefined;
   /** No majority confirmed `up_to`. */

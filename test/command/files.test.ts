@@ -1,9 +1,11 @@
 /** The commands that read and write files. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { slow } from '../support/seeds.ts';
+import { noteOnIds } from './backup/backupWorld.ts';
 import { largeSegments } from './localNode.ts';
 import { run } from './running.ts';
 import { asUser, userSuite } from './user.ts';
@@ -77,14 +79,14 @@ slow(Backup)('save a log to a file, extend the file, and load it again', largeSe
   assert.ok(readFileSync(file).equals(await user.node.list()), 'byte for byte as the node lists them');
 
   await asUser(async (other) => {
-    assert.equal(await other.run(['restore', file]), { code: 0, out: '10 messages restored\n', err: '' });
+    assert.equal(await other.run(['restore', file]), { code: 0, out: '10 messages restored\n', err: noteOnIds(11) });
     assert.equal(await other.node.texts(), [...odd, 'later']);
     const again = await other.run(['restore', file, '--json']);
     assert.equal(again, { code: 0, out: '{"count":10}\n', err: 'The cluster already has messages up to id 10\n' });
   }, largeSegments)();
 });
 Backup('refuse a backup with a gap, and a cluster that is not new', async (user) => {
-  const ran = (text: string): Promise<unknown> => run(user.urls, ['restore', user.file('c.ndjson', text)]);
+  const ran = (text: string): Promise<unknown> => run(user.urls, ['restore', '--partial', user.file('c.ndjson', text)]);
   const file = `${user.folder}/c.ndjson`;
   const gap = `${file}, line 3: expected message 2; a backup must list every message in order\n`;
   assert.equal(await ran('{"id":1,"content":"a"}\n\n{"id":3,"content":"c"}\n'), { code: 1, out: '', err: gap });

@@ -237,7 +237,7 @@ async function continuesAll(node: RealNode, recording: Recording, version: numbe
 }
 
 /** The fields of a backup that a restore does not preserve (docs/backup.md). */
-const lostFields = /^(?:log_id|up_to|groups|offset|time|lamport_timestamp|node_id|physical_timestamp|seen)$/;
+const lostFields = /^(?:log_id|up_to|plain|groups|offset|time|lamport_timestamp|node_id|physical_timestamp|seen)$/;
 
 interface BackupLine {
   readonly stream?: string;

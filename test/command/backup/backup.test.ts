@@ -1,8 +1,10 @@
 /** Backups of logs that are trimmed, rescued or replaced. backupProperty.slow.test.ts mixes these cases at random. */
+
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { withLocalNode } from '../localNode.ts';
 import { run } from '../running.ts';
+import { asUser, json } from '../user.ts';
 import { backupSuite } from './backupWorld.ts';
 
 const Backup = backupSuite('backup');
@@ -113,6 +115,29 @@ Restore('writes nothing into a cluster that is not new, however little shows it'
   await refuses([5_000_000, 'far']);
   await node.expireAll();
   await refuses([1, 'ours']);
+});
+Restore('refuses files that are missing or do not belong together, and warns where it cannot tell', async (world) => {
+  const { node, path } = world;
+  await world.append(2);
+  await node.call('PUT', '/v1/stream/s', '1', json);
+  await run([node.url], ['backup', path]);
+  const plain = readFileSync(path, 'utf8');
+  const streams = readFileSync(`${path}.streams`, 'utf8');
+  await asUser(async (other) => {
+    other.file('copy.streams', streams);
+    await other.fails(['restore', other.file('copy', '{"id":1,"content":"other"}')], /does not begin like/);
+    await other.fails(['restore', other.file('copy', plain.replace(/.*\n$/, ''))], /ends with message 1, but/);
+    writeFileSync(`${path}.streams`, streams.replace('"log_id":"', '$&other'));
+    await other.fails(['restore', path], /is from another log/);
+    rmSync(`${path}.streams`);
+    await other.fails(['restore', path], /streams is missing/);
+    assert.equal(await other.node.texts(), []);
+    await other.succeeds(['restore', path, '--partial']);
+    assert.match(
+      (await other.succeeds(['restore', other.file('alone', plain)])).err,
+      'no streams, queues or workflows',
+    );
+  })();
 });
 Restore.run();
 

@@ -113,7 +113,7 @@ Actions('backup lists the streams again if the list is cut off', async (user) =>
   );
   assert.equal([code, err, cuts], [0, '', []]);
   assert.match(readFileSync(`${file}.streams`, 'utf8'), '{"streams":2,"messages":2}');
-  assert.equal(readdirSync(user.folder), ['backup', 'backup.streams']);
+  assert.equal(readdirSync(user.folder), ['backup', 'backup.bookmark', 'backup.streams']);
 });
 
 Actions('the names of a restore are still known after their set has grown', async () => {

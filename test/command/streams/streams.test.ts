@@ -97,7 +97,7 @@ Streams(
     await user.fails(['backup', file], /cannot be replaced: it is newer than what these nodes have/);
     writeFileSync(`${file}.streams`, JSON.stringify({ ...header, rescue: 1e9 }));
     await user.fails(['backup', file], /cannot be replaced: it is from before a rescue/);
-    assert.equal(readdirSync(user.folder), ['backup', 'backup.streams']);
+    assert.equal(readdirSync(user.folder), ['backup', 'backup.bookmark', 'backup.streams']);
   },
 );
 
@@ -132,7 +132,7 @@ Streams(
     const { code, err } = await runWith(user, replace, ['backup', file]);
     assert.match(`${code} ${err}`, /^1 Streams were deleted or truncated before they could be saved, 10 times/);
     assert.is(readFileSync(`${file}.streams`, 'utf8'), saved);
-    assert.equal(readdirSync(user.folder), ['backup', 'backup.streams']);
+    assert.equal(readdirSync(user.folder), ['backup', 'backup.bookmark', 'backup.streams']);
     for (const name of ['from', 'to', 'quiet']) await user.call('DELETE', name);
   },
 );

@@ -1,0 +1,44 @@
+/**
+ * Checks that the files of a backup belong together, before a restore writes anything.
+ *
+ * The first file is only a list of messages, and so cannot say whether the log had streams. The bookmark says that, and the header of
+ * `FILE.streams` describes the first file.
+ */
+import { existsSync } from 'node:fs';
+import { ExitError } from '../shared/exitError.ts';
+import { fingerprintOf, loadBookmark, type NamedFile } from './backupBookmark.ts';
+import type { RestoreJob } from './jobs.ts';
+import { headerOf, streamsPathOf } from './streamsFile.ts';
+
+export async function checkPairing(file: NamedFile, lastId: number, job: RestoreJob): Promise<void> {
+  const path = streamsPathOf(file.path);
+  const refusal = (why: string): ExitError =>
+    new ExitError(
+      'failed',
+      `Nothing was restored: ${why}. Put the files of one backup together, or add --partial to restore these as they are.`,
+    );
+  const { logId, contents } = await loadBookmark(file);
+  if (!existsSync(path)) {
+    if (contents === 'streams')
+      throw refusal(`${path} is missing, which has this backup's streams, queues and workflows`);
+    if (contents !== 'plain')
+      job.warn(
+        `There is no ${path}, so no streams, queues or workflows are restored. If the backup has that file, put it there and run restore again.\n`,
+      );
+    return;
+  }
+  const header = await headerOf(path, job);
+  if (logId && header?.log_id && header.log_id !== logId)
+    throw refusal(`${path} is from another log than ${file.path}`);
+  if (!header?.plain) return;
+  const { fingerprint, last_id } = header.plain;
+  if (last_id > 0 && fingerprint !== fingerprintOf(file))
+    throw refusal(`${file.path} does not begin like the file that was saved with ${path}`);
+  if (lastId < last_id)
+    throw refusal(`${file.path} ends with message ${lastId}, but went up to ${last_id} when ${path} was saved`);
+  // A backup that fails between its two files leaves them like this.
+  if (lastId > last_id)
+    job.warn(
+      `Warning: ${path} was not saved by the run that last extended ${file.path}, so its streams may be out of date.\n`,
+    );
+}
