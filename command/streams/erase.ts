@@ -3,6 +3,7 @@
  *
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
  */
+
 import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
 import { readStream, tooOld } from '../../client/raw.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
@@ -14,6 +15,7 @@ import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { ageIn, secondsInDay } from '../shared/limits.ts';
 import { hasCode, isMissing, orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { eraseCopies } from './eraseCopies.ts';
 import { LetterEraser } from './eraseLetters.ts';
 
 export async function erase(stream: string, context: CommandContext): Promise<void> {
@@ -62,6 +64,7 @@ async function removeAll(names: readonly string[], context: CommandContext) {
         `Forks still hold the messages of ${name}. Delete the streams that are listed as "fork of ${name}".`,
       );
   }
+  for (const name of names) obstacles.push(...(await eraseCopies(name, calls, signal)));
   // The streams are gone, so only dead letters can still bring their messages to a worker.
   const eraser = new LetterEraser(names, calls, context);
   await eraser.run();

@@ -5,7 +5,9 @@
  * `dead/GROUP`, where readers, other groups and a later group of the same name find it. So we also truncate that stream after the
  * last letter with erased data. A truncation removes all older letters too, so it must stop before one that the group still needs.
  */
+
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { placeOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { objectIn, readStream } from '../../client/raw.ts';
 import { called } from '../shared/called.ts';
@@ -25,6 +27,10 @@ const isBefore = (a: string, b: string): boolean => a < b;
 function isFrom(letter: unknown, names: readonly string[]): boolean {
   const { stream, value } = Object(letter);
   if (typeof stream !== 'string') return false;
+  // The letter of a job in a sequence names the sequence's stream instead of the job's record.
+  const place = placeOf(stream);
+  const { id } = Object(value);
+  if (place?.folder === 'sequences' && typeof id === 'string' && names.includes(streamOf(place.queue, id))) return true;
   return names.includes(stream) || (stream.startsWith(deadPrefix) && isFrom(value, names));
 }
 

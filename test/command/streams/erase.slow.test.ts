@@ -195,4 +195,17 @@ Erase("removes a job's progress too, but not another stream that only has such a
   assert.match((await user.succeeds('streams --erase jobs/q/2')).out, 'Deleted jobs/q/2.');
 });
 
+Erase('removes the copy and the dead letter of a job in a sequence, but no job that waits before it', async (user) => {
+  const queue = new Group(user, 'q');
+  for (const [id, value] of Object.entries({ dead: secret, earlier: 'stays', waiting: secret, later: 'stays too' }))
+    await user.succeeds(['jobs', 'q', '--id', id, '--sequence', 's', '--add', JSON.stringify(value)]);
+  await queue.post('fail', { receipt: (await queue.claim())?.receipt, ...forGood });
+  await user.succeeds('streams --erase jobs/q/dead');
+  await user.fails('streams --erase jobs/q/waiting', /jobs\/q\/sequences\/s still has a copy/);
+  await queue.post('ack', { receipt: (await queue.claim())?.receipt });
+  await user.succeeds('streams --erase jobs/q/waiting');
+  assert.not.match((await user.succeeds('read --stream *')).out, secret);
+  assert.match(JSON.stringify(await queue.drain('ack')), 'stays too');
+});
+
 Erase.run();
