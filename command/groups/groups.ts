@@ -1,5 +1,7 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
+
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import { companionOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
@@ -112,11 +114,25 @@ function wordsOfStall({ group, lag, stalled }: GroupSummary): string[] {
   ];
 }
 
+export function wordsOfSuspensions(
+  all: readonly (GroupSummary & { readonly queue?: { readonly ready: boolean } })[],
+): string[] {
+  const pausedNames = new Set(all.filter(({ paused }) => paused).map(({ group }) => group));
+  return all
+    .filter(({ group, queue }) => queue?.ready === false && pausedNames.has(companionOf(group)))
+    .map(
+      ({ group }) =>
+        `The queue ${group} is not ready, because its group ${companionOf(group)} is paused. ` +
+        `Unless a restore is unfinished, resume it: distributed-log group ${companionOf(group)} --resume`,
+    );
+}
+
 /** What `status` says about the groups that the token may see. */
 export async function stalledGroups({ url, view }: Seen, context: CommandContext): Promise<string[]> {
   if (view.format.agreed < formatOfStreams) return [];
   try {
-    return (await staleCallsTo(url, context).listGroups()).flatMap(wordsOfStall);
+    const all = await staleCallsTo(url, context).listGroups();
+    return [...wordsOfSuspensions(all), ...all.flatMap(wordsOfStall)];
   } catch (error) {
     if (!(error instanceof LogError)) throw error;
     return [`Cannot check the consumer groups: ${error.message}`];

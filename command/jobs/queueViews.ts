@@ -3,6 +3,7 @@
 import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { jobStates } from '../../actors/protocol/jobs/marks.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { wordsOfSuspensions } from '../groups/groups.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, type ListedQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
@@ -20,6 +21,8 @@ export async function showCounts(name: string | undefined, context: CommandConte
   const reading = name === undefined ? listQueues(calls, signal) : Promise.all([describeQueue(calls, name)]);
   const queues = await withUpgradeHint(reading, 'counting jobs');
   if (queues.length === 0) return warn('There are no queues.\n');
+  if (queues.some(({ ready }) => !ready))
+    for (const words of wordsOfSuspensions(await calls.listGroups())) warn(`${words}\n`);
   if (isJson) return out.say(queues.map((queue) => `${JSON.stringify(queue)}\n`).join(''));
   await out.say(aligned([['queue', ...jobStates], ...queues.map(rowOfQueue)]));
 }

@@ -1,12 +1,23 @@
 /** Finds a queue for a call that needs the states of all its jobs. */
+
 import { isError, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
+import { companionIn } from '../../actors/protocol/jobs/declaring.ts';
 import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
 import { needsSweep } from '../../actors/protocol/jobs/sweep.ts';
 import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { waitForChore, waitForLetters } from '../groups/deaths.ts';
+
+/** The `restore` of 0.10.0 suspends a queue by pausing its second group, so an operator who pauses that group does the same (R93). */
+export function notReady({ table }: StreamsView, queue: string): HttpError {
+  const row = companionIn(table, queue)?.row;
+  if (!row?.isPaused) return new HttpError('QUEUE_NOT_READY');
+  return new HttpError('QUEUE_NOT_READY', `its group ${row.name} is paused`, {
+    hint: `Unless a restore is unfinished, resume it: distributed-log group ${row.name} --resume`,
+  });
+}
 
 /** Waits a moment for the queue's sweep (R93), and for the letters of the jobs that have died by now. */
 export async function activeQueue(
@@ -25,5 +36,5 @@ export async function activeQueue(
   if (isError(view)) return refusalOf(view);
   const group = queueNamed(view.table, name);
   if (!group) return new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
-  return isActive(group) ? { view, group } : new HttpError('QUEUE_NOT_READY');
+  return isActive(group) ? { view, group } : notReady(view, name);
 }

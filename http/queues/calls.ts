@@ -17,7 +17,7 @@ import type { WriteOptions } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt, viewFor } from '../streams/views.ts';
-import { activeQueue } from './access.ts';
+import { activeQueue, notReady } from './access.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -62,7 +62,7 @@ export function currentQueue({ node }: Pick<Edge, 'node'>, name: string): Queue 
 /** The same, but only if the states of its jobs can be trusted. Use the result before the next `await`, because the table changes. */
 export function readyQueue(edge: Pick<Edge, 'node'>, name: string): Queue | HttpError {
   const queue = currentQueue(edge, name);
-  return queue instanceof HttpError || isActive(queue.group) ? queue : new HttpError('QUEUE_NOT_READY');
+  return queue instanceof HttpError || isActive(queue.group) ? queue : notReady(queue.view, name);
 }
 
 /**

@@ -17,7 +17,7 @@ import { isActive } from './state.ts';
 const noSettings = { leaseMs: null, backoffMs: null, tries: null, maxBackoffMs: null };
 
 /** The second group of a queue that one of the library's workers has worked on. */
-export function companionIn({ groups }: StreamTable, queue: string): Group | undefined {
+export function companionIn({ groups }: Pick<StreamTable, 'groups'>, queue: string): Group | undefined {
   const group = groups.named(companionOf(queue));
   return group?.row.streams === deadLettersOf(queue) ? group : undefined;
 }

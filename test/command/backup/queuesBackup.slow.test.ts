@@ -115,6 +115,17 @@ Backup('a paused queue stays paused, and a second restore never takes it out of 
   })();
 });
 
+Backup('a queue whose second group is paused by hand, as by a restore, says how to end that', async (user) => {
+  for (const line of ['jobs q --add 1', 'group q.dead --streams dead/q', 'group q.dead --pause'])
+    await user.succeeds(line);
+  const remedy = /q\.dead is paused.*group q\.dead --resume/;
+  for (const line of ['status', 'jobs']) assert.match((await user.succeeds(line)).err, remedy);
+  const { detail, hint } = JSON.parse(await (await fetch(`${user.node.url}/v1/queues/q/jobs`)).text());
+  assert.match(`${detail} ${hint}`, remedy);
+  await user.succeeds('group q.dead --resume');
+  await user.succeeds('jobs q --list');
+});
+
 Backup('connected workers get each job once, even if the backup has no group for their queue', async (user) => {
   const values = ['a', 'b', 'c'];
   await withLog(user, (log) => log.queue('q').addAll(values, (id) => ({ id: `${id}`, sequence: 's' })), released);
