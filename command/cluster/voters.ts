@@ -6,7 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { listed } from '../../http/cluster/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import {
   type ChangeResult,
@@ -14,6 +14,7 @@ import {
   checkReleases,
   clusterNow,
   confirmState,
+  type Seen,
   unchanged,
 } from '../shared/clusterCalls.ts';
 import { ExitError } from '../shared/exitError.ts';
@@ -23,8 +24,10 @@ import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
 const pollMs = 500;
 /** We request the change once every new voter is at most this many entries behind. The leader decides if that is close enough. */
 const maxEntriesBehind = 10_000;
-/** The number of attempts, while the leader refuses because a new voter may still be catching up. */
+/** The number of attempts, while the leader refuses because a voter lags. On a busy machine, the current voters do that too. */
 const triesMax = 40;
+/** A busy node looks absent after a quarter of a second, so we look this many times before we believe it. */
+const looksMax = 6;
 
 export const voters = clientCommand({
   word: 'voters',
@@ -58,7 +61,8 @@ async function change(
   isSure: boolean,
   context: CommandContext,
 ): Promise<number> {
-  const seen = await clusterNow(context);
+  const isListed = ({ nodes }: ClusterView, id: number): boolean => nodes.some((node) => node.id === id);
+  const seen = await clusterWhen((view) => ids.every((id) => isListed(view, id)), context);
   const { view } = seen;
   const plan = planOf(ids, newDisks, view);
   if (plan.kind === 'done') {
@@ -80,7 +84,7 @@ async function change(
       context,
     );
     if (result.kind === 'done') return result.revision;
-    const mayPass = result.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
+    const mayPass = result.code === 'CLUSTER_REFUSED' && tries < triesMax;
     if (!mayPass) throw unchanged(result.words);
     context.progress.tell(() => result.words);
     await pause(pollMs, undefined, { signal: context.signal });
@@ -96,8 +100,8 @@ async function waitForCatchUp(
   const beganAt = performance.now();
   let first: number | undefined;
   for (;;) {
-    const { url, view } = await clusterNow(context);
-    const missing = Math.max(0, ...newcomers.map(({ id, disk }) => missingAt(view, id, disk)));
+    const { url, view } = await clusterWhen((view) => newcomers.every((one) => connectedIn(view, one)), context);
+    const missing = Math.max(0, ...newcomers.map((newcomer) => missingAt(view, newcomer)));
     if (missing <= maxEntriesBehind) return url;
     first ??= missing;
     const perMs = (first - missing) / (performance.now() - beganAt);
@@ -107,9 +111,20 @@ async function waitForCatchUp(
   }
 }
 
-function missingAt({ nodes }: ClusterView, id: number, disk: string): number {
-  const node = nodes.find((one) => one.id === id && one.disk === disk);
-  if (node === undefined || !node.is_up)
-    throw unchanged(`node ${id} has disconnected. Start it again with the same folder.`);
+/** Resolves with the first view that shows the nodes which the caller needs, or else with the last one. */
+async function clusterWhen(hasNodes: (view: ClusterView) => boolean, context: CommandContext): Promise<Seen> {
+  for (let looks = 1; ; looks++) {
+    const seen = await clusterNow(context);
+    if (hasNodes(seen.view) || looks === looksMax) return seen;
+    await pause(pollMs, undefined, { signal: context.signal });
+  }
+}
+
+const connectedIn = ({ nodes }: ClusterView, { id, disk }: MemberView): MemberView | undefined =>
+  nodes.find((node) => node.id === id && node.disk === disk && node.is_up);
+
+function missingAt(view: ClusterView, newcomer: MemberView): number {
+  const node = connectedIn(view, newcomer);
+  if (node === undefined) throw unchanged(`node ${newcomer.id} has disconnected. Start it again with the same folder.`);
   return node.missing ?? Number.POSITIVE_INFINITY;
 }

@@ -85,6 +85,33 @@ Commands(
   },
 );
 
+Commands('voters asks again if the current voters lag for a moment, even if it adds none', async ({ node, url }) => {
+  become(node, [member(8001), member(8002), member(8003)]);
+  node.orderOutcome = { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'no majority is up to date' };
+  const running = new Call([url], ['voters', '8001', '--yes']);
+  await untilTrue('the request', () => node.orders.length > 0);
+  node.orderOutcome = { kind: 'done', revision: 9 };
+  const { code, err } = await running.ended;
+  assert.is(code, 0, err);
+});
+
+Commands('voters looks again if a new node is silent for a moment', async ({ node, url }) => {
+  const voters = [member(8001), member(8002), lost];
+  const withLearner = [...voters, { ...copying, missing: 0 }];
+  // The learner is absent when the command first plans the change, and when it first checks the learner's progress.
+  const views = [voters, withLearner, voters, withLearner];
+  become(node, voters);
+  const { fetch } = globalThis;
+  globalThis.fetch = (address, init) => {
+    if (`${address}` === `${url}/cluster`) become(node, views.shift() ?? withLearner);
+    return fetch(address, init);
+  };
+  const { code, err } = await run([url], ['voters', '8001,8002,8004', '--yes']).finally(() => {
+    globalThis.fetch = fetch;
+  });
+  assert.equal([code, views], [0, []], err);
+});
+
 Commands('upgrade explains the consequences, and upgrades only once', async ({ node, url }) => {
   const nodes = [member(8001, { format: 2 }), member(8002, { format: 2 }), lost];
   become(node, nodes, 1);
