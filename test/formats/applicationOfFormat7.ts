@@ -1,4 +1,4 @@
-/** The job queue and the workflow that each part of `test/formats/7` has: how they were left, and how they must continue. */
+/** The job queue and the workflow that each part of a folder has from format 7 on: how they were left, and how they must continue. */
 import * as assert from 'uvu/assert';
 import { assign, fromPromise, setup } from 'xstate';
 import { type connect, PermanentFailure, RetryLater } from '../../client/node.ts';

@@ -16,6 +16,9 @@
  *
  * `7` was written by version 0.10.0 in the same way. It adds limits, tenants, priorities, finished streams, shared leases, schedules, a
  * job queue, a workflow with recorded steps, and an image of the stream table. Its backup has the consumer groups.
+ *
+ * `8` was written by version 0.11.0. It adds declared queues with their settings, jobs in every state, attempts, unique keys, and a
+ * workflow with sealed records.
  */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,6 +35,7 @@ import { type RealCluster, type RealNode, untilTrue } from '../support/realClust
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
+import { finishesRefund, finishesReports, hasReports } from './applicationOfFormat8.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
 import { dueAfterMs, exchange, historyOf, parts, type Recording, settingsOf, withFieldsOf } from './recording.ts';
 
@@ -226,6 +230,22 @@ async function continuesFormat7(node: RealNode, recording: Recording): Promise<v
   }
 }
 
+/** Adds the checks of format 8, if the recording has its queues, around those of format 7, which let the time pass. */
+async function continuesApplications(node: RealNode, recording: Recording, { isBackup = false } = {}): Promise<void> {
+  const log = connect(urlsOf([node]));
+  const reports = Object.entries(recording.reports ?? {});
+  try {
+    for (const [name, saved] of reports) await hasReports(node, log, name, saved, isBackup);
+    await continuesFormat7(node, recording);
+    for (const [name] of reports) {
+      await finishesReports(node, log, name);
+      await finishesRefund(log, name);
+    }
+  } finally {
+    await log.close({ timeoutMs: 0 });
+  }
+}
+
 /** Asserts all that a data folder and an archive keep. */
 async function continuesAll(node: RealNode, recording: Recording, version: number): Promise<void> {
   await continuesRecording(node, recording);
@@ -233,7 +253,7 @@ async function continuesAll(node: RealNode, recording: Recording, version: numbe
   await readsByTime(node);
   if (version < 7) return continuesFormat6(node, recording);
   await remembersCrashes(node);
-  await continuesFormat7(node, recording);
+  await continuesApplications(node, recording);
 }
 
 /** The fields of a backup that a restore does not preserve (docs/backup.md). */
@@ -273,7 +293,7 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-for (const version of [5, 6, 7]) {
+for (const version of [5, 6, 7, 8]) {
   const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
 
   Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
@@ -285,8 +305,8 @@ for (const version of [5, 6, 7]) {
       await cluster.ready();
       mustMatch(await settingsOf(node), recording.settings, 'the settings');
       mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
-      // The image's layout has changed since, so the node must notice that and read its log.
-      if (version >= 7) await node.logged('image_dropped');
+      // The image's layout has changed since version 7, so the node must notice that and read its log.
+      if (version >= 7) await node.logged(version === 7 ? 'image_dropped' : 'image_loaded');
       await continuesAll(node, recording, version);
 
       // Without the archive, only its copy in the log can supply the kept stream.
@@ -360,7 +380,7 @@ for (const version of [5, 6, 7]) {
         for (const group of ['shared', 'crashed', 'alone'])
           assert.equal(await restOf(node, `${name}-${group}`), ['risky']);
       }
-      await continuesFormat7(node, recording);
+      await continuesApplications(node, recording, { isBackup: true });
     });
   });
 }

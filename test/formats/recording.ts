@@ -29,6 +29,15 @@ export interface Recording {
   readonly receipt: string;
   /** From format 7 on, the keys of the workflow's tasks that had begun, by part and instance. */
   readonly taskKeys?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  /** From format 8 on, the queue of reports in each part. */
+  readonly reports?: Readonly<Record<string, SavedReports>>;
+}
+
+export interface SavedReports {
+  /** The receipt of the running job. */
+  readonly receipt: string;
+  /** The listed jobs with their attempts, by their value. */
+  readonly jobs: Readonly<Record<string, { readonly id: string }>>;
 }
 
 const isRecorded = (header: string): boolean => /^(?:stream-(?!cursor)|producer-|content-type$|log-id$)/.test(header);

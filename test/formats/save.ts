@@ -1,6 +1,6 @@
 /**
  * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive, a backup and the
- * answers of the node that wrote it. Run it once for each format, when that is released.
+ * answers of the node that wrote it. It replaces the saved folder, unless a kept release has that format.
  *
  *   the first segment: trimmed and deleted, so only the archive has it
  *   the next ones: closed, with a summary and a stream index; they hold the checkpoint that the trim wrote, and the copies of the
@@ -8,7 +8,7 @@
  *   the image of the stream table: it ends where the writes of the last part begin
  *   the last segment: open when the node is killed with -9; the archive has its newest writes in deltas
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -27,10 +27,21 @@ import {
   withCluster,
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
+import { newestFormatOf } from '../support/upgrade.ts';
 import { forwards } from '../support/wholeReads.ts';
 import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
+import { saveRefund, saveReports } from './applicationOfFormat8.ts';
 import { filesIn, folderOf, packFolder } from './folders.ts';
-import { dueAfterMs, type Exchange, exchange, historyOf, parts, type Recording, settingsOf } from './recording.ts';
+import {
+  dueAfterMs,
+  type Exchange,
+  exchange,
+  historyOf,
+  parts,
+  type Recording,
+  type SavedReports,
+  settingsOf,
+} from './recording.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -39,6 +50,7 @@ class Writer {
   /** The writes that are safe to repeat. */
   readonly repeatable: Exchange[] = [];
   readonly taskKeys: Record<string, Record<string, string>> = {};
+  readonly reports: Record<string, SavedReports> = {};
 
   constructor(node: RealNode) {
     this.#node = node;
@@ -197,6 +209,8 @@ class Writer {
     const log = connect(urlsOf([this.#node]));
     await saveQueue(log, name);
     this.taskKeys[name] = await saveWorkflow(log, name);
+    this.reports[name] = await saveReports(this.#node, log, name);
+    await saveRefund(this.#node, log, name);
     await log.close();
   }
 
@@ -273,10 +287,15 @@ const idleGroups = [
 ];
 const otherGroups = [
   ...['acked', 'failed', 'deleted', 'letters', 'finishing', 'turns', 'released', 'crashed'],
-  ...['mails', 'mails.dead', 'deliveries', 'deliveries.tasks'],
+  ...['mails', 'mails.dead', 'reports', 'deliveries', 'deliveries.tasks'],
 ];
 const prefixes = ['dead/*', 'jobs/*', 'sent/*', 'tasks/*', 'snapshots/*'];
-const prefixesOf = (name: string): string[] => [`${name}/finished/*`, `${name}/tenants/*`, `${name}-deliveries/*`];
+const prefixesOf = (name: string): string[] => [
+  `${name}/finished/*`,
+  `${name}/tenants/*`,
+  `${name}-deliveries/*`,
+  `${name}-refunds/*`,
+];
 
 /** Asks for the state of the streams below `name/` and of their groups, and tries writes that this state must refuse. */
 function questionsAbout(name: string): (readonly [string, Exchange['request']?])[] {
@@ -286,6 +305,7 @@ function questionsAbout(name: string): (readonly [string, Exchange['request']?])
     ...[...idleGroups, ...otherGroups].map((group) => [`/v1/groups/${name}-${group}`] as const),
     ...idleGroups.map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
     [`/v1/groups/${name}-letters/dead`],
+    ...['mails', 'mails/jobs', 'reports', 'reports/jobs'].map((path) => [`/v1/queues/${name}-${path}`] as const),
     [`/v1/timers/${name}/timed`],
     [`/v1/timers/${name}/scheduled`],
     [`/v1/timers/${name}-deliveries/waiting`],
@@ -348,11 +368,23 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
   assert.is((await node.call('/cluster/archive')).json.lag_seconds, 0);
   const period = { from, to: Date.now() };
   const [settings, history] = [await settingsOf(node), await historyOf(node, period)];
-  return { period, exchanges, contents, settings, history, receipt, taskKeys: writer.taskKeys };
+  return {
+    period,
+    exchanges,
+    contents,
+    settings,
+    history,
+    receipt,
+    taskKeys: writer.taskKeys,
+    reports: writer.reports,
+  };
 }
 
 const folder = folderOf(newestFormat);
-if (existsSync(folder)) throw new Error(`${folder} exists. Delete it first, but only if its format is unreleased.`);
+if (existsSync(folder) && Object.values(newestFormatOf).includes(newestFormat))
+  throw new Error(`Format ${newestFormat} is released, so ${folder} must stay as that release wrote it.`);
+// Attempts store their stacks, which would put this machine's paths into the saved data.
+Error.stackTraceLimit = 0;
 await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   const { dataDir, env } = cluster.node(1);
   const [archive, backup] = [join(cluster.folder, 'archive'), join(cluster.folder, 'backup')];
@@ -365,6 +397,7 @@ await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
   assert.equal([...kinds].sort(), ['absence', 'delay', 'event', 'sign', 'slice']);
   for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
   assert.is(filesIn(dataDir).filter(isImageName).length, 1);
+  rmSync(folder, { recursive: true, force: true });
   packFolder(dataDir, join(folder, '1'));
   packFolder(archive, join(folder, 'archive'));
   packFolder(backup, join(folder, 'backup'));
