@@ -1,8 +1,9 @@
 /**
  * A cluster moves between releases while clients write and read at every node. From 0.8.0 on, an application runs too, with the
- * library of that release beside today's.
+ * library of that release beside today's. From 0.9.0 on, the release also leaves jobs in every state.
  */
 import { readFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -28,6 +29,7 @@ import {
   startClients,
 } from '../support/upgrade.ts';
 import { Application } from '../support/upgradeApplication.ts';
+import { type Backlog, backlogOf } from '../support/upgradeBacklog.ts';
 import { drain, ok } from '../support/wholeReads.ts';
 
 const Upgrade = suite('a rolling upgrade');
@@ -35,6 +37,7 @@ const Upgrade = suite('a rolling upgrade');
 /** The oldest release whose library has workflows. */
 const firstWithWorkflows = '0.9.0';
 const hasWorkflows = (release: string): boolean => (newestFormatOf[release] as number) >= 6;
+const hasQueues = (release: string): boolean => (newestFormatOf[release] as number) >= 7;
 
 /** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
 const workPerMixture = isSoak ? 5 : 1;
@@ -61,10 +64,24 @@ async function refusesUpgrade(cluster: RealCluster): Promise<void> {
   await refusesStreams(cluster);
 }
 
+/** If the command fails, this reports what it has printed, and how each node sees the cluster. `withCluster` adds their logs. */
+async function changeVoters(cluster: RealCluster, voters: string): Promise<void> {
+  const { code, out, err } = await run([urlOf(cluster.node(3))], ['voters', voters, '--yes']);
+  if (code === 0) return;
+  const lines = [
+    `voters ${voters} exited with ${code} at ${new Date().toISOString()}, at a load of ${loadavg()[0]}:`,
+    out + err,
+  ];
+  for (const node of cluster.nodes)
+    for (const path of ['/health', '/cluster'])
+      lines.push(`${path} at ${node.id}: ${await node.call(path).then(({ body }) => body, String)}`);
+  throw new Error(lines.join('\n'));
+}
+
 /** Changes the voters and changes them back, and trims the first ten messages. */
 async function administer(cluster: RealCluster): Promise<void> {
   const leader = cluster.node(3);
-  for (const voters of ['3', '1,2,3']) await succeeds([leader], ['voters', voters, '--yes']);
+  for (const voters of ['3', '1,2,3']) await changeVoters(cluster, voters);
   cluster.trimmed = (await ok(leader.call('/messages?limit=10', { headers: { Accept: 'application/x-ndjson' } }))).body;
   await succeeds([leader], ['trim', '11', '--yes']);
   await cluster.ready();
@@ -97,30 +114,31 @@ async function upgradesFormat(
   application: Application,
 ): Promise<void> {
   const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
+  const { breaks } = application;
   if (!hasStreams(release)) await refusesStreams(cluster);
   assert.is(await cluster.violations(), 0);
   await first.kill();
-  const { code, out, err } = await upgrade(cluster);
+  const { code, out, err } = await application.across(() => upgrade(cluster));
   assert.equal([code, out], [0, `The log has format ${newestFormat} now.\n`], err);
   if (hasStreams(release) && !hasWorkflows(release)) await application.startWorkflows(firstWithWorkflows);
 
   // Node 1 missed the upgrade. The release starts there, but the others do not let it take part.
   first.release = release;
-  first.start();
+  await breaks.start(first);
   const why = `agreed on format ${newestFormat}`;
   await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes(why)));
   await clients.served(20, [second, third]);
   await first.kill();
   first.release = undefined;
-  first.start();
+  await breaks.start(first);
   await cluster.ready();
   await clients.served(20);
 
   // The way back is closed as soon as the format is agreed, even before anything uses it.
   assert.is(await cluster.violations(2), 0);
   await second.kill('SIGTERM');
-  await refusesFolder(second, release);
-  second.start();
+  await breaks.during(refusesFolder(second, release));
+  await breaks.start(second);
   await cluster.ready();
 }
 
@@ -132,6 +150,7 @@ async function refusesFolder(node: RealNode, release: string): Promise<void> {
 async function addApplication(clients: Clients, application: Application, release: string): Promise<Clients> {
   await application.startOrders(release);
   if (hasWorkflows(release)) await application.startWorkflows(release);
+  if (hasQueues(release)) await application.startJobs(release);
   const begunAt = performance.now();
   const served: Clients['served'] = async (count, running) => {
     await Promise.all([clients.served(count, running), application.served(isSoak ? 100 : 1, /orders/)]);
@@ -152,10 +171,14 @@ async function addApplication(clients: Clients, application: Application, releas
   return { served, stop };
 }
 
-const withApplication = (release: string, use: (cluster: RealCluster, application: Application) => Promise<void>) =>
-  withCluster({ release }, (cluster) => {
+const withApplication = (
+  release: string,
+  use: (cluster: RealCluster, application: Application, backlog?: Backlog) => Promise<void>,
+) =>
+  withCluster({ release }, async (cluster) => {
     const application = new Application(cluster.nodes);
-    return use(cluster, application).finally(() => application.close());
+    const backlog = await backlogOf(release, cluster.nodes.map(urlOf));
+    await use(cluster, application, backlog).finally(() => Promise.all([application.close(), backlog?.close()]));
   });
 
 for (const release of keptReleases) {
@@ -165,15 +188,17 @@ for (const release of keptReleases) {
   Upgrade(
     `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to the newest format loses and duplicates nothing`,
     async () => {
-      await withApplication(release, async (cluster, application) => {
+      await withApplication(release, async (cluster, application, backlog) => {
         cluster.start();
         await cluster.ready();
         await cluster.leads(3);
-        let clients = startClients(cluster);
+        const { breaks } = application;
+        let clients = startClients(cluster, breaks.mayGoOn);
         await clients.served(20);
         const backup = join(cluster.folder, 'messages.ndjson');
         await succeeds(cluster.nodes, ['backup', backup]);
         if (release !== '0.1.0') await administer(cluster);
+        if (backlog) await breaks.during(backlog.create());
         // The starts that each node's incident history should have. 0.1.0 records none.
         const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
         for (const [pass, next] of passes.entries()) {
@@ -185,25 +210,32 @@ for (const release of keptReleases) {
             assert.equal(await node.kill('SIGTERM'), { code: 0, signal: null });
             await clients.served(20);
             node.release = next;
-            node.start();
+            await breaks.start(node);
             await cluster.ready(node.id);
-            await Promise.all([clients.served(20), application.served(workPerMixture)]);
             if (next !== '0.1.0') starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
-            await remembersStarts(cluster, starts);
-            if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
             // On the way forward the leader is the last old voter. On the way back a follower is the first.
-            if (pass < 2 && node.id < 3)
-              await (hasStreams(release)
-                ? servesStreams(cluster, `mixed-${pass}-${node.id}`)
-                : refusesUpgrade(cluster));
+            const isNewMixture = pass < 2 && node.id < 3;
+            await Promise.all([
+              clients.served(20),
+              application.served(workPerMixture),
+              node.id === 2 && Promise.all(cluster.nodes.map(({ port }) => showsAll(port))),
+              isNewMixture &&
+                (hasStreams(release) ? servesStreams(cluster, `mixed-${pass}-${node.id}`) : refusesUpgrade(cluster)),
+            ]);
+            // A node works on its incident report only between other work, so a saturated one can take half a minute.
+            await breaks.during(remembersStarts(cluster, starts));
           }
-          await cluster.leads(3);
+          await Promise.all([cluster.leads(3), backlog?.isUnchanged()]);
         }
         const first = cluster.node(1);
         assert.is(await agreedFormat(first), newestFormatOf[release]);
         await upgradesFormat(cluster, clients, release, application);
-        await servesStreams(cluster, 'chat');
-        await Promise.all([clients.served(20), application.served(workPerMixture)]);
+        await Promise.all([
+          servesStreams(cluster, 'chat'),
+          clients.served(20),
+          application.served(workPerMixture),
+          backlog?.finish(),
+        ]);
         await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + 3);
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(

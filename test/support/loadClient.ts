@@ -87,6 +87,8 @@ export interface LoadOptions {
    * second, so that a test that is waiting for something else leaves CPU time for other tests.
    */
   readonly thinkMs?: number;
+  /** Each client waits for this before it begins an operation. */
+  readonly mayGoOn?: (() => Promise<void>) | undefined;
   /** Sends an Idempotency-Key, and retries with the same key until the write succeeds or the load stops. */
   readonly retryByKey?: boolean;
   /** Set to false in long runs to count operations without storing them. */
@@ -142,6 +144,7 @@ export function startLoad(options: LoadOptions): Load {
 
   /** Performs one write, including retries, and records it unless it was never sent. */
   const writeOne = async (client: number, route: Route, text: string): Promise<void> => {
+    if (options.mayGoOn) await options.mayGoOn();
     const headers = retryByKey ? { 'Idempotency-Key': text } : {};
     const request = { body: `{"message":"${text}"}`, headers, withinMs: patienceMs };
     let operation: Append | undefined;

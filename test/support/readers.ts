@@ -14,7 +14,12 @@ export interface Reading {
 /**
  * Runs three readers per node until the load stops. They read the newest message known to exist. Failed reads are not recorded.
  */
-export function startReading(nodes: readonly RealNode[], load: Load, thinkMs = 5): Reading {
+export function startReading(
+  nodes: readonly RealNode[],
+  load: Load,
+  thinkMs = 5,
+  mayGoOn?: () => Promise<void>,
+): Reading {
   const reads: Read[] = [];
   const reader = async (node: RealNode): Promise<void> => {
     const client = newClient();
@@ -46,6 +51,7 @@ export function startReading(nodes: readonly RealNode[], load: Load, thinkMs = 5
         // A failed read returned nothing, so there is nothing to check.
       }
       await pause(thinkMs);
+      await mayGoOn?.();
     }
     agent.destroy();
   };

@@ -1,6 +1,6 @@
 /** Clients for a cluster whose nodes run different releases, and the checks to make at the end. */
 import { hash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../http/incidents/view.ts';
@@ -21,11 +21,34 @@ export interface Clients {
 /** Each client pauses this long after a call, however slow the nodes are. */
 const thinkMs = 50;
 
+/** Lets the clients rest during a step that their load would only slow down. */
+export class Breaks {
+  #ended: Promise<unknown> | undefined;
+
+  readonly mayGoOn = async (): Promise<void> => {
+    await this.#ended;
+  };
+
+  during<T>(step: Promise<T>): Promise<T> {
+    this.#ended = step.catch(() => {});
+    return step;
+  }
+
+  /** The clients rest only while Node.js loads the program. The node recovers its log and catches up under load. */
+  start(node: RealNode): Promise<void> {
+    const { size } = statSync(node.logFile);
+    node.start();
+    return this.during(
+      untilTrue(`${node.id} to log its start`, () => !node.running || statSync(node.logFile).size > size),
+    );
+  }
+}
+
 /** Starts three kinds of client: writers that never retry, writers that retry with an idempotency key, and readers. */
-export function startClients({ targets, nodes }: RealCluster): Clients {
-  const once = startLoad({ targets, connections: 9, name: 'once', thinkMs });
-  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs });
-  const reading = startReading(nodes, once, thinkMs);
+export function startClients({ targets, nodes }: RealCluster, mayGoOn?: Breaks['mayGoOn']): Clients {
+  const once = startLoad({ targets, connections: 9, name: 'once', thinkMs, mayGoOn });
+  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs, mayGoOn });
+  const reading = startReading(nodes, once, thinkMs, mayGoOn);
   return {
     served: async (count, running = nodes.filter((node) => node.running)) => {
       const lists: readonly (readonly (Append | Read)[])[] = [once.operations, byKey.operations, reading.reads];
@@ -97,12 +120,13 @@ export async function showsAll(port: number): Promise<void> {
 /** Waits until all nodes that keep an incident history, whatever their release, report the given number of starts for each of them. */
 export async function remembersStarts({ nodes }: RealCluster, starts: ReadonlyMap<number, number>): Promise<void> {
   const keepers = nodes.filter(({ release }) => release !== '0.1.0');
-  for (const node of keepers)
-    await untilTrue(`${node.id} to report all starts`, async () => {
+  const remembers = (node: RealNode): Promise<void> =>
+    untilTrue(`${node.id} to report all starts`, async () => {
       const histories = ((await ok(node.call('/incidents'))).json as unknown as IncidentsView).nodes;
       const eventsOf = (id: number) => histories.find((history) => history.id === id)?.events ?? [];
       return keepers.every(({ id }) => eventsOf(id).filter(({ kind }) => kind === 'started').length === starts.get(id));
     });
+  await Promise.all(keepers.map(remembers));
 }
 
 /** A release that knows the incident history adds its failed start to it, so `diary` counts only for 0.1.0. */

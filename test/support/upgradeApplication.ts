@@ -2,23 +2,27 @@
  * An application that is half way through a deploy: one process has the library of an earlier release, and another has today's.
  *
  * Each process places orders, bills the orders of both in one consumer group, and counts in a replica that both share. Once the log
- * format allows it, both also start, pay and run workflows. The libraries hide every outage, so any call that fails is a fault.
+ * format allows it, both also start, pay and run workflows, and share a job queue. The libraries hide every outage, so any call that
+ * fails is a fault.
  */
 import * as assert from 'uvu/assert';
 import { assign, createMachine, fromPromise, type SnapshotFrom, setup } from 'xstate';
-import { connect, type Replica } from '../../client/node.ts';
+import { connect, PermanentFailure, type Queue, type Replica, RetryLater, type RunningJob } from '../../client/node.ts';
 import * as xstate from '../../client/xstate.ts';
+import { all, failureOf } from '../client/outcomes.ts';
+import { aGate } from '../client/workers/workers.ts';
 import { urlsOf } from './operator.ts';
 import { pause, type RealNode, untilTrue } from './realCluster.ts';
 import { libraryOf } from './releases.ts';
+import { Breaks } from './upgrade.ts';
 import { forwards, valuesOf } from './wholeReads.ts';
 
-type Library = typeof xstate & { readonly connect: typeof connect };
+const todaysLibrary = { ...xstate, connect, PermanentFailure, RetryLater };
+type Library = typeof todaysLibrary;
 type Log = ReturnType<typeof connect>;
 
 const today = 'today';
-const load = async (release: string): Promise<Library> =>
-  release === today ? { ...xstate, connect } : libraryOf(release);
+const load = async (release: string): Promise<Library> => (release === today ? todaysLibrary : libraryOf(release));
 
 /** Together, the two processes try to place 300 orders a second, each in a write of its own. */
 const writersPerProcess = 15;
@@ -29,6 +33,7 @@ const orderStreams = 4;
 const rest = { afterOrders: 100, ms: 150 };
 const countEveryMs = 500;
 const workflowEveryMs = 1_000;
+const jobsEveryMs = 1_000;
 /** A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. */
 const leaseMs = 2_000;
 
@@ -80,7 +85,26 @@ function checkoutMachine(run: (task: string, id: string, args: { readonly self: 
 
 type Checkouts = xstate.Workflows<ReturnType<typeof checkoutMachine>>;
 
+/** A result has no timeout by default, so lost work would hang the test instead of failing it. */
+const patience = { timeoutMs: 90_000 };
+
+async function hasOutput(checkouts: Checkouts, id: string): Promise<void> {
+  assert.equal(await checkouts.result(id, patience), ['reserve', 'wait', 'charge'], `the output of ${id}`);
+}
+
+/** In each round, a process adds one job of each kind. The first of the sequence fails once, and the second must wait for it. */
+const jobKinds = {
+  plain: {},
+  tenant: { tenant: 'acme', priority: 1 },
+  delayed: { afterMs: 100 },
+  first: { sequence: 'ann' },
+  second: { sequence: 'ann' },
+  dead: {},
+  cancelled: { afterMs: 3_600_000 },
+};
+
 export class Application {
+  readonly breaks = new Breaks();
   readonly #nodes: readonly RealNode[];
   readonly #logs: Log[] = [];
   /** How often each process has done each kind of work. */
@@ -93,6 +117,14 @@ export class Application {
   /** The checks that each process makes with its own library. */
   readonly #checks: (() => Promise<void>)[] = [];
   readonly #errors: unknown[] = [];
+  /** The workflow that each release has to itself. */
+  readonly #ownCheckouts = new Map<string, Checkouts>();
+  /** The instances whose task waits for `#change`. */
+  readonly #held = new Set<string>();
+  readonly #change = aGate();
+  #isChanged = false;
+  /** The rounds of jobs that have ended. */
+  readonly #rounds: string[] = [];
   #isStopped = false;
 
   constructor(nodes: readonly RealNode[]) {
@@ -123,6 +155,8 @@ export class Application {
       const log = this.#connect(library);
       const own = this.#workOnCheckouts(library, log, release, `checkouts-${release === today ? 'new' : 'old'}`);
       this.#checkOut(`own-${release}`, own, [own]);
+      this.#ownCheckouts.set(release, own);
+      if (!this.#isChanged) for (const id of [`held-${release}`, `idle-${release}`]) await this.#start(own, id);
       shared.push(this.#workOnCheckouts(library, log, release, 'checkouts'));
       // As in a deploy, today's worker starts last, and so decides the settings of the groups.
       await this.#until('the groups of the shared workflow', async () => {
@@ -132,6 +166,32 @@ export class Application {
     }
     for (const [i, release] of [oldRelease, today].entries())
       this.#checkOut(`shared-${release}`, shared[i] as Checkouts, shared);
+  }
+
+  /** Starts the producers and workers of one queue, with this release and with today's. */
+  async startJobs(oldRelease: string): Promise<void> {
+    for (const release of [oldRelease, today]) {
+      const library = await load(release);
+      const queue = this.#connect(library).queue<string, string>('mails');
+      this.#runJobs(library, queue, release);
+      await queue.schedule('digest', 'scheduled', { everyMs: 1_000 });
+      this.#addJobs(queue, release);
+      if (release === today) this.#checks.push(() => this.#checkJobs(queue));
+    }
+  }
+
+  /** Makes a change while each process is in the middle of a task, and has an idle instance from the start. Both must then finish. */
+  async across<T>(change: () => Promise<T>): Promise<T> {
+    for (const [release, own] of this.#ownCheckouts) await own.send(`held-${release}`, { type: 'pay' });
+    await this.#until('each process to begin its task', () => this.#held.size === this.#ownCheckouts.size);
+    const result = await change();
+    this.#isChanged = true;
+    this.#change.open();
+    for (const [release, own] of this.#ownCheckouts) {
+      await own.send(`idle-${release}`, { type: 'pay' });
+      for (const id of [`held-${release}`, `idle-${release}`]) this.#loops.push(this.#watch(hasOutput(own, id)));
+    }
+    return result;
   }
 
   /** Waits until each process has done each kind of work `count` more times. `kinds` chooses among them by name. */
@@ -156,7 +216,9 @@ export class Application {
     await Promise.all(this.#loops);
     const log = this.#connect({ connect });
     await this.#until('the groups to catch up', async () => (await log.listGroups()).every(({ lag }) => lag === 0));
-    assert.equal(await log.listStreams({ prefix: 'dead/' }), []);
+    // Only these two have jobs that are meant to die.
+    for (const { stream } of await log.listStreams({ prefix: 'dead/' }))
+      assert.match(stream, /^dead\/(?:mails|backlog)$/);
     for (const check of this.#checks) await check();
     for (const node of this.#nodes) await this.#checkStreams(node);
     await this.close();
@@ -231,6 +293,10 @@ export class Application {
     // A task may run again, but with the same key in either library. So this append takes effect once.
     const machine = checkoutMachine(async (task, id, args) => {
       count();
+      if (id.startsWith('held-')) {
+        this.#held.add(id);
+        await this.#change.opened;
+      }
       await log.stream(`effects/${task}`).append([`${id} ${task}`], { key: library.taskOf(args).key });
       return task;
     });
@@ -244,13 +310,70 @@ export class Application {
     const count = this.#counter(`instances of ${name} finish`);
     this.#repeat(workflowEveryMs, async (n) => {
       const id = `${name}-${n}`;
-      assert.ok(await starter.start(id, id), `${id} was started before`);
-      this.#instances.push(id);
+      await this.#start(starter, id);
       await customers[n % customers.length]?.send(id, { type: 'pay' });
-      for (const customer of customers)
-        assert.equal(await customer.result(id), ['reserve', 'wait', 'charge'], `the output of ${id}`);
+      for (const customer of customers) await hasOutput(customer, id);
       count();
     });
+  }
+
+  async #start(checkouts: Checkouts, id: string): Promise<void> {
+    assert.ok(await checkouts.start(id, id), `${id} was started before`);
+    this.#instances.push(id);
+  }
+
+  #runJobs(library: Library, queue: Queue<string, string>, release: string): void {
+    const count = this.#counter(`${release} runs jobs`);
+    const handle = async ({ id, value, failures, attach }: RunningJob<string>): Promise<string> => {
+      count();
+      // This leaves the next job to the other worker.
+      await pause(20);
+      if (value === 'dead') throw new library.PermanentFailure('no such address');
+      if (value === 'first' && failures === 0) throw new library.RetryLater({ afterMs: 50 });
+      attach({ stream: value === 'scheduled' ? 'digests' : 'mailed', values: [id] });
+      return id;
+    };
+    const quiet = release === today && { onFailed: () => {} };
+    void this.#watch(queue.work(handle, { concurrency: 2, leaseMs, worker: release, ...quiet }).done);
+  }
+
+  #addJobs(queue: Queue<string, string>, release: string): void {
+    const count = this.#counter(`rounds of jobs of ${release} end`);
+    const kinds = Object.keys(jobKinds);
+    this.#repeat(jobsEveryMs, async (n) => {
+      const round = `${release}-${n}`;
+      await queue.addAll(kinds, (kind, i) => ({ ...Object.values(jobKinds)[i], id: `${round}-${kind}` }));
+      const ends = kinds.map(async (kind) => {
+        const job = queue.job(`${round}-${kind}`);
+        if (kind === 'cancelled') assert.ok(await job.cancel(), job.id);
+        else if (kind === 'dead') assert.is((await failureOf(job.result(patience))).code, 'JOB_DEAD', job.id);
+        else assert.is(await job.result(patience), job.id);
+      });
+      await Promise.all(ends);
+      this.#rounds.push(round);
+      count();
+    });
+  }
+
+  async #checkJobs(queue: Queue<string, string>): Promise<void> {
+    const runs = async () => (await all(queue.jobs())).filter(({ schedule }) => schedule);
+    await this.#until('the schedule to run in the newest format', async () => (await runs()).length > 0);
+    assert.ok(await queue.unschedule('digest'));
+    await this.#until('its last run', async () => (await runs()).every(({ status }) => status.state === 'done'));
+
+    const kinds = Object.keys(jobKinds).filter((kind) => kind !== 'dead' && kind !== 'cancelled');
+    const ids = this.#rounds.flatMap((round) => kinds.map((kind) => `${round}-${kind}`)).sort();
+    const { length } = this.#rounds;
+    const finished = { done: ids.length + (await runs()).length, dead: length, cancelled: length };
+    assert.equal(await queue.counts(), { delayed: 0, waiting: 0, running: 0, retrying: 0, ...finished });
+    for (const node of this.#nodes) {
+      const mailed = await valuesOf(node, 'mailed');
+      assert.equal(mailed.toSorted(), ids, `the jobs at node ${node.id}`);
+      for (const round of this.#rounds)
+        assert.ok(mailed.indexOf(`${round}-first`) < mailed.indexOf(`${round}-second`), `the order in ${round}`);
+      const digests = await valuesOf(node, 'digests');
+      assert.equal(digests, [...new Set(digests)], `the schedule's runs at node ${node.id}`);
+    }
   }
 
   #connect(library: Pick<Library, 'connect'>): Log {
@@ -267,7 +390,10 @@ export class Application {
   /** Takes one step after another, at most one every `everyMs`. */
   #repeat(everyMs: number, step: (n: number) => Promise<void>): void {
     const loop = async (): Promise<void> => {
-      for (let n = 0; !this.#isStopped; n++) await Promise.all([step(n), pause(everyMs)]);
+      for (let n = 0; !this.#isStopped; n++) {
+        await Promise.all([step(n), pause(everyMs)]);
+        await this.breaks.mayGoOn();
+      }
     };
     this.#loops.push(this.#watch(loop()));
   }
