@@ -51,17 +51,18 @@ export function judge(left: Survivor, answers: ReadonlyMap<string, Answer>): Jud
     return no(`Node ${best.id} has a newer log: stop that node and rescue it instead.`);
 
   const given = listed([...new Set(others.map(({ id }) => id))]);
-  const has = lastId === 0 ? 'no messages' : `the messages up to ${lastId}`;
+  const has = lastId === 0 ? 'no plain messages' : `the messages up to ${lastId}`;
   const doubt =
     sureId < lastId
       ? `- It is unknown whether the messages after ${sureId} were committed. If node ${nodeId} was cut off from the others, clients may have seen other messages under these ids.\n`
       : '';
+  const aboutOthers = `- ${given} must never start again with their old data folders. They can rejoin with empty ones.
+If they may still be running where this machine cannot reach them, or if one of their folders still exists, stop here and bring that node back instead.`;
   return {
     mayRescue: true,
     words: `Node ${nodeId} has ${has}. No majority of the voters is left. If you rescue its log:
 - It becomes the only voter, and ids continue at ${nextId}.
 - Messages after ${lastId} are lost, even if they were acknowledged.
-${doubt}- ${given} must never start again with their old data folders. They can rejoin with empty ones.
-If they may still be running where this machine cannot reach them, or if one of their folders still exists, stop here and bring that node back instead.`,
+${doubt}${others.length > 0 ? aboutOthers : 'If you have a recent backup, restoring it may lose less.'}`,
   };
 }
