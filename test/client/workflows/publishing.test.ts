@@ -53,7 +53,8 @@ const [withoutStructure, limited = ''] = tokensFor([
   ...['plain/', 'tasks/plain/', 'snapshots/plain/a'].flatMap(
     (prefix) => [`read:${prefix}`, `write:${prefix}`] as const,
   ),
-  'write:dead/plain',
+  'write=dead/plain',
+  'write=dead/plain.tasks',
 ]);
 
 test(
