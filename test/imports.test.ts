@@ -38,7 +38,7 @@ interface Rule {
 /** The public entry points of the library, and the modules that it keeps for the rest of this project. */
 const library = [
   ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
-  ...['host', 'copies', 'raw', 'stored', 'workflows/inspection'].map((name) => `client/${name}.ts`),
+  ...['host', 'copies', 'raw', 'stored', 'types', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
@@ -257,10 +257,10 @@ Arrows('reach the library only through its named modules', () => {
     all.flatMap(({ file, text }) => importsOfInternals(file, text)),
     [],
   );
-  const planted = "import type { Log } from '../client/types.ts';\nimport { connectIn } from '../client/host.ts';";
+  const planted = "import type { Shared } from '../client/session.ts';\nimport { connectIn } from '../client/host.ts';";
   assert.match(
     importsOfInternals('tools/x.ts', planted).join('\n'),
-    /^tools\/x.ts must not import client\/types.ts.*$/,
+    /^tools\/x.ts must not import client\/session.ts.*$/,
   );
 });
 
