@@ -16,6 +16,7 @@ import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing
 import { askNodes, hasLeader } from '../shared/nodes.ts';
 import { bookmarkPathOf, fingerprintOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
+import { checksumsOf } from './checksums.ts';
 import type { BackupJob } from './jobs.ts';
 import { checkStreamsFile, saveStreams } from './streamsBackup.ts';
 import { streamsPathOf, wordsOfTotals } from './streamsFile.ts';
@@ -44,7 +45,7 @@ FILE.streams, which every run writes anew. restore reads both files.
       const { count, bytes } = file;
       if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
       const saved = await saveStreams({ ...job, plain: { fingerprint: fingerprintOf(file), last_id: file.lastId } });
-      await saveBookmark(file, log.bookmark, saved ? 'streams' : 'plain').catch((error: Error) =>
+      await saveBookmark(file, log.bookmark, await checksumsOf(path, count, job)).catch((error: Error) =>
         context.warn(`Warning: ${error.message}\n`),
       );
       const streams = saved?.totals;

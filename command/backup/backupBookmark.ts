@@ -1,5 +1,5 @@
 /**
- * `FILE.bookmark` records which log a backup file came from, and after a complete run, whether the backup has `FILE.streams`.
+ * `FILE.bookmark` records which log a backup file came from, and after a complete run, the checksums of the backup's files.
  *
  * A backup normally recognizes its log by the file's last message. The bookmark is needed only when a trim has removed that
  * message. It is a separate file so that the backup stays a plain list of messages, and `restore` can do without it.
@@ -7,31 +7,32 @@
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import type { BackupFile } from './backupFile.ts';
+import type { Checksums } from './checksums.ts';
 
 export type NamedFile = Pick<BackupFile, 'path' | 'firstLine'>;
-type Contents = 'plain' | 'streams';
 
 export const bookmarkPathOf = ({ path }: Pick<BackupFile, 'path'>): string => `${path}.bookmark`;
 
 /** Ties the bookmark to one backup, in case another backup is later moved to the same path. */
 export const fingerprintOf = ({ firstLine }: NamedFile): string => createHash('sha256').update(firstLine).digest('hex');
 
-export const saveBookmark = (file: NamedFile, bookmark: string, contents?: Contents): Promise<void> =>
-  writeFile(bookmarkPathOf(file), `${bookmark} ${fingerprintOf(file)}${contents ? ` ${contents}` : ''}\n`, {
-    flush: true,
-  });
+export function saveBookmark(file: NamedFile, bookmark: string, sums?: Checksums): Promise<void> {
+  const more = sums ? [sums.count, sums.plain, sums.header, sums.streams] : [];
+  return writeFile(bookmarkPathOf(file), `${[bookmark, fingerprintOf(file), ...more].join(' ')}\n`, { flush: true });
+}
 
 interface Loaded {
   /** Nodes of release 0.1.0 do not name their log, so a backup of those has neither this nor `logId`. */
   readonly bookmark?: string | undefined;
   readonly logId?: string | undefined;
-  readonly contents?: Contents | undefined;
+  readonly checksums?: Checksums | undefined;
 }
 
 /** The result is empty if the bookmark is missing, or belongs to another backup. */
 export async function loadBookmark(file: NamedFile): Promise<Loaded> {
   const text = await readFile(bookmarkPathOf(file), 'utf8').catch(() => '');
-  const [first = '', fingerprint, contents] = text.trimEnd().split(' ');
+  const [first = '', fingerprint, count, plain, header = '', streams = ''] = text.trimEnd().split(' ');
+  const checksums = plain ? { count: Number(count), plain, header, streams } : undefined;
   const [bookmark, logId] = /^([!-~]{1,100})@\d{1,16}$/.exec(first) ?? [];
-  return fingerprint === fingerprintOf(file) ? { bookmark, logId, contents: contents as Contents | undefined } : {};
+  return fingerprint === fingerprintOf(file) ? { bookmark, logId, checksums } : {};
 }

@@ -1,5 +1,5 @@
 /**
- * Checks that the files of a backup belong together, before a restore writes anything.
+ * Checks that the files of a backup are whole and belong together, before a restore writes anything.
  *
  * The first file is only a list of messages, and so cannot say whether the log had streams. The bookmark says that, and the header of
  * `FILE.streams` describes the first file.
@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { ExitError } from '../shared/exitError.ts';
 import { fingerprintOf, loadBookmark, type NamedFile } from './backupBookmark.ts';
+import { changedFile } from './checksums.ts';
 import type { RestoreJob } from './jobs.ts';
 import { headerOf, streamsPathOf } from './streamsFile.ts';
 
@@ -15,13 +16,14 @@ export async function checkPairing(file: NamedFile, lastId: number, job: Restore
   const refusal = (why: string): ExitError =>
     new ExitError(
       'failed',
-      `Nothing was restored: ${why}. Put the files of one backup together, or add --partial to restore these as they are.`,
+      `Nothing was restored: ${why}. Put the original files of one backup together, or add --partial to restore these as they are.`,
     );
-  const { logId, contents } = await loadBookmark(file);
+  const { logId, checksums } = await loadBookmark(file);
+  const changed = checksums && (await changedFile(file.path, checksums, job));
+  if (changed) throw refusal(`${changed} was damaged or edited after the backup, because its checksum differs`);
   if (!existsSync(path)) {
-    if (contents === 'streams')
-      throw refusal(`${path} is missing, which has this backup's streams, queues and workflows`);
-    if (contents !== 'plain')
+    if (checksums?.streams) throw refusal(`${path} is missing, which has this backup's streams, queues and workflows`);
+    if (!checksums)
       job.warn(
         `There is no ${path}, so no streams, queues or workflows are restored. If the backup has that file, put it there and run restore again.\n`,
       );

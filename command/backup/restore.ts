@@ -36,7 +36,7 @@ upgraded to the newest format. At the end, every message is read back and compar
 Named streams, groups and queues are restored from FILE.streams, if it exists, and so never from standard input. Messages of
 streams get new, higher offsets. The groups are paused until all is restored, and then continue where they were.
 
-  --partial             restore even if FILE.streams is missing, or does not belong to FILE
+  --partial             restore even if a file is missing, was changed, or belongs to another backup
   --json                print JSON: {"count":1000}`,
   flags: ['partial'],
   values: [],

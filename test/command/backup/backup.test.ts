@@ -116,29 +116,37 @@ Restore('writes nothing into a cluster that is not new, however little shows it'
   await node.expireAll();
   await refuses([1, 'ours']);
 });
-Restore('refuses files that are missing or do not belong together, and warns where it cannot tell', async (world) => {
-  const { node, path } = world;
-  await world.append(2);
-  await node.call('PUT', '/v1/stream/s', '1', json);
-  await run([node.url], ['backup', path]);
-  const plain = readFileSync(path, 'utf8');
-  const streams = readFileSync(`${path}.streams`, 'utf8');
-  await asUser(async (other) => {
-    other.file('copy.streams', streams);
-    await other.fails(['restore', other.file('copy', '{"id":1,"content":"other"}')], /does not begin like/);
-    await other.fails(['restore', other.file('copy', plain.replace(/.*\n$/, ''))], /ends with message 1, but/);
-    writeFileSync(`${path}.streams`, streams.replace('"log_id":"', '$&other'));
-    await other.fails(['restore', path], /is from another log/);
-    rmSync(`${path}.streams`);
-    await other.fails(['restore', path], /streams is missing/);
-    assert.equal(await other.node.texts(), []);
-    await other.succeeds(['restore', path, '--partial']);
-    assert.match(
-      (await other.succeeds(['restore', other.file('alone', plain)])).err,
-      'no streams, queues or workflows',
-    );
-  })();
-});
+Restore(
+  'refuses files that are missing, changed or do not belong together, and warns where it cannot tell',
+  async (world) => {
+    const { node, path } = world;
+    await world.append(2);
+    await node.call('PUT', '/v1/stream/s', '"pay 100"', json);
+    await run([node.url], ['backup', path]);
+    const plain = readFileSync(path, 'utf8');
+    const streams = readFileSync(`${path}.streams`, 'utf8');
+    await asUser(async (other) => {
+      other.file('copy.streams', streams);
+      await other.fails(['restore', other.file('copy', '{"id":1,"content":"other"}')], /does not begin like/);
+      await other.fails(['restore', other.file('copy', plain.replace(/.*\n$/, ''))], /ends with message 1, but/);
+      writeFileSync(path, plain.replace(/.*\n$/, ''));
+      await other.fails(['restore', path], /was damaged or edited/);
+      writeFileSync(path, plain.replaceAll('\n', '\r\n\r\n'));
+      writeFileSync(`${path}.streams`, streams.replace('pay 100', 'pay 900'));
+      await other.fails(['restore', path], /streams was damaged or edited/);
+      writeFileSync(`${path}.streams`, streams.replace('"log_id":"', '$&other'));
+      await other.fails(['restore', path], /is from another log/);
+      rmSync(`${path}.streams`);
+      await other.fails(['restore', path], /streams is missing/);
+      assert.equal(await other.node.texts(), []);
+      await other.succeeds(['restore', path, '--partial']);
+      assert.match(
+        (await other.succeeds(['restore', other.file('alone', plain)])).err,
+        'no streams, queues or workflows',
+      );
+    })();
+  },
+);
 Restore.run();
 
 const Read = backupSuite('read');
