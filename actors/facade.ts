@@ -189,8 +189,10 @@ export interface StreamsFacade {
   read(range: StreamRange): Promise<readonly StreamChunk[] | RequestError>;
   /** Returns about `maxBytes` of committed batches, from the one that holds `after + 1`, or none if that has been trimmed. */
   scan(after: Index, maxBytes: number): Promise<readonly Batch[] | RequestError>;
-  /** Watches one stream, a prefix that is empty or ends in a slash, or `*` for every write to streams and groups.
-   * Returns the function that ends the subscription. */
+  /**
+   * Watches one stream, a prefix that is empty or ends in a slash, `*` for every write to streams and groups, or a claim's name for
+   * its `endWait`. Returns the function that ends the subscription.
+   */
   watch(id: StreamId | string, listener: StreamListener): () => void;
 }
 

@@ -199,7 +199,7 @@ export class Metrics {
     const { head } = step;
     if (head.kind === 'refused')
       this.#streamWrites[/^(?:already|nothing)/.test(head.reason) ? 'unchanged' : 'refused']++;
-    else if (head.kind !== 'touch') this.#streamWrites.written++;
+    else if (head.kind !== 'touch' && head.kind !== 'endWait') this.#streamWrites.written++;
   }
 
   /** The leader appends the messages of timers, so they count as sent by it. */

@@ -28,6 +28,7 @@ export class StreamWatchers {
       let at = firstAt;
       for (const { head, messages } of steps) {
         if (head.kind === 'delete') this.#wake(head.id, null);
+        else if (head.kind === 'endWait') this.#wake(head.claim, null);
         // A node whose log was replaced may learn of a stream's changes only from a checkpoint (R34).
         else if (head.kind === 'checkpoint') {
           for (const { row } of head.streams) this.#wake(row.id, null);

@@ -31,7 +31,6 @@ export class CallSocket {
   /** How many writes may share a record. Nodes up to 0.9.0 do not say, and take no joint writes. */
   #maxParts = 1;
   #cancels: string[] = [];
-  #endedWaits: string[] = [];
   #lastId = 0;
   #isDue = false;
   #cancelTimer: () => void;
@@ -71,10 +70,6 @@ export class CallSocket {
     const newest = this.#unsent.at(-1);
     const record = newest?.hasRoomFor(request, this.#maxParts) ? newest : this.#newRecord();
     const cancel = record.add(request, settle);
-    request.onSocket?.(() => {
-      this.#endedWaits.push(`{"end_wait":${record.id}}`);
-      this.#flushSoon();
-    });
     return () => {
       cancel();
       if (!record.isCancelled || !this.#calls.delete(record.id)) return;
@@ -138,7 +133,7 @@ export class CallSocket {
     const socket = this.#socket;
     if (socket?.readyState !== 1) return;
     let frame = '';
-    for (const record of [...this.#cancels, ...this.#unsent.map((unsent) => unsent.send()), ...this.#endedWaits]) {
+    for (const record of [...this.#cancels, ...this.#unsent.map((unsent) => unsent.send())]) {
       if (frame.length + record.length < frameLength) frame += frame ? separator + record : record;
       else {
         socket.send(frame);
@@ -148,7 +143,6 @@ export class CallSocket {
     if (frame) socket.send(frame);
     this.#cancels = [];
     this.#unsent = [];
-    this.#endedWaits = [];
   };
 
   #take(frame: string): void {

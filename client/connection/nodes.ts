@@ -25,7 +25,6 @@ import type { Attempts } from './attempts.ts';
 import { type Failure, failureOfAnswer, failureOfThrow, objectIn } from './failure.ts';
 import type { Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
-import type { OnSocket } from './socketRecord.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
 
 export interface Call {
@@ -35,7 +34,6 @@ export interface Call {
   readonly body?: string | Uint8Array<ArrayBuffer>;
   /** On a socket, it may become a part of a joint write. */
   readonly canJoin?: boolean;
-  readonly onSocket?: OnSocket | undefined;
 }
 
 export interface RetriedCall<R, Res = Response> {
@@ -338,13 +336,13 @@ export class Nodes {
         stop.signal.throwIfAborted();
       }
       const overHttp = (): Promise<Reply> => this.#fetch(url, call, memory, stop.signal);
-      const { path, body, canJoin, onSocket, method = body === undefined ? 'GET' : 'POST' } = call;
+      const { path, body, canJoin, method = body === undefined ? 'GET' : 'POST' } = call;
       let coming: Promise<Reply>;
       if (maySocket && this.#sockets) {
         const headers = this.#headersWith(memory, call.headers);
         [coming, cancel] = this.#sockets.send(
           url,
-          { method, path, headers, body: `${body ?? ''}`, canJoin, onSocket, tryMs, isClaim },
+          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim },
           overHttp,
         );
       } else coming = overHttp();

@@ -8,9 +8,6 @@ import { InvalidAnswer } from '../errors.ts';
 import { maxRecordLength } from '../limits.ts';
 import type { Reply } from './request.ts';
 
-/** Hears that a call goes over a socket. With `endWait`, the node stops waiting for news and answers. Nodes up to 0.10.0 refuse that. */
-export type OnSocket = (endWait: () => void) => void;
-
 export interface SocketRequest {
   readonly method: string;
   readonly path: string;
@@ -18,7 +15,6 @@ export interface SocketRequest {
   readonly body: string;
   /** Whether it can be a part of a joint write. It must then have a key, and its body must be one line. */
   readonly canJoin: boolean | undefined;
-  readonly onSocket?: OnSocket | undefined;
 }
 
 /** Gets the answer, an error if the call may have been made, or undefined if it was not sent and should go over HTTP. */

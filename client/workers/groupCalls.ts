@@ -1,14 +1,15 @@
 /** The requests of a consumer group. By default each is retried through any outage. It leaves a node that is paused or cut off. */
 
 import { Attempts } from '../connection/attempts.ts';
-import type { OnSocket } from '../connection/socketRecord.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstTryMs, formatOfSharedLeases, formatOfSupervision, readerCheckMs } from '../limits.ts';
+import { randomName } from '../runtime/runtime.ts';
 import { type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import {
   appendsJson,
   ask,
+  confirmed,
   type EncodedAppend,
   jsonHeaders,
   jsonType,
@@ -23,9 +24,11 @@ import type { LeasedJob } from './plan.ts';
 const claimTryMs = 30_000;
 /**
  * To abort a claim could lose its answer, and leave the leases to run out. So a worker that stops asks the node to answer now, and waits
- * this long. Where it cannot ask, it waits only for a claim that is younger than this, because that is probably being granted.
+ * this long. Before log format 8 it cannot ask, and waits only for a claim that is younger than this, because that is probably being granted.
  */
 const claimGraceMs = 1_000;
+/** The request to answer now may overtake its claim, so it is repeated after this pause. */
+const endWaitPauseMs = 50;
 /** A worker says so if its calls have failed for this long. A failover takes much less. */
 const outageMs = 5_000;
 
@@ -97,6 +100,8 @@ interface CallOptions {
   readonly firstTryMs?: number;
   /** Like an acknowledgement, it gets the client's timeout after the consumer has stopped. */
   readonly outlastsStop?: boolean;
+  /** The id with which a claim's wait can be ended. */
+  readonly claimId?: string | undefined;
 }
 
 /** How nodes of 0.8.0 and 0.9.0 refuse the fields of groups and failures that came later. */
@@ -125,6 +130,8 @@ export class GroupCalls {
   #settings: Settings | undefined;
   /** The cluster's log format, as far as its nodes have said. Those up to 0.9.0 do not. */
   #format = 0;
+  #claimIdPrefix: string | undefined;
+  #claims = 0;
 
   /**
    * Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. Without `waits`, a claim does
@@ -184,9 +191,35 @@ export class GroupCalls {
   claim({ worker, max, leases }: ClaimOptions, leave?: Signal): Promise<Lease | undefined> {
     const isShared = leases !== undefined && this.sharesLeases;
     const sharing = this.#format >= formatOfSupervision ? '&supervised=true' : '&shared=true';
+    const claimId = this.#format >= formatOfSupervision ? this.#newClaimId() : undefined;
     // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
-    const query = `leases=${leases ?? 1}${isShared ? sharing : ''}${this.#waits ? '' : '&timeout=0'}`;
-    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', { leave, query, firstTryMs: claimTryMs });
+    const query = `leases=${leases ?? 1}${isShared ? sharing : ''}${this.#waits ? '' : '&timeout=0'}${claimId ? `&id=${claimId}` : ''}`;
+    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', {
+      leave,
+      query,
+      firstTryMs: claimTryMs,
+      claimId,
+    });
+  }
+
+  #newClaimId(): string {
+    this.#claimIdPrefix ??= randomName(this.#source.runtime, 2);
+    return `${this.#claimIdPrefix}-${++this.#claims}`;
+  }
+
+  /** Asks for a claim's answer until the signal aborts. Any node can pass that on, but the claim's own node needs no write for it. */
+  async #endWait(claimId: string, firstUrl: string | undefined, signal: Signal): Promise<void> {
+    while (!signal.aborted) {
+      await ask(this.#source, {
+        until: Infinity,
+        signal,
+        tries: new Attempts('write'),
+        firstUrl,
+        call: (tryMs) => ({ path: `${this.#path}/end-wait?id=${claimId}&timeout=${tryMs}`, body: '' }),
+        read: confirmed,
+      });
+      await sleep(this.#source.runtime, endWaitPauseMs, signal);
+    }
   }
 
   leaseMsOf(granted: Pick<Lease, 'lease_ms'> | undefined, otherwise = this.#settings?.lease_ms ?? 0): number {
@@ -269,7 +302,7 @@ export class GroupCalls {
     expectedField: string,
     options: CallOptions = {},
   ): Promise<R | undefined> {
-    const { leave = this.#stopping, query } = options;
+    const { leave = this.#stopping, query, claimId } = options;
     const source = this.#source;
     const { runtime } = source;
     const isClaim = action === '/claim';
@@ -281,10 +314,7 @@ export class GroupCalls {
     let activeAt = 0;
     let isShortTry = false;
     let failingSince: number | undefined;
-    let endWait: (() => void) | undefined;
-    const onSocket: OnSocket = (end) => {
-      endWait = end;
-    };
+    let lastUrl: string | undefined;
     const outages = isClaim || action === '' ? this.outages : undefined;
     const answer = ask(source, {
       until: this.#waits || action === '/renew' ? Infinity : runtime.now() + source.timeoutMs,
@@ -292,21 +322,22 @@ export class GroupCalls {
       tries,
       firstTryMs: options.firstTryMs,
       isClaim,
-      // A short attempt ends before the watchdog could tell anything.
-      watch: (url, ready) => isShortTry || watchdog.wait({ url, ready }, Infinity),
+      watch: (url, ready) => {
+        lastUrl = url;
+        // A short attempt ends before the watchdog could tell anything.
+        return isShortTry || watchdog.wait({ url, ready }, Infinity);
+      },
       call: (tryMs) => {
         activeAt = runtime.now();
         if (tries.areMade) failingSince ??= activeAt;
         if (activeAt >= (failingSince ?? Infinity) + outageMs) outages?.outage(tries.late);
         isShortTry = tryMs <= readerCheckMs;
-        endWait = undefined;
         return {
           path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
           method: action ? 'POST' : 'PUT',
           headers,
           body,
           canJoin: isSettling,
-          onSocket: isClaim && this.#format >= formatOfSupervision ? onSocket : undefined,
         };
       },
       read: async ({ response }) => {
@@ -324,11 +355,11 @@ export class GroupCalls {
     });
     let result = await within(runtime, Infinity, answer, leave);
     if (leave.aborted && !result) {
-      endWait?.();
-      const claimMs = endWait ? claimGraceMs : activeAt + claimGraceMs - runtime.now();
+      // If this fails, the claim is aborted after its grace.
+      if (claimId) this.#endWait(claimId, lastUrl, cancel).catch(() => {});
+      const claimMs = claimId ? claimGraceMs : activeAt + claimGraceMs - runtime.now();
       const graceMs = isSettling || options.outlastsStop ? source.timeoutMs : isClaim ? claimMs : 0;
-      result = await within(runtime, graceMs, answer, this.#abandoned);
-      cancel.abort();
+      result = await within(runtime, graceMs, answer, this.#abandoned).finally(() => cancel.abort());
     }
     if (isSettling && !result) throw new LogError('TIMEOUT', tries.late.message, tries.late);
     return result;

@@ -36,7 +36,7 @@ const aboutNodes = [
 const toChange: readonly Right[] = ['admin'];
 const each = (method: string, paths: readonly string[], needs: readonly Right[]) =>
   paths.map((path) => [`${method} ${path}`, needs] as const);
-const groupCalls = ['claim', 'ack', 'fail', 'renew', 'pause', 'resume', 'retry', 'replay', 'discard'].map(
+const groupCalls = ['claim', 'end-wait', 'ack', 'fail', 'renew', 'pause', 'resume', 'retry', 'replay', 'discard'].map(
   (call) => `/v1/groups/:name/${call}`,
 );
 const queueCalls = [

@@ -31,6 +31,8 @@ export class ClaimQueue {
   archiveHungAt = Number.NEGATIVE_INFINITY;
   readonly #streams: StreamsFacade;
   readonly #lines = new Map<GroupId, Line>();
+  /** The functions that end the waits of the claims that have a name. */
+  readonly #named = new Map<string, () => void>();
 
   constructor(streams: StreamsFacade) {
     this.#streams = streams;
@@ -65,6 +67,23 @@ export class ClaimQueue {
         line.unwatch();
       }
     }
+  }
+
+  /** Calls `stopWaiting` if any node is asked to end this claim's wait. Returns the function to call once the claim is over. */
+  register(claim: string, stopWaiting: () => void): () => void {
+    const unwatch = this.#streams.watch(claim, stopWaiting);
+    this.#named.set(claim, stopWaiting);
+    return () => {
+      unwatch();
+      if (this.#named.get(claim) === stopWaiting) this.#named.delete(claim);
+    };
+  }
+
+  /** Returns false if the claim is not at this node. */
+  endWait(claim: string): boolean {
+    const stopWaiting = this.#named.get(claim);
+    stopWaiting?.();
+    return stopWaiting !== undefined;
   }
 
   #lineOf(group: GroupId): Line {

@@ -1,11 +1,11 @@
-/** `POST /v1/groups/NAME/claim`: runs a claim (claim.ts) on the node's facade and real timers. */
+/** `POST /v1/groups/NAME/claim` runs a claim (claim.ts) on the node's facade and real timers, and `…/end-wait` ends its wait. */
 
 import type { Clock } from '../../actors/ports.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
 import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { readWithArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError } from '../answer/errors.ts';
+import { HttpError, invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -17,6 +17,7 @@ import { claimIn } from './bodies.ts';
 import { groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
 import type { ClaimPorts } from './claimPorts.ts';
+import { writeTo } from './writes.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
 
@@ -27,7 +28,7 @@ const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
 const reservedClaims = 200;
 
 const rules = {
-  parameters: ['timeout', 'leases', 'shared', 'supervised'],
+  parameters: ['timeout', 'leases', 'shared', 'supervised', 'id'],
   timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs },
 };
 
@@ -43,6 +44,10 @@ const givingBack = (edge: Needs, writes: Claim['giveBacks']) => (): void => {
   for (const steps of writes) void write(edge, steps, step);
 };
 
+/** The name includes the group, so that the rights for one group cannot end the waits of another. */
+const claimNameOf = (group: string, id = ''): string | HttpError =>
+  /^[\w-]{1,64}$/.test(id) ? `${group} ${id}` : invalid("a claim's id must be 1 to 64 letters, digits, _ or -");
+
 export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { asJob = false } = {}): Promise<void> {
   const call = await callOf(edge, ctx, asJob ? { ...rules, parameters: ['timeout'] } : rules);
   if (!call) return;
@@ -54,6 +59,8 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   if (isShared instanceof HttpError) return refuse(ctx, isShared);
   const isSupervised = booleanOf(call.query, 'supervised', false);
   if (isSupervised instanceof HttpError) return refuse(ctx, isSupervised);
+  const claimName = call.query.has('id') ? claimNameOf(name, call.query.get('id')) : undefined;
+  if (claimName instanceof HttpError) return refuse(ctx, claimName);
   const { node, liveCalls, limits } = edge;
   const maxCalls = limits.maxLiveReaders + reservedClaims;
   if (liveCalls.counts.readers >= maxCalls)
@@ -87,10 +94,14 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   });
   ctx.res.on('close', claim.stopWaiting);
   const leave = liveCalls.enter('readers', ctx, claim.stopWaiting);
+  const unregister = claimName ? edge.claims.register(claimName, claim.stopWaiting) : undefined;
   const answer = await new Promise<ClaimAnswer>((resolve, reject) => {
     failed = reject;
     run(claim.run()).then(resolve, reject);
-  }).finally(leave);
+  }).finally(() => {
+    leave();
+    unregister?.();
+  });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
     ctx.req.takeBack = givingBack(edge, claim.giveBacks);
   setHeaders(ctx, { 'Lamport-Time': token });
@@ -99,6 +110,23 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   else if (answer instanceof HttpError)
     refuse(ctx, answer, true); // At worst, a repeated claim lets a lease run out.
   else send(ctx, 200, jsonType, answer);
+}
+
+/** Behind a load balancer, the claim may wait at another node. That node then learns of this call from the log. */
+export async function postEndWait(edge: Needs, ctx: LiveExchange, name: string): Promise<void> {
+  const call = await callOf(edge, ctx, { parameters: ['timeout', 'id'] });
+  if (!call) return;
+  const claim = claimNameOf(name, call.query.get('id'));
+  if (claim instanceof HttpError) return refuse(ctx, claim);
+  const allowed = await groupFor(edge, ctx, name, {
+    timeoutMs: call.timeoutMs,
+    lamportTime: call.lamportTime ?? 0,
+    linearizable: false,
+  });
+  if (allowed instanceof HttpError) return refuse(ctx, allowed);
+  setHeaders(ctx, { 'Lamport-Time': call.lamportTime ?? 0 });
+  if (edge.claims.endWait(claim)) return sendNothing(ctx);
+  if (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'endWait', group, claim }))) sendNothing(ctx);
 }
 
 /** Resuming with a promise makes `run` wait for it. */

@@ -5,7 +5,7 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import type { AddRoute, Method } from '../auth/routeRights.ts';
 import { nameAccepted, namePattern } from '../auth/tokenFile.ts';
 import type { Edge } from '../edge.ts';
-import { postClaim } from './claimRoute.ts';
+import { postClaim, postEndWait } from './claimRoute.ts';
 import { listLetters, postLetters } from './letterRoutes.ts';
 import { getGroup, listGroups } from './listing.ts';
 import { postReceipt } from './receiptRoutes.ts';
@@ -18,6 +18,7 @@ type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
 export const groupCalls: readonly (readonly [method: Method, pattern: string, handle: Handler])[] = [
   ['POST', '/v1/groups/:name/ack', (edge, ctx, name) => postReceipt(edge, ctx, name, 'ack')],
   ['POST', '/v1/groups/:name/claim', postClaim],
+  ['POST', '/v1/groups/:name/end-wait', postEndWait],
   ['POST', '/v1/groups/:name/fail', (edge, ctx, name) => postReceipt(edge, ctx, name, 'fail')],
   ['POST', '/v1/groups/:name/renew', (edge, ctx, name) => postReceipt(edge, ctx, name, 'renew')],
   ['POST', '/v1/groups/:name/pause', (edge, ctx, name) => postControl(edge, ctx, name, 'pause')],

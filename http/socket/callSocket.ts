@@ -48,8 +48,6 @@ const recheckMs = 4;
 /** A cancellation crosses an answer within one round trip, so only the newest answers need to be remembered. */
 const maxTakeBacks = 256;
 
-type WaitingCall = CallRecord & { readonly mayWait?: false };
-
 export class CallSocket implements AnswerSink {
   readonly closed: Promise<void>;
   /** Why the socket ended, if it did not end at the client's wish. */
@@ -59,7 +57,7 @@ export class CallSocket implements AnswerSink {
   readonly #handshake: IncomingMessage;
   readonly #serve: ServeCall;
   /** The calls that have not started yet, by id, oldest first. */
-  #waiting = new Map<number, WaitingCall>();
+  #waiting = new Map<number, CallRecord>();
   readonly #running = new SortedNumberMap<{ readonly req: ClientRequest; readonly res: SocketAnswer }>();
   readonly #takeBacks = new Map<number, () => void>();
   #reads = 0;
@@ -120,17 +118,11 @@ export class CallSocket implements AnswerSink {
     if (this.#waiting.size === 0) this.#waiting = new Map(); // A long-lived Map would keep old calls alive (numbered.ts).
     for (const record of records) {
       if ('id' in record) this.#waiting.set(record.id, record);
-      else if ('cancel' in record) this.#cancel(record.cancel);
-      else this.#endWait(record.endWait);
+      else this.#cancel(record.cancel);
     }
     void this.#edge.turns.run(this.#startWaiting);
   }
 
-  #endWait(id: number): void {
-    const call = this.#waiting.get(id);
-    if (call) this.#waiting.set(id, { ...call, mayWait: false });
-    else this.#running.get(id)?.req.endWait();
-  }
   #cancel(id: number): void {
     if (this.#waiting.delete(id)) return;
     this.#running.get(id)?.res.close();
@@ -158,7 +150,7 @@ export class CallSocket implements AnswerSink {
     }, recheckMs);
   };
 
-  #start(call: WaitingCall): void {
+  #start(call: CallRecord): void {
     const { id, method, path, headers } = call;
     const { socket, headers: opened } = this.#handshake;
     const req = new ClientRequest(socket);
@@ -166,7 +158,6 @@ export class CallSocket implements AnswerSink {
     req.url = path;
     req.headers = opened.cookie === undefined ? headers : { ...headers, cookie: opened.cookie };
     req.complete = true;
-    if (call.mayWait === false) req.endWait();
     const res = new SocketAnswer(id, this);
     const reads = Number(isRead(call));
     const weight = weightOf(call);

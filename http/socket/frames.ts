@@ -21,11 +21,6 @@ export interface CallRecord {
 export interface CancelRecord {
   readonly cancel: number;
 }
-/** Asks for the answer of a call that waits for news. */
-export interface EndWaitRecord {
-  readonly endWait: number;
-}
-type ClientRecord = CallRecord | CancelRecord | EndWaitRecord;
 
 /** Larger calls belong on HTTP, where they hold up no others, and where the token is checked before the body is read. */
 export const maxFrameBytes = 128 * 1024;
@@ -42,8 +37,8 @@ const knownHeaders = new Map(
 );
 
 /** Returns all records of a frame, or what is wrong with the first bad one. */
-export function recordsIn(frame: Buffer): ClientRecord[] | HttpError {
-  const records: ClientRecord[] = [];
+export function recordsIn(frame: Buffer): (CallRecord | CancelRecord)[] | HttpError {
+  const records: (CallRecord | CancelRecord)[] = [];
   for (let at = 0; at <= frame.length; ) {
     const found = frame.indexOf(separatorByte, at);
     const end = found < 0 ? frame.length : found;
@@ -58,12 +53,10 @@ export function recordsIn(frame: Buffer): ClientRecord[] | HttpError {
 export const badFrame = (why: string): HttpError =>
   new HttpError('MALFORMED_REQUEST', `no call of this frame was made, because ${why}`);
 
-function recordIn(bytes: Buffer): ClientRecord | string {
+function recordIn(bytes: Buffer): CallRecord | CancelRecord | string {
   const found = bytes.indexOf(lineFeed);
   const headEnd = found < 0 ? bytes.length : found;
-  const head = objectIn(bytes.toString('utf8', 0, headEnd));
-  if (isId(head.end_wait) && Object.keys(head).length === 1) return { endWait: head.end_wait };
-  const { id, method, path, headers = {}, keys, cancel, ...others } = head;
+  const { id, method, path, headers = {}, keys, cancel, ...others } = objectIn(bytes.toString('utf8', 0, headEnd));
   for (const name in others) return `has the unknown field ${nameIn(name)}`;
   if (isId(cancel) && id === undefined) return { cancel };
   if (!isId(id) || typeof method !== 'string' || typeof path !== 'string' || cancel !== undefined)

@@ -196,6 +196,7 @@ const operations: Draws<Operation> = {
   ),
   change: record({ kind: kind('change'), id: number, settings, usedAt: number }),
   touch: record({ kind: kind('touch'), id: number, usedAt: number }),
+  endWait: record({ kind: kind('endWait'), claim: text }),
   forget: record({ kind: kind('forget'), id: number, producer: text }),
   refused: record({
     kind: kind('refused'),
@@ -322,6 +323,7 @@ const requests: Draws<StreamRequest> = {
   postpone: record({ kind: kind('postpone'), group: number, receipt }),
   beginSuspect: record({ kind: kind('beginSuspect'), group: number, receipt }),
   rest: record({ kind: kind('rest'), group: number, receipt, ms: number }),
+  endWait: record({ kind: kind('endWait'), group: number, claim: text }),
   expire: record({ kind: kind('expire'), group: number, receipt }),
   linger: record({ kind: kind('linger'), group: number, receipt }),
   fail: sometimes(

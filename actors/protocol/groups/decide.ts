@@ -28,6 +28,8 @@ export function decideForGroup(table: StreamTable, request: GroupRequest, moment
       return takeLetters(table, group, request, moment.now);
     case 'place':
       return place(table, group, request, moment.now);
+    case 'endWait':
+      return { kind: 'endWait', claim: request.claim };
     case 'claim':
       return grant(group, request, moment);
     default:

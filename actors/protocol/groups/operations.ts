@@ -1,5 +1,5 @@
 /** The operations that the leader logs for consumer groups. Each holds a whole row, so applying it never needs the old one. */
-import { given } from '../streams/rows.ts';
+import { given, readText } from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
 import { type LettersRow, readLettersRow, writeLettersRow } from './letters.ts';
 import { type Charge, readCharge, writeCharge } from './limits.ts';
@@ -30,6 +30,8 @@ export type GroupOperation =
   | { readonly kind: 'group'; readonly row: GroupRow; readonly isFromNow: boolean; readonly endsHolds?: true }
   | { readonly kind: 'ungroup'; readonly id: GroupId }
   | ({ readonly kind: 'letters'; readonly time: number } & LettersRow)
+  /** It changes no row, and only reaches the node at which this claim waits. */
+  | { readonly kind: 'endWait'; readonly claim: string }
   | PositionOperation;
 
 /** Why the leader refused a request to a group. The order is part of the log format. */
@@ -65,6 +67,11 @@ export const groupOperationCodecs: HeadCodecs<GroupOperation> = {
     code: 10,
     write: (out, { id }) => out.varint(id),
     read: (from) => ({ kind: 'ungroup', id: from.varint() }),
+  },
+  endWait: {
+    code: 17,
+    write: (out, { claim }) => out.text(claim),
+    read: (from) => ({ kind: 'endWait', claim: readText(from) }),
   },
   position: {
     code: 11,

@@ -129,6 +129,8 @@ export type GroupRequest =
   | PutGroupRequest
   | { readonly kind: 'deleteGroup'; readonly group: GroupId }
   | ClaimRequest
+  /** Tells the node at which the claim with this name waits to answer it now. */
+  | { readonly kind: 'endWait'; readonly group: GroupId; readonly claim: string }
   | ControlRequest
   | LettersRequest
   | PlaceRequest
@@ -152,7 +154,7 @@ function needsFormat8(request: GroupRequest): boolean {
   if (request.kind === 'putGroup') return (request.settings.backoffMs ?? 0) > groupLimits.maxWaitMs;
   if (request.kind === 'claim') return request.isSupervised === true;
   if (request.kind === 'fail') return request.thrown !== undefined;
-  return ['beginSuspect', 'rest', 'linger', 'expire'].includes(request.kind);
+  return ['beginSuspect', 'rest', 'linger', 'expire', 'endWait'].includes(request.kind);
 }
 
 function needsFormat7(request: GroupRequest): boolean {
@@ -391,6 +393,11 @@ export const groupRequestCodecs: HeadCodecs<GroupRequest> = {
     code: 118,
     write: (out, { group, receipt }) => writeReceipt(out.varint(group), receipt),
     read: (from) => ({ kind: 'expire', group: from.varint(), receipt: readReceipt(from) }),
+  },
+  endWait: {
+    code: 119,
+    write: (out, { group, claim }) => out.varint(group).text(claim),
+    read: (from) => ({ kind: 'endWait', group: from.varint(), claim: readText(from) }),
   },
 };
 

@@ -84,6 +84,8 @@ const put: Operation = {
   examples: [example(audit, { streams: 'bank/*' }, 201, settings)],
 };
 
+const claimId = { type: 'string', pattern: '^[\\w-]{1,64}$' } as const;
+
 const claim: Operation = {
   ...writing,
   id: 'claimMessages',
@@ -117,6 +119,7 @@ const claim: Operation = {
       { type: 'boolean' },
       'Like `shared`, but the worker also heeds `crashes` and `limited` in its leases, so that a message runs alone only after four crashes. Before log format 8, this is the same as `shared`, and older nodes refuse it.',
     ),
+    query('id', claimId, 'A unique id of your choice, for `end-wait`. Nodes up to 0.10.0 refuse it.'),
     lamportTime,
   ],
   body: jsonContent(schema('Claim')),
@@ -130,6 +133,23 @@ const claim: Operation = {
     example(`${audit}/claim`, { worker: 'w1' }, 200, first),
     example(`${audit}/claim`, { worker: 'w2', max: 10 }, 200, second),
   ],
+};
+
+const endWait: Operation = {
+  ...writing,
+  id: 'endClaimWait',
+  method: 'POST',
+  path: `${path}/end-wait`,
+  summary: { en: "End a claim's wait", es: 'Terminar la espera de una reclamación' },
+  description:
+    'Makes a waiting claim answer now, at whichever node it waits. Unlike closing its connection, this cannot lose leases that are just ' +
+    'being granted. It has no effect on a claim that has not arrived yet, so repeat it until the claim has answered. It needs log format 8.',
+  parameters: [groupParameter, query('id', claimId, 'The `id` of the claim. It is required.'), ...writeParameters],
+  answers: [
+    { status: 204, description: 'If the claim was waiting, it is about to answer.', headers: ['Lamport-Time'] },
+  ],
+  errors: [...bodyErrors, 'GROUP_NOT_FOUND'],
+  examples: [{ path: `${audit}/end-wait?id=w1-17`, status: 204 }],
 };
 
 const withReceipt = {
@@ -237,4 +257,4 @@ export const groupDeletion: Operation = {
   examples: [{ path: audit, status: 204 }],
 };
 
-export const groupOperations: readonly Operation[] = [put, claim, renew, ack, fail, get, list];
+export const groupOperations: readonly Operation[] = [put, claim, endWait, renew, ack, fail, get, list];

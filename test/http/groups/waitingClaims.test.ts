@@ -62,6 +62,22 @@ test('cost no entry while they wait, and get no lease once they have ended', asy
   assert.equal(await batchesAfter(three, index), [['append']]);
 });
 
+test('answer when any node is asked to end their wait, which costs an entry only at another node', async ([
+  one,
+  two,
+], cluster) => {
+  for (const node of [one, two]) {
+    const name = `endedAt${node.id}`;
+    const { answer, index } = await waitingClaim(cluster, one, name, 'timeout=60000&id=a');
+    assert.is((await post(node, `groups/${name}/end-wait`)).status, 400);
+    assert.is((await post(node, `groups/${name}/end-wait?id=a`)).status, 204);
+    let status: number | undefined;
+    void answer.then((answered) => (status = answered.status));
+    await untilTrue('the answer to the claim', () => status === 204);
+    assert.equal(await batchesAfter(one, index), node === one ? [] : [['endWait']]);
+  }
+});
+
 test('are not granted to a node that has gone silent', async ([one, , three], cluster) => {
   const { answer, index } = await waitingClaim(cluster, one, 'silent');
   cluster.cut(1);

@@ -183,17 +183,6 @@ test('gives back the lease of a supervised claim whose answer has crossed its ca
   assert.equal([messages.length, crashes], [1, undefined]);
 });
 
-test('answers a claim or a long poll whose wait is ended, even before it has begun to wait', async ([one]) => {
-  const { send, park, outcome } = await open(one);
-  send(call(1, 'PUT', '/v1/groups/idle', '{"streams":"idle/*"}'), append(2, 'quiet'));
-  await Promise.all([1, 2].map(outcome));
-  const claim = (id: number) => call(id, 'POST', '/v1/groups/idle/claim?timeout=60000');
-  send(claim(3));
-  await park(4, 'quiet');
-  send(claim(5), poll(6, 'quiet'), ...[3, 4, 5, 6, 99].map((id) => `{"end_wait":${id}}`));
-  assert.equal(await Promise.all([3, 4, 5, 6].map(outcome)), ['204', '204', '204', '204']);
-});
-
 test('grants many leases in one claim, each on another stream, and answers their acknowledgements together', async ([
   one,
 ]) => {

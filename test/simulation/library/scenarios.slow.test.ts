@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine } from 'xstate';
 import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
-import type { Log, WorkerOptions } from '../../../client/types.ts';
+import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
@@ -72,6 +72,28 @@ Scenarios('a worker that has just finished its last job stops within a few round
     const stoppedAt = journal.now;
     await worker.stop();
     assert.ok(journal.now - stoppedAt < 200, `it took ${journal.now - stoppedAt} ms of virtual time`);
+  }),
+);
+
+Scenarios('a worker without a socket that stops while its claim is being granted gives the lease back at once', () =>
+  play(async ({ own, start, until, journal }) => {
+    let worker: Consumer;
+    let stopMs: number | undefined;
+    const { host } = start(({ log }) => (worker = log.consume('g', { streams: 'a', leaseMs: 2000 }, () => {})), {
+      socketRefusal: 'forbids',
+      latencyMs: 50,
+    });
+    await own.host.sleep(3000);
+    await own.log.stream('a').append([1]);
+    host.soon(async () => {
+      const stoppedAt = journal.now;
+      await worker.stop();
+      stopMs = journal.now - stoppedAt;
+    });
+    await until('the stop', () => stopMs !== undefined);
+    await own.host.sleep(3000);
+    assert.equal([journal.counts.leases, journal.counts.leasesRunOut], [1, 0]);
+    assert.ok(Number(stopMs) < 500, `it took ${stopMs} ms of virtual time`);
   }),
 );
 
