@@ -18,6 +18,12 @@ export function shareClass(type: abstract new (...args: never) => object, name: 
   });
 }
 
+/** Hears that a client has started workers for these groups. `done` settles when they have stopped. */
+export type WorkerListener = (groups: readonly string[], done: Promise<unknown>) => void;
+
+/** The test kit puts a listener on `globalThis` under this key, for the workers that other clients start at its node. */
+export const workerListenerKey = (url: string): symbol => Symbol.for(`distributed-log.workers ${url}`);
+
 /** A session has what its calls need under this key, for the parts of the library that are built on top of it. */
 export const sourceKey: unique symbol = /* @__PURE__ */ Symbol.for('distributed-log.source');
 

@@ -3,6 +3,7 @@
 import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
+import { type WorkerListener, workerListenerKey } from './copies.ts';
 import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -14,11 +15,23 @@ import { consume, drainWorkers, startWorkersAs } from './workers/consumers.ts';
 import { groupOf } from './workers/group.ts';
 import type { StartWorkers } from './workers/plan.ts';
 
+const announcing =
+  (start: StartWorkers): StartWorkers =>
+  (source, plan) => {
+    const consumer = start(source, plan);
+    const groups = plan.groups.map(({ group }) => group);
+    for (const url of source.nodes.urls) {
+      const listener: WorkerListener | undefined = Reflect.get(globalThis, workerListenerKey(url));
+      listener?.(groups, consumer.done);
+    }
+    return consumer;
+  };
+
 /** `workerName` gives the default name of this process in consumer groups. Only hosts pass the last two (host.ts). */
 export const connectIn = (
   runtime: Runtime,
   workerName: () => string,
-  watching = (start: StartWorkers): StartWorkers => start,
+  watching = announcing,
   reach?: Pick<Reach, 'locate' | 'send'>,
 ): Connect =>
   connectBy({

@@ -36,6 +36,8 @@ export class FakeTimerWatcher {
   readonly fakedDate = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
   /** How far the node's date is ahead of the real one while it follows no faked date. */
   readonly dateOffsetMs = areTimersFaked() ? fakedDateNow() - realRuntime.now() || 0 : 0;
+  /** How far the test's `Date.now()` is ahead of the real one, whatever it fakes. The node's thread reads it. */
+  readonly testOffsetMs = new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
   /** A clock may still hold callbacks after the test has uninstalled it. */
   readonly #clocks = new Set(clocksAtImport);
   #cancelTimer = (): void => {};
@@ -46,7 +48,9 @@ export class FakeTimerWatcher {
 
   /** Tells the node about a new faked date at once, rather than at the next check. */
   shareDate(): void {
-    this.fakedDate[0] = areTimersFaked() ? Number.NaN : fakedDateNow();
+    const faked = fakedDateNow();
+    this.fakedDate[0] = areTimersFaked() ? Number.NaN : faked;
+    this.testOffsetMs[0] = faked - realRuntime.now() || 0;
   }
 
   stop(): void {

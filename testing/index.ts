@@ -1,9 +1,10 @@
 /** `distributed-log/testing`: a real node in memory, for the tests of applications. See docs/guides/testing.md. */
 import { hostname } from 'node:os';
+import { workerListenerKey } from '../client/copies.ts';
 import { connectIn, type Runtime } from '../client/host.ts';
 import type { Codec, Session } from '../client/node.ts';
 import { FakeTimerWatcher } from './fakeTimers.ts';
-import { HandlerErrors } from './handlerErrors.ts';
+import { HandlerErrors, warn } from './handlerErrors.ts';
 import { realRuntime } from './realRuntime.ts';
 import { callThread } from './thread.ts';
 import { checkHandlerWait, TimeTravel } from './timeTravel.ts';
@@ -25,11 +26,24 @@ export async function testLog({ handlerWaitMs, onHandlerError, ...options }: Tes
   const errors = new HandlerErrors(onHandlerError);
   const fakes = new FakeTimerWatcher();
   const nodeId = ++lastNodeId;
-  const url = await callThread('start', nodeId, fakes.fakedDate, fakes.dateOffsetMs).catch((error) => {
-    fakes.stop();
-    throw error;
-  });
-  const stop = (): Promise<void> => callThread('stop', nodeId).finally(() => fakes.stop());
+  const url = await callThread('start', nodeId, fakes.fakedDate, fakes.dateOffsetMs, fakes.testOffsetMs).catch(
+    (error) => {
+      fakes.stop();
+      throw error;
+    },
+  );
+  const time = new TimeTravel((request) => callThread('step', nodeId, request), errors);
+  const listenerKey = workerListenerKey(url);
+  Reflect.set(globalThis, listenerKey, time.watchOthers);
+  const stop = (): Promise<void> => {
+    if (Reflect.get(globalThis, listenerKey) === time.watchOthers) Reflect.deleteProperty(globalThis, listenerKey);
+    return callThread('stop', nodeId).finally(() => fakes.stop());
+  };
+  // If the thread fails, the test's own calls say so.
+  callThread('pastTimerWarning', nodeId).then(
+    (text) => text && warn(text),
+    () => {},
+  );
 
   const runtime: Runtime = {
     ...realRuntime,
@@ -41,7 +55,6 @@ export async function testLog({ handlerWaitMs, onHandlerError, ...options }: Tes
     warn: errors.printWarning,
     workflowThrew: (failure) => errors.add(failure),
   };
-  const time = new TimeTravel((request) => callThread('step', nodeId, request), errors);
   try {
     const log = connectIn(
       runtime,

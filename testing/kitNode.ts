@@ -6,6 +6,7 @@ import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import { rangeBelow } from '../actors/protocol/streams/streamMap.ts';
 import { waitOf } from '../http/groups/limitStatus.ts';
 import { TestCluster } from './cluster.ts';
+import { PastTimers } from './pastTimers.ts';
 
 /** Something that the consumers still have to do. Without a lease, the group has ready streams or does not exist yet. */
 export interface Work {
@@ -35,16 +36,18 @@ const extendedLeaseMs = 200 * 365 * 86_400_000;
 const writeTimeoutMs = 2_000;
 
 export class KitNode {
+  readonly pastTimers: PastTimers;
   readonly #cluster: TestCluster;
 
-  constructor(cluster: TestCluster) {
+  constructor(cluster: TestCluster, testNow: () => number = Date.now) {
     this.#cluster = cluster;
+    this.pastTimers = new PastTimers(this.#facade.streams, testNow);
   }
 
-  static async start(dateNow: () => number): Promise<KitNode> {
+  static async start(dateNow: () => number, testNow: () => number): Promise<KitNode> {
     // The node must find all expired streams directly after a jump, not in steps.
     const node = { streamSizes: { ...streamSizes, sweepRows: 1e9 } };
-    return new KitNode(await TestCluster.start({ nodes: 1, node, dateNow }));
+    return new KitNode(await TestCluster.start({ nodes: 1, node, dateNow }), testNow);
   }
 
   get url(): string {
@@ -52,6 +55,7 @@ export class KitNode {
   }
 
   close(): Promise<void> {
+    this.pastTimers.close();
     return this.#cluster.close();
   }
 

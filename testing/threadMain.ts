@@ -8,11 +8,12 @@ const timers = new Map<number, NodeJS.Timeout>();
 
 const calls = {
   /** Resolves with the node's URL. Its date is `fakedDate[0]`. While that is NaN, it is the real date plus `dateOffsetMs`. */
-  async start(nodeId: number, fakedDate: Float64Array, dateOffsetMs: number) {
-    const node = await KitNode.start(() => {
+  async start(nodeId: number, fakedDate: Float64Array, dateOffsetMs: number, testOffsetMs: Float64Array) {
+    const dateNow = (): number => {
       const [faked = Number.NaN] = fakedDate;
       return Number.isNaN(faked) ? Date.now() + dateOffsetMs : faked;
-    });
+    };
+    const node = await KitNode.start(dateNow, () => Date.now() + (testOffsetMs[0] ?? 0));
     nodes.set(nodeId, node);
     return node.url;
   },
@@ -25,6 +26,7 @@ const calls = {
       return undefined;
     }
   },
+  pastTimerWarning: async (nodeId: number) => nodes.get(nodeId)?.pastTimers.warning,
   async stop(nodeId: number) {
     const node = nodes.get(nodeId);
     nodes.delete(nodeId);

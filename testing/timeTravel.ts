@@ -4,6 +4,7 @@
  *
  * Only the jumps count towards `ms`. The real time that handlers take comes on top, so a chain of delays that add up to `ms` ends in time.
  */
+import type { WorkerListener } from '../client/copies.ts';
 import { type GroupWork, type LeaseControl, LogError, type StartWorkers, sleep } from '../client/host.ts';
 import { type HandlerErrors, warn } from './handlerErrors.ts';
 import type { StepRequest, StepResult, Work } from './kitNode.ts';
@@ -18,6 +19,8 @@ const abortedWaitMs = 250;
 const minWaitWithoutHandlerMs = 2_000;
 /** The same holds beside a running handler, but there it is more likely that the handler has taken the consumer's last slot. */
 const minWaitBesideHandlerMs = 500;
+/** The total wait of one call for the workers of other clients. We cannot see their handlers, and a test may let one hang on purpose. */
+const otherClientsWaitMs = 2_000;
 const maxAdvanceMs = 100 * 365 * 86_400_000;
 
 interface Handling {
@@ -54,6 +57,10 @@ export class TimeTravel {
   readonly #step: Step;
   readonly #errors: HandlerErrors;
   readonly #consumers = new Set<{ readonly group: string }>();
+  /** The groups of each consumer that another client in this process runs, unless we have given up on it. */
+  readonly #others = new Set<readonly string[]>();
+  /** How long the current call of `advance` has waited for nothing but those. */
+  #waitedForOthersMs = 0;
   /** The handlers that are running, by the number of their lease. */
   readonly #running = new Map<number, Handling>();
   /** The work that the current call of `advance` has stopped waiting for. It is removed when its handler returns. */
@@ -84,6 +91,11 @@ export class TimeTravel {
     };
   }
 
+  readonly watchOthers: WorkerListener = (groups, done) => {
+    this.#others.add(groups);
+    done.catch(() => {}).then(() => this.#others.delete(groups));
+  };
+
   #watched(work: GroupWork): GroupWork['handle'] {
     const { group } = work;
     const checked = this.#errors.watching(work);
@@ -107,6 +119,7 @@ export class TimeTravel {
       throw new TypeError(`advance takes a number of milliseconds from 0 to 100 years, not the ${typeof ms} ${ms}`);
     checkHandlerWait(handlerWaitMs);
     this.#skipped.clear();
+    this.#waitedForOthersMs = 0;
     await this.#started;
     for (let leftMs = Math.ceil(ms); leftMs > 0; ) leftMs -= await this.#settleAndJump(leftMs, handlerWaitMs);
     await this.#settleAndJump(0, handlerWaitMs);
@@ -116,11 +129,13 @@ export class TimeTravel {
   async #settleAndJump(maxMs: number, handlerWaitMs: number | undefined): Promise<number> {
     let lastProgress = '';
     let progressAt = 0;
+    let checkedAt = realRuntime.monotonicNow();
     for (; ; await sleep(realRuntime, 1)) {
       this.#errors.throwIfRejecting();
       const handled = this.#handled;
+      const own = new Set([...this.#consumers].map(({ group }) => group));
       const result = await this.#step({
-        groups: [...new Set([...this.#consumers].map(({ group }) => group))],
+        groups: [...new Set([...own, ...[...this.#others].flat()])],
         skipped: [...this.#skipped],
         running: [...this.#running.keys()],
         maxMs,
@@ -130,6 +145,9 @@ export class TimeTravel {
       if (result.kind === 'jumped') return result.ms;
 
       const now = realRuntime.monotonicNow();
+      const ownWork = result.work.filter(({ group, isOfNode }) => isOfNode || own.has(group));
+      if (ownWork.length === 0 && result.work[0]) this.#noteWaitForOthers(result.work[0], now - checkedAt);
+      checkedAt = now;
       const progress = `${handled} ${result.progress}`;
       if (progress !== lastProgress || handled !== this.#handled) {
         lastProgress = progress;
@@ -140,9 +158,19 @@ export class TimeTravel {
       // A handler that has timed out keeps its place for a while (R88), but a test should not have to wait for that in real time.
       for (const { signal, lease } of this.#running.values())
         if (signal.aborted && waitedMs >= Math.min(abortedWaitMs, handlerWaitMs ?? Infinity)) lease.leaveHandler();
-      if (result.work.every((work) => waitedMs >= this.#waitMsFor(work, handlerWaitMs)))
-        for (const work of result.work) this.#skip(work, waitedMs);
+      if (ownWork.every((work) => waitedMs >= this.#waitMsFor(work, handlerWaitMs)))
+        for (const work of ownWork) this.#skip(work, waitedMs);
     }
+  }
+
+  #noteWaitForOthers({ group }: Work, ms: number): void {
+    this.#waitedForOthersMs += ms;
+    if (this.#waitedForOthersMs < otherClientsWaitMs) return;
+    this.#others.clear();
+    warn(
+      `advance() waited ${otherClientsWaitMs} ms for the workers of a client from connect(log.url), but the group "${group}" still has work. ` +
+        'It no longer waits for them, so their leases may run out. To wait longer, start them on the test log itself, or on log.session().',
+    );
   }
 
   #waitMsFor(work: Work, handlerWaitMs: number | undefined): number {

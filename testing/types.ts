@@ -48,6 +48,8 @@ export interface TestLog<T = string> extends Log<T> {
    * of this client and its sessions have nothing left to do. `advance(0)` only waits for them. The clock also runs in real time.
    *
    * If the handlers make no progress for `handlerWaitMs`, it goes on without them, and says so on stderr. They keep their leases.
+   *
+   * It also waits for the workers of other clients in this process, but only for two seconds in all, and their leases can run out.
    */
   advance(ms: number, options?: AdvanceOptions): Promise<void>;
 }

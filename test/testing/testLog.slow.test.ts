@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fromPromise, setup } from 'xstate';
+import { connect } from '../../client/node.ts';
 import { workflows } from '../../client/xstate.ts';
 import { type TestLog, type TestLogOptions, testLog } from '../../testing/index.ts';
 import { all } from '../client/outcomes.ts';
@@ -39,6 +40,30 @@ Kit('goes on without it, keeps its lease, and waits for its group again once it 
     await log.close();
   }
 });
+
+Kit('gives up on the handler of a second client with one warning, and lets its lease run out', () =>
+  withWarnings(async (warnings) => {
+    const log = await testLog();
+    const second = connect(log.url, { notice: () => {} });
+    let release = (): void => {};
+    try {
+      await log.stream('a').append([1]);
+      const hanging = second.consume('g', { streams: 'a' }, () => {
+        hanging.stop().catch(() => {});
+        return new Promise<void>((resolve) => (release = resolve));
+      });
+      await log.advance(60_000);
+      const seen: unknown[] = [];
+      log.consume('g', { streams: 'a' }, ({ value }) => void seen.push(value));
+      await log.advance(60_000);
+      assert.equal([seen, warnings.length], [[1], 1]);
+      assert.match(`${warnings}`, 'connect(log.url), but the group "g" still has work');
+    } finally {
+      release();
+      await second.close().finally(() => log.close());
+    }
+  }),
+);
 
 /** Runs a workflow whose task has a deadline of a minute past that deadline, and returns the state in which it ends. */
 async function raceAgainstDeadline(log: TestLog, task: () => Promise<unknown>): Promise<unknown> {

@@ -1,8 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { json, RetryLater } from '../../client/index.ts';
+import { connect } from '../../client/node.ts';
 import { type TestLog, testLog } from '../../testing/index.ts';
 import { all } from '../client/outcomes.ts';
+import { withWarnings } from './stderr.ts';
 
 const Kit = suite('testLog');
 
@@ -28,6 +30,33 @@ Kit(
     await log.advance(0);
     assert.equal(await valuesOf(log, 'c'), [3, 5]);
   }),
+);
+
+Kit(
+  'advance waits for the workers of a second client',
+  withLog(async (log) => {
+    const second = connect(log.url);
+    const seen: unknown[] = [];
+    await log.queue('mails').add('ann', { afterMs: day });
+    second.queue('mails').work(({ value }) => void seen.push(value));
+    await log.advance(day).finally(() => second.close());
+    assert.equal(seen, ['ann']);
+  }),
+);
+
+Kit(
+  'warns once of an `at` that only advance has put in the past',
+  withLog((log) =>
+    withWarnings(async (warnings) => {
+      const add = (id: string, inMs: number) => log.queue('mails').add(1, { id, at: new Date(Date.now() + inMs) });
+      await log.advance(day);
+      await Promise.all([add('overdue', -minute), add('now', 0), add('later', 2 * day)]);
+      await Promise.all([add('mistaken', minute), add('again', minute)]);
+      await log.advance(0);
+      assert.is(warnings.length, 1);
+      assert.match(`${warnings}`, /mistaken" is due at once.*Use afterMs/);
+    }),
+  ),
 );
 
 Kit(
