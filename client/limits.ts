@@ -46,11 +46,14 @@ export const firstReadTryMs = 5_000;
 export const firstLineMs = 4_000;
 /** Nodes end a long poll after 20 seconds by default, and that wait must not count as a timeout. */
 export const longPollMs = 25_000;
-/** A client's long polls for workflow results. A socket takes 4,096 calls, and a node 7,000 long polls and claims from all its clients. */
+/**
+ * The long polls for workflow results that a client keeps even when the nodes are full. A socket takes 4,096 calls, and a node 7,000 long
+ * polls and claims from all its clients.
+ */
 export const maxLongPolls = 2_000;
 /** The average time between the reads of a parked follower that nothing wakes. */
 export const parkedMs = 20_000;
-/** The followers' concurrent reads of each of two kinds. A node runs 16 of a socket at a time, so a write waits for at most four rounds. */
+/** The followers' concurrent reads of each of two kinds, once the nodes are full. A node runs 16 of a socket at a time, so a write waits for at most four rounds. */
 export const maxFollowerReads = 32;
 /** The largest `last` that nodes accept. */
 export const maxLast = 1_000;

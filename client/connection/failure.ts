@@ -24,6 +24,9 @@ export function objectIn(text: string): ReturnType<typeof JSON.parse> {
   }
 }
 
+/** Whether a node has refused a call because it has too many. */
+export const lacksRoom = ({ code }: LogError): boolean => /^(OVERLOADED|TOO_MANY_(TAILS|CONNECTIONS))$/.test(code);
+
 /** An error answer from a node or a proxy. `now` is the wall time. */
 export async function failureOfAnswer(response: Reply, now: number): Promise<Failure> {
   const { status, statusText, headers } = response;

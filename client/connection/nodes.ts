@@ -7,7 +7,7 @@
  * - An idle client has no timers running.
  */
 
-import { InvalidAnswer } from '../errors.ts';
+import { InvalidAnswer, type LogError } from '../errors.ts';
 import {
   firstTryMs,
   healthFreshMs,
@@ -22,7 +22,7 @@ import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, setPatientTimer, sleep, whenAborted, within } from '../runtime/waiting.ts';
 import type { Options } from '../types.ts';
 import type { Attempts } from './attempts.ts';
-import { type Failure, failureOfAnswer, failureOfThrow, objectIn } from './failure.ts';
+import { type Failure, failureOfAnswer, failureOfThrow, lacksRoom, objectIn } from './failure.ts';
 import type { Reply, Transport } from './request.ts';
 import { SessionPosition } from './sessionPosition.ts';
 import { type Cancel, SocketBroken, type Sockets } from './sockets.ts';
@@ -51,6 +51,8 @@ export interface RetriedCall<R, Res = Response> {
   readonly firstTryMs?: number | undefined;
   /** The answer to a claim holds leases. If there are none, it is a 204 without the Lamport-Time that tells nodes from proxies. */
   readonly isClaim?: boolean;
+  /** The caller can do without this call. If a node lacks room for it and no other takes it, it is not retried. */
+  readonly isSurplus?: boolean;
   /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
   readonly finalCode?: string;
   /** The address to try first, whatever its record. */
@@ -156,6 +158,7 @@ export class Nodes {
     const { signal, until, tries } = question;
     const tried = new Set<string>();
     let refusing: Set<string> | undefined;
+    let noRoom: LogError | undefined;
     let round = 0;
     let waitMs = 0;
     let isTokenNew = false;
@@ -191,7 +194,9 @@ export class Nodes {
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
+      if (question.isSurplus && lacksRoom(error)) noRoom = error;
       if (tried.size < this.#nodes.length) continue;
+      if (noRoom) throw noRoom;
       const pauseMs = Math.max(this.#backoffMs(round++), waitMs);
       await sleep(this.runtime, Math.min(pauseMs, until - this.runtime.now()), signal);
       tried.clear();
@@ -308,7 +313,7 @@ export class Nodes {
     tryMs: number,
     maySocket: boolean,
   ): Promise<{ readonly value: R } | Failure> {
-    const { memory, signal, isClaim = false } = question;
+    const { memory, signal, isClaim = false, isSurplus } = question;
     const call = question.call(tryMs);
     const stop = new AbortController();
     let cancel: Cancel | undefined;
@@ -342,7 +347,7 @@ export class Nodes {
         const headers = this.#headersWith(memory, call.headers);
         [coming, cancel] = this.#sockets.send(
           url,
-          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim },
+          { method, path, headers, body: `${body ?? ''}`, canJoin, tryMs, isClaim, isSurplus },
           overHttp,
         );
       } else coming = overHttp();

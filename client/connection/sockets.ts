@@ -20,6 +20,7 @@ export interface SocketCall extends SocketRequest {
   /** How long the attempt may take. */
   readonly tryMs: number;
   readonly isClaim: boolean;
+  readonly isSurplus?: boolean | undefined;
 }
 
 /** Ends an attempt. `isLate` means that its time is up. */
@@ -40,9 +41,11 @@ interface Fallback {
   readonly wasSilent: boolean;
 }
 
+const surplusKeyOf = (url: string): string => `${url} surplus`;
+
 export class Sockets {
   readonly #runtime: Runtime;
-  /** The socket that takes the calls to each address. */
+  /** The socket that takes the calls to each address. Surplus calls have one of their own, so that they cannot crowd out the others. */
   readonly #newest = new Map<string, CallSocket>();
   readonly #open = new Set<CallSocket>();
   readonly #fallbacks = new Map<string, Fallback>();
@@ -56,7 +59,7 @@ export class Sockets {
 
   /** Tries the socket, and otherwise `overHttp`. Returns the answer, and the function that makes it reject. */
   send(url: string, call: SocketCall, overHttp: () => Promise<Reply>): [Promise<Reply>, Cancel] {
-    const socket = lengthOf(call) < maxRecordLength ? this.#socketTo(url, call.tryMs) : undefined;
+    const socket = lengthOf(call) < maxRecordLength ? this.#socketTo(url, call) : undefined;
     let isCancelled = false;
     let cancelOnSocket: Cancel | undefined;
     // If HTTP fails too, the node is down and its socket is not to blame.
@@ -105,12 +108,13 @@ export class Sockets {
     for (const socket of this.#open) socket.heardAt = this.#runtime.now();
   }
 
-  #socketTo(url: string, tryMs: number): CallSocket | undefined {
+  #socketTo(url: string, { tryMs, isSurplus }: SocketCall): CallSocket | undefined {
     if (this.#isClosed) return undefined;
     const fallback = this.#fallbacks.get(url);
-    let socket = this.#newest.get(url);
+    const key = isSurplus ? surplusKeyOf(url) : url;
+    let socket = this.#newest.get(key);
     if (socket?.takesCalls && socket.isStale) socket.retire();
-    if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url);
+    if (!socket?.takesCalls) socket = this.#runtime.now() < (fallback?.until ?? 0) ? undefined : this.#openTo(url, key);
     // Once a socket has failed, calls do not wait for another to open.
     const isDoubtful = socket?.hasOpened
       ? fallback?.wasSilent && !socket.frames && tryMs > firstReadTryMs
@@ -118,10 +122,10 @@ export class Sockets {
     return isDoubtful ? undefined : socket;
   }
 
-  #openTo(url: string): CallSocket | undefined {
+  #openTo(url: string, key: string): CallSocket | undefined {
     const socket = new CallSocket(url, this.#runtime);
     if (!socket.takesCalls) return undefined;
-    this.#newest.set(url, socket);
+    this.#newest.set(key, socket);
     this.#open.add(socket);
     socket.onClose = () => {
       this.#open.delete(socket);
@@ -136,6 +140,6 @@ export class Sockets {
     if (last && now < last.until) return;
     const ms = last && now < last.until + noSocketMsMax ? Math.min(2 * last.ms, noSocketMsMax) : noSocketMsMin;
     this.#fallbacks.set(url, { ms, until: now + ms, wasSilent });
-    this.#newest.get(url)?.retire();
+    for (const key of [url, surplusKeyOf(url)]) this.#newest.get(key)?.retire();
   }
 }

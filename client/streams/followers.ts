@@ -1,20 +1,28 @@
 /**
  * Bounds what a client's waits for workflow results ask of the nodes, so that they leave room for writes and claims. Each follows a stream.
  *
+ * All followers long-poll for as long as some node has room, because nothing else is as quick and sees a stream that is about to expire.
+ * Those beyond `maxLongPolls` are *surplus*, and use a second socket. Once the nodes refuse one, the client is *crowded* until none is parked:
+ *
  * - Only a limited number of followers long-poll. The others are *parked*: they have no call open, and read when they are woken.
  * - One follower of `a/*` wakes all parked followers of streams below `a/`. It is only a hint, because the token may not allow it, and it
  *   does not see a stream being closed or deleted. So a parked follower also reads about as often as it would repeat a long poll.
  * - Their reads take turns, because a node starts the calls of a socket in order, and a write would wait behind all of them.
  */
+import { lacksRoom } from '../connection/failure.ts';
+import { SessionPosition } from '../connection/sessionPosition.ts';
+import type { LogError } from '../errors.ts';
 import { firstReadTryMs, maxFollowerReads, maxLongPolls, parkedMs } from '../limits.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
+import type { StreamSource } from './calls.ts';
+import { type Pacer, readPages } from './reader.ts';
 
-/** Follows a prefix from now on. The first page comes at once. */
-type FollowPrefix = (
-  prefix: string,
-  signal: AbortSignal,
-) => AsyncIterable<{ readonly messages: readonly { readonly stream: string }[] }>;
+const crowdedWarning =
+  'the nodes have no room for all waiting calls of result(), so some now check their instance only when its prefix has news, or every 10 to ' +
+  '30 seconds. An instance that is deleted or expires before that check rejects with STREAM_NOT_FOUND. Wait for fewer results at a time, ' +
+  'or keep finishedTtlSeconds at 60 or more.';
 
 interface Watch {
   /** The functions that wake the parked followers, by stream. */
@@ -26,9 +34,11 @@ class Turns {
   readonly #runtime: Runtime;
   /** The functions that start the reads that wait for their turn, oldest first. */
   readonly #queued = new Set<() => void>();
+  readonly #maxReads: () => number;
   #reads = 0;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, maxReads: () => number) {
+    this.#maxReads = maxReads;
     this.#runtime = runtime;
   }
 
@@ -42,38 +52,65 @@ class Turns {
         const reading = read();
         resolve(reading);
         await within(this.#runtime, firstReadTryMs, reading).catch(() => {});
-        if (--this.#reads < maxFollowerReads) this.#queued.values().next().value?.();
+        if (--this.#reads < this.#maxReads()) this.#queued.values().next().value?.();
       };
       const unsubscribe = onAbort(signal, start);
-      if (this.#reads < maxFollowerReads || signal.aborted) void start();
+      if (this.#reads < this.#maxReads() || signal.aborted) void start();
       else this.#queued.add(start);
     });
   }
 }
 
-export class Followers {
-  readonly reads: Turns;
+const followersOfClients = new WeakMap<StreamSource['nodes'], Followers>();
+
+export function followersOf(source: StreamSource): Pacer {
+  const followers = followersOfClients.get(source.nodes) ?? new Followers(source);
+  // In a Cloudflare Worker, one request must not wait for the reads of another.
+  if (!isWorker) followersOfClients.set(source.nodes, followers);
+  return followers;
+}
+
+class Followers implements Pacer {
+  readonly #source: StreamSource;
+  readonly #reads: Turns;
   /** The reads that will probably find nothing have their own turns, so that they do not delay the others. */
   readonly #checks: Turns;
-  readonly #runtime: Runtime;
-  readonly #followPrefix: FollowPrefix;
   readonly #watches = new Map<string, Watch>();
+  /** The functions that wake the parked followers which are asleep, oldest first. */
+  readonly #sleepers = new Set<() => void>();
+  /** This leaves out the surplus ones. */
   #longPolls = 0;
+  #hasWarned = false;
 
-  constructor(runtime: Runtime, followPrefix: FollowPrefix) {
-    this.#runtime = runtime;
-    this.reads = new Turns(runtime);
-    this.#checks = new Turns(runtime);
-    this.#followPrefix = followPrefix;
+  constructor(source: StreamSource) {
+    this.#source = source;
+    this.#reads = new Turns(source.runtime, () => (this.#isCrowded ? maxFollowerReads : maxLongPolls));
+    this.#checks = new Turns(source.runtime, () => maxFollowerReads);
   }
 
-  /** Returns the function with which an up-to-date follower waits for its next page. That page may be empty. */
-  waiter<R>(name: string, ended: AbortSignal, longPoll: () => Promise<R>, read: () => Promise<R>): () => Promise<R> {
+  get #isCrowded(): boolean {
+    return this.#watches.size > 0;
+  }
+
+  inTurn<R>(read: () => Promise<R>, ended: AbortSignal): Promise<R> {
+    return this.#reads.run(read, ended);
+  }
+
+  waiter<R>(
+    name: string,
+    ended: AbortSignal,
+    longPoll: (isSurplus: boolean) => Promise<R>,
+    read: () => Promise<R>,
+  ): () => Promise<R> {
+    const { runtime } = this.#source;
     const hasRoom = (): boolean => this.#longPolls < maxLongPolls;
     /** Exists while the follower is parked. It is replaced before the news is read, so that a message during that read is not missed. */
     let woken: Stop | undefined;
     let unwatch: (() => void) | undefined;
-    const wake = (): void => woken?.abort();
+    const wake = (): void => {
+      this.#sleepers.delete(wake);
+      woken?.abort();
+    };
     const unpark = (): void => {
       wake();
       unwatch?.();
@@ -84,20 +121,43 @@ export class Followers {
       if (!ended.aborted) woken = new Stop();
       return read();
     };
-    onAbort(ended, unpark);
+    onAbort(ended, () => {
+      unpark();
+      if (hasRoom()) this.#sleepers.values().next().value?.();
+    });
     return async () => {
-      if (woken && !hasRoom()) await sleep(this.#runtime, parkedMs * (0.5 + this.#runtime.random()), woken);
+      if (woken && !hasRoom()) {
+        this.#sleepers.add(wake);
+        await sleep(runtime, parkedMs * (0.5 + runtime.random()), woken);
+        this.#sleepers.delete(wake);
+      }
       ended.throwIfAborted();
       if (hasRoom()) {
         unpark();
         this.#longPolls++;
-        return longPoll().finally(() => this.#longPolls--);
+        return longPoll(false).finally(() => this.#longPolls--);
+      }
+      if (!this.#isCrowded) {
+        try {
+          return await longPoll(true);
+        } catch (error) {
+          if (ended.aborted || !lacksRoom(error as LogError)) throw error;
+          this.#warnOnce(error);
+        }
       }
       unwatch ??= this.#watch(name, wake);
       woken ??= new Stop();
       const checked = await this.#checks.run(async () => (woken?.aborted ? undefined : read()), woken);
-      return checked ?? this.reads.run(readNews, ended);
+      return checked ?? this.inTurn(readNews, ended);
     };
+  }
+
+  #warnOnce(refusal: unknown): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const { nodes, runtime } = this.#source;
+    if (nodes.hasNotice) nodes.notice(crowdedWarning, refusal);
+    else runtime.warn(`distributed-log: ${crowdedWarning}`);
   }
 
   /** Calls `wake` whenever the stream may have new messages, until the returned function is called. */
@@ -121,15 +181,16 @@ export class Followers {
   async #run(prefix: string, { streams, stop: { signal } }: Watch): Promise<void> {
     while (!signal.aborted) {
       try {
+        const source = { ...this.#source, memory: new SessionPosition() };
         let isFirst = true;
-        for await (const { messages } of this.#followPrefix(prefix, signal)) {
+        for await (const { messages } of readPages(source, prefix, { after: 'now', signal }, true)) {
           // Any stream may have got a message before the watch began.
           const changed = isFirst ? streams.keys() : messages.map(({ stream }) => stream);
           for (const stream of changed) for (const wake of streams.get(stream) ?? []) wake();
           isFirst = false;
         }
       } catch {} // If the error concerns the followers too, their own reads will get it.
-      await sleep(this.#runtime, parkedMs, signal);
+      await sleep(this.#source.runtime, parkedMs, signal);
     }
   }
 }

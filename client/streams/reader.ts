@@ -9,17 +9,14 @@
 
 import { Attempts } from '../connection/attempts.ts';
 import type { Reply, ReplyHeaders } from '../connection/request.ts';
-import { SessionPosition } from '../connection/sessionPosition.ts';
 import { Watchdog } from '../connection/watchdog.ts';
 import { InvalidAnswer, LogError } from '../errors.ts';
 import { firstReadTryMs, longPollMs, maxLast } from '../limits.ts';
 import { iterate } from '../messages/iteration.ts';
-import { isWorker } from '../runtime/cloudflare.ts';
 import { isDate } from '../runtime/realms.ts';
 import type { Envelope, StreamReadOptions } from '../types.ts';
 import { ask, isOffset, pathOf, type StreamSource, tooOld, withOneDeadline } from './calls.ts';
 import { envelopeOf } from './envelope.ts';
-import { Followers } from './followers.ts';
 
 export interface Page<V> {
   readonly messages: Envelope<V>[];
@@ -28,12 +25,25 @@ export interface Page<V> {
   readonly headers: ReplyHeaders;
 }
 
+/** Decides when the readers that share it make their calls (followers.ts). */
+export interface Pacer {
+  /** Calls `read` when its turn comes or the signal aborts. */
+  inTurn<R>(read: () => Promise<R>, ended: AbortSignal): Promise<R>;
+  /** Returns the function with which an up-to-date follower waits for its next page. That page may be empty. */
+  waiter<R>(
+    name: string,
+    ended: AbortSignal,
+    longPoll: (isSurplus: boolean) => Promise<R>,
+    read: () => Promise<R>,
+  ): () => Promise<R>;
+}
+
 export interface PageOptions extends StreamReadOptions {
   /**
-   * Whether it may have to wait for a turn without a timeout, and may be parked (followers.ts). The application's own followers may not,
+   * With this, a reader may have to wait for a turn without a timeout, and may be parked. The application's own followers may not,
    * because only a long poll keeps a stream from expiring.
    */
-  readonly takesTurns?: boolean;
+  readonly pacer?: Pacer;
 }
 
 type Reading = [source: StreamSource, name: string, options: PageOptions, follows: boolean];
@@ -61,25 +71,12 @@ export async function readAll<V>(
   return messages;
 }
 
-const followersOfClients = new WeakMap<StreamSource['nodes'], Followers>();
-
-function followersOf(source: StreamSource): Followers {
-  const followers =
-    followersOfClients.get(source.nodes) ??
-    new Followers(source.runtime, (prefix, signal) =>
-      readPages({ ...source, memory: new SessionPosition() }, prefix, { after: 'now', signal }, true),
-    );
-  // In a Cloudflare Worker, one request must not wait for the reads of another.
-  if (!isWorker) followersOfClients.set(source.nodes, followers);
-  return followers;
-}
-
 function read<V, Item>(
   itemsOf: (page: Page<V>) => Item[],
   ...[source, name, options, follows]: Reading
 ): AsyncIterable<Item> {
   const { nodes, closing } = source;
-  const { signal, last } = options;
+  const { signal, last, pacer } = options;
   const path = pathOf(name);
   const ended = new AbortController();
   const watchdog = new Watchdog(nodes);
@@ -91,7 +88,7 @@ function read<V, Item>(
   let waitForPage: (() => Promise<Page<V>>) | undefined;
 
   /** The node refuses options that do not go together, so all are passed on. */
-  async function fetchPage(parameter = '', waitMs = 0): Promise<Page<V>> {
+  async function fetchPage(parameter = '', waitMs = 0, isSurplus = false): Promise<Page<V>> {
     let query = `&envelope=true${parameter}`;
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
@@ -103,6 +100,7 @@ function read<V, Item>(
       signal: ended.signal,
       tries: new Attempts('read'),
       firstTryMs: firstReadTryMs + waitMs,
+      isSurplus,
       watch: (url, ready) => watchdog.wait({ url, ready }, Infinity),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}${query}` }),
       read: ({ response }) => pageIn<V>(response, name, after, before),
@@ -117,14 +115,14 @@ function read<V, Item>(
   }
 
   function fetchInTurn(parameter?: string): Promise<Page<V>> {
-    if (!options.takesTurns) return fetchPage(parameter);
-    return followersOf(source).reads.run(() => fetchPage(parameter), ended.signal);
+    if (!pacer) return fetchPage(parameter);
+    return pacer.inTurn(() => fetchPage(parameter), ended.signal);
   }
 
   function fetchLive(): Promise<Page<V>> {
-    const longPoll = (): Promise<Page<V>> => fetchPage('&live=long-poll', longPollMs);
-    if (!options.takesTurns) return longPoll();
-    waitForPage ??= followersOf(source).waiter(name, ended.signal, longPoll, fetchPage);
+    const longPoll = (isSurplus?: boolean): Promise<Page<V>> => fetchPage('&live=long-poll', longPollMs, isSurplus);
+    if (!pacer) return longPoll();
+    waitForPage ??= pacer.waiter(name, ended.signal, longPoll, fetchPage);
     return waitForPage();
   }
 

@@ -2,6 +2,7 @@
 
 import { LogError } from '../errors.ts';
 import { lacksRight } from '../streams/calls.ts';
+import { followersOf } from '../streams/followers.ts';
 import { type PageOptions, readPages } from '../streams/reader.ts';
 import { waitUntilFinished } from '../streams/waits.ts';
 import type { CallOptions } from '../types.ts';
@@ -33,7 +34,7 @@ async function waitForEnd(
   // We follow an active instance from wherever we know it. One that had ended may have been retried or replaced since.
   const known = instances.recent.get(stream);
   const isActive = known?.recorded && !known.hasUnrecorded && !isOver(known.recorded);
-  const inTurn = (): PageOptions => ({ ...bounds(), takesTurns: true });
+  const inTurn = (): PageOptions => ({ ...bounds(), pacer: followersOf(instances.source) });
   let history = isActive ? known : await instances.read(stream, inTurn);
   const first = history.recorded ?? history.latest;
   if (!first) throw notStarted(stream);
@@ -67,7 +68,7 @@ async function followToEnd(
   for await (const { messages } of readPages(
     source,
     stream,
-    { ...bounds(), after: history.offset, takesTurns: true },
+    { ...bounds(), after: history.offset, pacer: followersOf(source) },
     true,
   )) {
     for (const message of messages) history.add(message);
