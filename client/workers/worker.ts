@@ -67,6 +67,8 @@ export class Worker implements Busy, Neighbour {
   readonly #begun = new TurnoverSet<Promise<void>>();
   /** The leases whose hold has not reached the nodes yet. */
   readonly #holders = new Set<HeldLease>();
+  /** The number of leases that were claimed too far ahead, and are on their way back. Any lease granted meanwhile would overtake them. */
+  #returning = 0;
   /** A lease that must run alone first waits here until the others are settled. */
   #nextAlone: HeldLease | undefined;
   /** Then it is here, until it is settled. */
@@ -197,6 +199,7 @@ export class Worker implements Busy, Neighbour {
     const mayBegin = !isStopping && !this.#suspects.holdsBack(this);
     for (const held of this.#waiting) {
       if (!mayBegin) this.#giveBack(held);
+      else if (this.#returning > 0) void this.#returnInOrder(held);
       else if (this.#holders.size > 0 && this.#isHeldBack(held)) this.#giveBack(held);
       else if (this.#running.size < this.#concurrency) void this.#start(held);
       else if (this.#holders.size === 0) break;
@@ -209,7 +212,7 @@ export class Worker implements Busy, Neighbour {
     }
     // The leases of an answer that nobody reads would run out.
     this.#owesClaims = held > 0 && this.#blocking.isBlocked(this.#context.runtime.monotonicNow());
-    if (mayBegin && !this.#endRest && !this.#owesClaims) {
+    if (mayBegin && !this.#endRest && !this.#owesClaims && this.#returning === 0) {
       const load = { unfinished: this.#running.size + this.#waiting.size, held, asked: this.#asked };
       for (const count of this.#lookAhead.claimsFor(load)) void this.#claim(count);
     }
@@ -232,9 +235,9 @@ export class Worker implements Busy, Neighbour {
     if (this.#owesClaims) this.#advanceSoon();
     for (const held of this.#held) held.check(now);
     for (const held of this.#waiting) {
-      if (now - held.receivedAt < maxWaitingMs) continue;
+      if (now - held.receivedAt < maxWaitingMs && this.#returning === 0) continue;
       this.#lookAhead.reset(); // The handlers have become slower than we thought.
-      this.#giveBack(held);
+      void this.#returnInOrder(held);
     }
   };
 
@@ -347,6 +350,14 @@ export class Worker implements Busy, Neighbour {
   #giveBack(held: HeldLease): void {
     this.#waiting.delete(held);
     void this.#settle(held);
+  }
+
+  async #returnInOrder(held: HeldLease): Promise<void> {
+    this.#waiting.delete(held);
+    this.#returning++;
+    await this.#settle(held);
+    this.#returning--;
+    this.#advanceSoon();
   }
 
   async #settle(held: HeldLease): Promise<void> {
