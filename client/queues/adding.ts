@@ -1,12 +1,11 @@
 /** Writes prepared jobs: in the order of their calls if they share a sequence, and in few writes if there are many. */
-import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { maxJoinedBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
-import { within } from '../runtime/waiting.ts';
 import { appendAll, type Duplicates, isOvertaken, type StreamSource } from '../streams/calls.ts';
 import { appendIfNew, flatten } from '../streams/conditional.ts';
+import { Turns } from '../streams/turns.ts';
 import type { CallOptions } from '../types.ts';
 import type { PreparedJob } from './types.ts';
 
@@ -26,30 +25,7 @@ export async function addOne(
 }
 
 /** Concurrent writes may be committed in any order, so the calls that add to one sequence wait for each other. */
-export class SequenceOrder {
-  readonly #newest = new Map<string, Promise<true>>();
-
-  /** `options` bound the wait for the earlier calls. */
-  run<R>(source: StreamSource, sequence: string | undefined, options: CallOptions, add: () => Promise<R>): Promise<R> {
-    // A request of a Cloudflare Worker must not wait for a promise of another.
-    if (sequence === undefined || isWorker) return add();
-    const earlier = this.#newest.get(sequence);
-    const adding = earlier ? waitFor(source, earlier, options).then(add) : add();
-    const ended = Promise.allSettled([earlier, adding]).then(() => {
-      if (this.#newest.get(sequence) === ended) this.#newest.delete(sequence);
-      return true as const;
-    });
-    this.#newest.set(sequence, ended);
-    return adding;
-  }
-}
-
-async function waitFor({ runtime }: StreamSource, earlier: Promise<true>, options: CallOptions): Promise<void> {
-  const { signal, timeoutMs = Infinity } = options;
-  if (await within(runtime, timeoutMs, earlier, signal)) return;
-  if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
-  throw new LogError('TIMEOUT', 'an earlier job of the sequence or key is still being added', { outcome: 'not_done' });
-}
+export const sequenceOrder = (): Turns => new Turns('an earlier job of the sequence or key is still being added');
 
 /** Resolves with whether each job is new. Of two with the same id, the first counts. */
 export async function addMany(
@@ -105,7 +81,7 @@ async function addBatch(
     for (const job of batch) if (!(job.unique && job.stream in duplicates)) added.add(job);
   } catch (error) {
     if (!isOvertaken(error as LogError)) throw error;
-    const order = new SequenceOrder();
+    const order = sequenceOrder();
     let failure: unknown;
     const add = async (job: PreparedJob): Promise<void> => {
       try {

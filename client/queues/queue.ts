@@ -2,7 +2,7 @@
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { CallOptions, Consumer } from '../types.ts';
-import { addMany, addOne, SequenceOrder } from './adding.ts';
+import { addMany, addOne, sequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
@@ -68,7 +68,7 @@ export function queueOf<Value, Result, Delivered>(
     throw new TypeError('schema must be a Standard Schema, such as those of Zod 3.24 or later, or Valibot');
   const context = contextOf(source, name, options);
   const { layout } = context;
-  const order = new SequenceOrder();
+  const order = sequenceOrder();
   let hasWorker = false;
   const produce = <R>(options: CallOptions, write: () => Promise<R>): Promise<R> =>
     whileDeclaring(

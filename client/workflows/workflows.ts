@@ -4,6 +4,7 @@ import type { AnyStateMachine } from 'xstate';
 import { sourceOf } from '../copies.ts';
 import { randomName, standardRuntime } from '../runtime/runtime.ts';
 import type { StreamSource } from '../streams/calls.ts';
+import { Turns } from '../streams/turns.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { CallOptions, Session } from '../types.ts';
 import { beforeWriting } from './calls.ts';
@@ -37,6 +38,9 @@ export const taskOf = ({ self, signal }: { readonly self: object; readonly signa
 const maxWarnings = 100;
 /** Programs may call `workflows` for every request, so this is kept for each client. */
 const warned = new WeakMap<StreamSource['nodes'], Set<string>>();
+
+/** Of the concurrent sends to one instance, all but one would conflict and start again. So those of one client take turns. */
+const sendTurns = new WeakMap<StreamSource['nodes'], Turns>();
 
 function warningOnce({ nodes, runtime }: StreamSource, name: string): (text: string) => void {
   const texts = warned.get(nodes) ?? new Set();
@@ -93,6 +97,8 @@ export function workflows(
   const operator = new Operator(instances, (instance) =>
     checkContinues(machineOf(instance.version), instance, classes),
   );
+  const turns = sendTurns.get(source.nodes) ?? new Turns('the instance is busy with earlier sends of this client');
+  sendTurns.set(source.nodes, turns);
 
   async function start(id: string, input: unknown, options?: CallOptions): Promise<boolean> {
     const stream = instances.streamOf(id);
@@ -118,8 +124,10 @@ export function workflows(
     async send(id, command, options = {}) {
       const stream = instances.streamOf(id);
       const bounds = instances.boundsOf(options);
-      const history = await beforeWriting(instances.read(stream, bounds), options.key);
-      return send({ instances, program, stream, command, bounds, key: options.key }, history);
+      return turns.run(source, stream, { ...options, ...bounds() }, async () => {
+        const history = await beforeWriting(instances.read(stream, bounds), options.key);
+        return send({ instances, program, stream, command, bounds, key: options.key }, history);
+      });
     },
     async open(id) {
       const stream = instances.streamOf(id);

@@ -1,0 +1,39 @@
+/** Lets the calls that have the same key run one after another. */
+import { Attempts } from '../connection/attempts.ts';
+import { LogError } from '../errors.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
+import { within } from '../runtime/waiting.ts';
+import type { AppendOptions } from '../types.ts';
+import type { StreamSource } from './calls.ts';
+
+export class Turns {
+  readonly #newest = new Map<string, Promise<true>>();
+  readonly #lateText: string;
+
+  /** @param lateText The error of a call whose turn does not come in time. */
+  constructor(lateText: string) {
+    this.#lateText = lateText;
+  }
+
+  /** `options` bound the wait for the earlier calls. A call without a key does not wait. */
+  run<R>(source: StreamSource, key: string | undefined, options: AppendOptions, call: () => Promise<R>): Promise<R> {
+    // A request of a Cloudflare Worker must not wait for a promise of another.
+    if (key === undefined || isWorker) return call();
+    const earlier = this.#newest.get(key);
+    const calling = earlier ? this.#waitFor(source, earlier, options).then(call) : call();
+    const ended = Promise.allSettled([earlier, calling]).then(() => {
+      if (this.#newest.get(key) === ended) this.#newest.delete(key);
+      return true as const;
+    });
+    this.#newest.set(key, ended);
+    return calling;
+  }
+
+  async #waitFor({ runtime }: StreamSource, earlier: Promise<true>, options: AppendOptions): Promise<void> {
+    const { signal, timeoutMs = Infinity } = options;
+    if (await within(runtime, timeoutMs, earlier, signal)) return;
+    if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
+    // With an idempotency key, an earlier call may have made this write.
+    throw new LogError('TIMEOUT', this.#lateText, { outcome: options.key === undefined ? 'not_done' : 'unknown' });
+  }
+}

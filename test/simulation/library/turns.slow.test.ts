@@ -1,0 +1,47 @@
+/** Work and calls keep their turn, on simulated links and in virtual time. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { assign, createMachine } from 'xstate';
+import { workflows } from '../../../client/xstate.ts';
+import { play } from './scenario.ts';
+
+const Turns = suite('turns');
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
+Turns('one worker starts jobs in order, although slow ones make it give back what it has claimed ahead', () =>
+  play(async ({ own, start, until }) => {
+    await own.log.queue('q').addAll(numbers(100));
+    const started: number[] = [];
+    start(
+      ({ log, host }) =>
+        log.queue<number>('q').work(
+          ({ value }) => {
+            started.push(value);
+            return host.sleep(value % 25 === 20 ? 170 + value / 2 : 2);
+          },
+          { concurrency: 1 },
+        ),
+      { latencyMs: 10 },
+    );
+    await until('all jobs', () => started.length === 100);
+    assert.equal(started, numbers(100));
+  }),
+);
+
+Turns('concurrent sends to one instance take effect in the order of their calls', () =>
+  play(async ({ own }) => {
+    const machine = createMachine({
+      context: { count: 0 },
+      on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+    });
+    const counters = () => workflows(own.log, 'counters', machine, { version: 'v1' });
+    await counters().start('a', undefined);
+    const states = await Promise.all(numbers(30).map(() => counters().send('a', { type: 'add' })));
+    assert.equal(
+      states.map(({ context }) => context.count - 1),
+      numbers(30),
+    );
+  }),
+);
+
+Turns.run();
