@@ -34,8 +34,11 @@ const rest = { afterOrders: 100, ms: 150 };
 const countEveryMs = 500;
 const workflowEveryMs = 1_000;
 const jobsEveryMs = 1_000;
-/** A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. */
-const leaseMs = 2_000;
+/**
+ * A node that stops may have granted a lease that no worker has heard of. Its stream waits this long. On a busy machine a call can take
+ * two seconds, and a lease that is not renewed in time counts as a crash.
+ */
+const leaseMs = 6_000;
 
 const counter = createMachine({
   context: { count: 0 },
