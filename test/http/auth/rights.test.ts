@@ -127,6 +127,10 @@ Rights(
       const link = new URL(href, `https://log.example/prefix${path}`);
       assert.equal([link.pathname, link.searchParams.get('next')], ['/prefix/dashboard', path.slice(1)]);
       assert.is((await call(port, path)).json.code, 'TOKEN_REQUIRED');
+      assert.match(
+        (await call(port, path, { headers: { authorization: 'Bearer old' } })).json.detail,
+        'does not accept the token',
+      );
     }
     const java = { Accept: 'text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2' };
     assert.is((await call(port, '/messages', { headers: java })).json.code, 'TOKEN_REQUIRED');
