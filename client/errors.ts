@@ -95,12 +95,15 @@ export class RetryLater extends Error {
     reason = 'the handler asked to retry later',
   }: { readonly afterMs: number; readonly hold?: 'group' | 'tenant' | undefined; readonly reason?: string }) {
     if (typeof afterMs !== 'number' || Number.isNaN(afterMs))
-      throw new TypeError(`afterMs must be a number, not ${afterMs}`);
+      throw new TypeError(
+        `afterMs must be a number, not ${typeof afterMs === 'string' ? `the string "${afterMs}"` : afterMs}`,
+      );
     if (![undefined, 'group', 'tenant'].includes(hold))
       throw new TypeError(`hold must be 'group' or 'tenant', not ${hold}`);
     super(reason);
     if (hold) Object.assign(this, { hold });
     this.afterMs = acceptedWait(afterMs);
+    if (this.afterMs < afterMs) Object.defineProperty(this, 'isCut', { value: true });
   }
 }
 shareClass(RetryLater, 'RetryLater');
@@ -114,3 +117,9 @@ shareClass(PermanentFailure, 'PermanentFailure');
 /** A workflow's worker throws this to make a failed instance a dead letter. It is not an error of the handler. */
 export class InstanceFailed extends PermanentFailure {}
 shareClass(InstanceFailed, 'InstanceFailed');
+
+/** What a worker reports if a handler has asked for a longer wait than it gets. */
+export const cutWaitWarning = (thrown: unknown): string | undefined =>
+  isRetryLater(thrown) && ('isCut' in thrown || acceptedWait(thrown.afterMs) < thrown.afterMs)
+    ? 'has asked for a wait of more than 30 days with RetryLater, but waits for only 30. Use a timer or a delayed job for longer waits'
+    : undefined;

@@ -1,6 +1,6 @@
 /** One lease at a worker: runs the handler for each message, and then settles the lease with the results. */
 
-import { isRetryLater, LogError } from '../errors.ts';
+import { cutWaitWarning, isRetryLater, LogError } from '../errors.ts';
 import { sliceMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { type Signal, within } from '../runtime/waiting.ts';
@@ -300,6 +300,8 @@ export class HeldLease implements LeaseControl {
     const { fields, cause, hasRun } = failure;
     reporter.notice(work.group, new Error(`a message of ${this.#stream} failed: ${fields.error}`, { cause }));
     const isLast = this.#isLast(failure);
+    const warning = cutWaitWarning(cause);
+    if (warning && !isLast) this.warn(warning);
     const isOnPurpose = isRetryLater(cause) && cause.cause === undefined && !isLast;
     if (isOnPurpose || this.#observer?.failed) return;
     const what = hasRun ? 'was handled, but its results cannot be written. It has failed' : 'has failed';

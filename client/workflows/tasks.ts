@@ -5,7 +5,7 @@
  * without its step, and the group `NAME` decides that. The task does not run again.
  */
 
-import { acceptedWait, isRetryLater } from '../errors.ts';
+import { acceptedWait, cutWaitWarning, isRetryLater } from '../errors.ts';
 import { maxMessageBytes } from '../limits.ts';
 import { byteLength } from '../messages/write.ts';
 import { TurnoverSet } from '../runtime/turnoverSet.ts';
@@ -183,6 +183,8 @@ export class Tasks {
         runtime.workflowThrew?.({ group: `${instances.name}.tasks`, stream: own, error });
         return endWith(outcomeOf(wanted, 'error', error, actors), { thrown: error });
       }
+      const warning = cutWaitWarning(error);
+      if (warning) lease.warn(warning);
       const $setback: Setback = {
         cause: causeOf(wanted.instance, wanted.effect),
         kind: 'retry',

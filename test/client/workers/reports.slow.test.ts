@@ -34,6 +34,14 @@ test('a failure is printed with its stack and its cause, but not with its other 
   assert.not.match(printed.join(), 'secret');
 });
 
+test('a wait that is cut to 30 days is reported', async ({ log, prints }) => {
+  const queue = log.queue('q');
+  queue.work(() => Promise.reject(new RetryLater({ afterMs: 40 * 86_400_000 })));
+  await queue.add(1, { id: 'a' });
+  assert.match(await prints(/more than 30 days/), 'jobs/q/a');
+  assert.throws(() => new RetryLater({ afterMs: '5' as never }), /not the string "5"/);
+});
+
 test('a flood is counted, and another error still shows', async ({ log, printed, prints }) => {
   await log.appendAll(numbers(100).map((n) => ({ stream: `flood/${n}`, values: [n] })));
   const worker = log.consume<number>('flood', { streams: 'flood/*', backoffMs: 600_000 }, ({ value }) => {
