@@ -25,7 +25,8 @@ export async function addOne(
 }
 
 /** Concurrent writes may be committed in any order, so the calls that add to one sequence wait for each other. */
-export const sequenceOrder = (): Turns => new Turns('an earlier job of the sequence or key is still being added');
+export const sequenceOrder = (): Turns =>
+  new Turns('an earlier job of the sequence or key is still being added; use addAll for many jobs');
 
 /** Resolves with whether each job is new. Of two with the same id, the first counts. */
 export async function addMany(

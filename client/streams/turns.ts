@@ -20,7 +20,7 @@ export class Turns {
     // A request of a Cloudflare Worker must not wait for a promise of another.
     if (key === undefined || isWorker) return call();
     const earlier = this.#newest.get(key);
-    const calling = earlier ? this.#waitFor(source, earlier, options).then(call) : call();
+    const calling = earlier ? this.#after(source, earlier, options, call) : call();
     const ended = Promise.allSettled([earlier, calling]).then(() => {
       if (this.#newest.get(key) === ended) this.#newest.delete(key);
       return true as const;
@@ -29,9 +29,21 @@ export class Turns {
     return calling;
   }
 
-  async #waitFor({ runtime }: StreamSource, earlier: Promise<true>, options: AppendOptions): Promise<void> {
+  async #after<R>(
+    { runtime }: StreamSource,
+    earlier: Promise<true>,
+    options: AppendOptions,
+    call: () => Promise<R>,
+  ): Promise<R> {
     const { signal, timeoutMs = Infinity } = options;
-    if (await within(runtime, timeoutMs, earlier, signal)) return;
+    const halfTime = runtime.now() + timeoutMs / 2;
+    if (await within(runtime, timeoutMs, earlier, signal)) {
+      // A call that has spent most of its time here must not blame the nodes.
+      const isLate = runtime.now() > halfTime;
+      return call().catch((error) => {
+        throw isLate && error?.code === 'TIMEOUT' ? new LogError('TIMEOUT', this.#lateText, error) : error;
+      });
+    }
     if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
     // With an idempotency key, an earlier call may have made this write.
     throw new LogError('TIMEOUT', this.#lateText, { outcome: options.key === undefined ? 'not_done' : 'unknown' });
