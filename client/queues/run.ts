@@ -74,6 +74,7 @@ export class Run {
 
   end(): void {
     this.#isOver = true;
+    if (this.#lastReport && !this.hasFailed) this.#lease.settleAfter(this.#lastReport);
     this.#stopWatching?.();
   }
 

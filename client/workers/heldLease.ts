@@ -16,6 +16,9 @@ import { type Failure, Settlement } from './settlement.ts';
 import { needsShare } from './shares.ts';
 import type { Yielding } from './yielding.ts';
 
+/** An outcome waits at most this long for the handler's last progress, which matters less. */
+const earlierWriteMs = 2_000;
+
 /** What a lease needs from its worker. */
 export interface LeaseContext {
   readonly runtime: Runtime;
@@ -43,6 +46,7 @@ export class HeldLease implements LeaseControl {
   readonly #context: LeaseContext;
   readonly #settlement: Settlement;
   #observer: Observer | undefined;
+  #earlierWrite: Promise<unknown> | undefined;
   #reported: Failure | undefined;
   #sliceEndsAt: number;
   #isHandling = false;
@@ -323,6 +327,10 @@ export class HeldLease implements LeaseControl {
 
   // ------------------------------------------------------------------------------------------------------ settling
 
+  settleAfter(write: Promise<unknown>): void {
+    this.#earlierWrite = write;
+  }
+
   /** Sends `ack` or `fail`. If the lease has not run, that gives its messages back. */
   async settle(): Promise<void> {
     let isStored = false;
@@ -330,6 +338,8 @@ export class HeldLease implements LeaseControl {
     this.#reportStartAt = Infinity;
     try {
       this.#reportFailure();
+      if (this.#earlierWrite)
+        await within(this.#context.runtime, earlierWriteMs, this.#earlierWrite, this.#context.closing);
       if (this.#loss) throw this.#loss;
       if (this.#isClosing && this.#isHandling) await this.#leaveBehind();
       await this.#write();

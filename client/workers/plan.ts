@@ -81,6 +81,8 @@ export interface LeaseControl {
   leaveHandler(): void;
   /** This is for a lease with one message. */
   observe(observer: Observer): void;
+  /** Lets a write of the handler go before its outcome, without keeping its slot. The promise must not reject. */
+  settleAfter(write: Promise<unknown>): void;
   /** Tells the application's author about a problem with this message. */
   warn(text: string, cause?: unknown): void;
 }

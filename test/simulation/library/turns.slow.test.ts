@@ -44,4 +44,41 @@ Turns('concurrent sends to one instance take effect in the order of their calls'
   }),
 );
 
+Turns('adds that run out of time behind others of their sequence say so', () =>
+  play(async ({ start, until }) => {
+    const errors: string[] = [];
+    let isOver = false;
+    start(
+      async ({ log }) => {
+        const queue = log.queue('q');
+        const add = (n: number) =>
+          queue.add(n, { sequence: 's', timeoutMs: 1_000 }).catch((error) => errors.push(error.message));
+        await Promise.all(numbers(50).map(add));
+        isOver = true;
+      },
+      { latencyMs: 30 },
+    );
+    await until('all adds', () => isOver);
+    assert.ok(errors.length > 0);
+    for (const error of errors) assert.match(error, 'use addAll');
+  }),
+);
+
+Turns("a job's last progress is stored before its result, even if nobody awaits it", () =>
+  play(async ({ own, start }) => {
+    start(
+      ({ log, host }) =>
+        log.queue('q').work(async ({ progress }) => {
+          void progress(1);
+          await host.sleep(1);
+          void progress(2);
+        }),
+      { latencyMs: 50 },
+    );
+    const job = await own.log.queue('q').add(1);
+    await job.result();
+    assert.is(await job.progress(), 2);
+  }),
+);
+
 Turns.run();
