@@ -335,7 +335,9 @@ export class CrashDisk {
       },
       space: (done) => {
         const totalBytes = this.#options.totalBytes ?? Number.MAX_SAFE_INTEGER;
-        later(metaMs(), () => done({ ok: true, value: { freeBytes: this.faults.freeBytes, totalBytes } }));
+        // Removing a file that was copied here frees space that it never took.
+        const freeBytes = (): number => Math.min(this.faults.freeBytes, Number.MAX_SAFE_INTEGER);
+        later(metaMs(), () => done({ ok: true, value: { freeBytes: freeBytes(), totalBytes } }));
       },
     };
   }
