@@ -12,7 +12,8 @@ import { basename, dirname, resolve } from 'node:path';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
-import type { Clock, Disk } from '../actors/ports.ts';
+import type { Clock } from '../actors/ports.ts';
+import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../http/incidents/incidentHistory.ts';
 import { historyResponder } from '../http/incidents/recalled.ts';
 import { createHttpServer } from '../http/server.ts';
@@ -22,6 +23,7 @@ import { fileDisk, makeFolder } from '../storage/fileDisk.ts';
 import { fileSystemAt } from '../storage/fileSystem.ts';
 import { lockFolder } from '../storage/folderLock.ts';
 import { logInMemory } from '../storage/memoryDisk.ts';
+import { RemovalGuard } from '../storage/removalGuard.ts';
 import type { RefusedHandshake } from '../transport/refusals.ts';
 import { WebSocketLinks } from '../transport/webSocketLinks.ts';
 import { NodeChaos } from './chaos.ts';
@@ -60,8 +62,6 @@ export interface StartOptions {
   readonly clock?: Clock | undefined;
   /** Without a port for peers, no other node can join. Default: true. */
   readonly hasPeerPort?: boolean;
-  /** Wraps the real disk. */
-  readonly guarded?: (disk: Disk) => Disk;
 }
 
 /**
@@ -72,7 +72,7 @@ export async function startNode(
   config: Config,
   logger: Logger,
   on: NodeListeners,
-  { clock = realClock, hasPeerPort = true, guarded = (disk) => disk }: StartOptions = {},
+  { clock = realClock, hasPeerPort = true }: StartOptions = {},
 ): Promise<StartedNode> {
   const closers: (() => unknown)[] = [];
   /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
@@ -167,7 +167,9 @@ export async function startNode(
   const flushLog = (): void => logger.flushSync();
   const chaos =
     cuttable && new NodeChaos({ nodeId: config.nodeId, links: cuttable, logger: logger.module('chaos'), flushLog });
-  const disk = guarded(fileDisk(dataDir, fileSystem));
+  const disk = fileDisk(dataDir, fileSystem);
+  const removal = new RemovalGuard(dataDir, identityName);
+  closers.push(() => removal.close());
   const node = createNode({
     nodeId: config.nodeId,
     voters: config.voters,
@@ -185,7 +187,7 @@ export async function startNode(
       wallClock: realWallClock,
       random: realRandom,
       failpoints: noFailpoints,
-      disk: config.memory ? logInMemory(disk) : disk,
+      disk: config.memory ? logInMemory(disk) : removal.guard(disk),
       links: hasPeerPort ? (cuttable ?? links) : noLinks,
       archive,
       log: incidentHistory.listening(logger),

@@ -20,8 +20,6 @@ export const isReady = (access: Starting | undefined): access is Access => acces
 
 /** It holds JSON, but with that extension, watchers such as nodemon would restart the program each time that it is written. */
 export const accessFileIn = (dir: string): string => join(dir, 'access');
-/** A running node's folder always has the file. */
-export const folderRemoved = 'its folder has been deleted while it was open';
 
 const ownerOnly = 0o600;
 /** The file is overwritten in place and always has this size, so that a node can start on a full disk. */

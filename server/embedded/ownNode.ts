@@ -7,10 +7,9 @@ import { messageOf } from '../messageOf.ts';
 import { problemsOnStderr } from '../problemsOnStderr.ts';
 import { type StartedNode, startNode } from '../startNode.ts';
 import { untilLeading, untilWritable } from '../writable.ts';
-import { type Access, accessFileIn, writeAccess } from './access.ts';
+import { type Access, writeAccess } from './access.ts';
 import { endLeasesOf } from './goneLeases.ts';
 import { forgetWorkers, goneWorkersIn } from './hostWorkers.ts';
-import { RemovalGuard } from './removal.ts';
 
 export interface Place {
   /** An absolute path without links. */
@@ -35,20 +34,16 @@ const clusterHint = 'Start its node with `distributed-log node`, and use connect
 /** `failed` is called if the node cannot go on, and must end the thread. */
 export async function startOwnNode(place: Place, failed: (reason: string) => void): Promise<StartOutcome> {
   const token = place.port === undefined ? randomBytes(24).toString('base64url') : undefined;
-  const removal = new RemovalGuard();
   let node: StartedNode | undefined;
   try {
-    const options = { hasPeerPort: false, guarded: removal.guarded };
-    node = await startNode(configOf(place, token), problemsOnStderr, { failed }, options);
+    node = await startNode(configOf(place, token), problemsOnStderr, { failed }, { hasPeerPort: false });
     writeAccess(place.dir, { host: thisProcess });
-    removal.watch(accessFileIn(place.dir));
     await prepare(node, place.dir);
     const access = { host: thisProcess, url: `http://127.0.0.1:${node.port}`, token, logId: node.facade.logId() };
     writeAccess(place.dir, access);
     return { kind: 'started', access, stop: node.stop };
   } catch (error) {
     await node?.stop();
-    removal.close();
     return outcomeOf(error, place);
   }
 }

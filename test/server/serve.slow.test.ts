@@ -1,5 +1,5 @@
 /** What a program can rely on when `serve` resolves. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
@@ -104,6 +104,33 @@ Serve('a failure during recovery is reported, rejects, and frees the folder and 
     );
     assert.ok(outcome instanceof StartFault, `${outcome}`);
     assert.equal([(outcome as StartFault).event, reasons.length], ['node_failed', 1]);
+  }
+});
+
+Serve('a node writes on in a folder that was moved, and fails at the first write after a deletion', async (folder) => {
+  const config = await configFor(join(folder, 'first'));
+  let failed: (reason: string) => void = () => {};
+  const failure = new Promise<string>((resolve) => {
+    failed = resolve;
+  });
+  const node = await serve(config, silent, { failed });
+  const ending = new AbortController();
+  const request = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '["a"]',
+    signal: ending.signal,
+  };
+  const write = (): Promise<string> =>
+    fetch(`http://127.0.0.1:${config.port}/messages`, request).then(({ ok }) => (ok ? 'acknowledged' : failure));
+  try {
+    renameSync(config.dataDir, join(folder, 'second'));
+    assert.is(await Promise.race([write(), failure]), 'acknowledged');
+    rmSync(join(folder, 'second'), { recursive: true });
+    assert.match(await Promise.race([write(), failure]), 'has been deleted');
+  } finally {
+    ending.abort();
+    await node.stop();
   }
 });
 
