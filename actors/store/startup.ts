@@ -7,7 +7,7 @@
  *
  * - The incarnation and boot number are on disk before any peer hears from this node.
  * - The stream table comes from its image if the log confirms that (image/tableRecovery.ts).
- * - The `damaged` flag is on disk before anything is quarantined.
+ * - The `damaged` flag is on disk before anything is quarantined. The same save forgets the log's extent, which a quarantine lowers.
  * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
  */
 
@@ -139,7 +139,8 @@ function recoverLog(
     segmentBytes,
     cacheBytes: tailBytes,
     recentStreamBytes: input.streamSizes?.recentBytes ?? 0,
-    ...(!input.memory && { stamp }),
+    // A rescue takes the log as it is, and may quarantine a part of it before the identity is saved.
+    ...(!input.memory && { stamp, extent: identity.rescue ? undefined : identity.extent }),
   });
   let keys = new KeyTable(input.keyMemory, seed);
   const violations: Violation[] = [];
@@ -206,7 +207,7 @@ function recoverLog(
     if (wrong) return fail(wrong);
     commitTo(outcome.commit);
     const lost = outcome.fresh && identity.clusterId !== null;
-    logVerdict(log, outcome, lost && input.memory);
+    logVerdict(log, outcome, lost, input.memory);
     const { rescue, ...kept } = identity;
     const saved: Identity = {
       ...kept,
@@ -214,6 +215,7 @@ function recoverLog(
       promised: Math.max(identity.promised, outcome.last.epoch),
       promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
       damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost,
+      extent: input.memory || outcome.verdict.kind === 'damaged' ? undefined : segments.extent,
     };
     const { streams } = table;
     const recovered = {
@@ -225,6 +227,7 @@ function recoverLog(
       memoryLost: lost && input.memory,
     };
     const queue = new WriteQueue(segments, file, saved, outcome.commit);
+    if (!input.memory) segments.extentKeeper = queue;
     const finish = (): void =>
       run(table.settle(saved.boot), (image) => done({ kind: 'recovered', queue, recovered, image }));
     file.save(saved, (save) => {
@@ -248,15 +251,26 @@ const seedOf = ({ incarnation }: Identity): HashSeed => [
 const stampOf = (seed: HashSeed, { volumes, marks }: KeyMemory): number =>
   crc32(Buffer.from([...seed, volumes, marks].join()));
 
-function logVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments, memoryLost: boolean): void {
+const remedy =
+  'This node will fetch what it lacks from its peers. If it has none, restore a backup, or run "distributed-log rescue FOLDER" ' +
+  'to go on without that part';
+
+function logVerdict(
+  log: LogLines,
+  { verdict, last, commit }: RecoveredSegments,
+  isLost: boolean,
+  isInMemory: boolean,
+): void {
   const facts = { last_index: last.index, commit_index: commit };
-  if (memoryLost)
+  if (isLost && isInMemory)
     log.write(
       'warn',
       'log_lost',
       'the log was kept in memory and is gone: this node will copy it from the leader',
       facts,
     );
+  else if (isLost)
+    log.write('error', 'log_damaged', `the log is damaged: all segment files are missing. ${remedy}`, facts);
   else if (verdict.kind === 'clean') log.write('info', 'log_recovered', 'the log is intact', facts);
   else if (verdict.kind === 'torn')
     log.write('info', 'log_recovered', 'dropped the last write, which was interrupted before it was acknowledged', {
@@ -265,9 +279,14 @@ function logVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments,
       offset: verdict.at.offset,
     });
   else
-    log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. Everything after the damage is set aside`, {
-      ...facts,
-      segment: verdict.at.segment,
-      offset: verdict.at.offset,
-    });
+    log.write(
+      'error',
+      'log_damaged',
+      `the log is damaged: ${verdict.why}. Everything after the damage is set aside. ${remedy}`,
+      {
+        ...facts,
+        segment: verdict.at.segment,
+        offset: verdict.at.offset,
+      },
+    );
 }

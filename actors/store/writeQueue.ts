@@ -8,13 +8,14 @@
  *   truncate the log at that entry, then refuses to start on this data directory (R41).
  */
 
+import type { DiskError } from '../ports.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
-import type { Identity } from '../protocol/formats/identityRecord.ts';
+import type { Extent, Identity } from '../protocol/formats/identityRecord.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import type { Founding, Incarnation } from '../protocol/membership/configuration.ts';
 import type { IdentityFile } from './identityFile.ts';
-import type { LogItem, SegmentedLog } from './segments/segments.ts';
+import type { ExtentKeeper, LogItem, SegmentedLog } from './segments/segments.ts';
 
 type QueuedWrite =
   | { readonly kind: 'batch'; readonly ticket: number; readonly item: LogItem }
@@ -29,7 +30,7 @@ export type IdentityUpdate = Exclude<QueuedWrite, { kind: 'batch' }>;
 export const beginningFormat = 3;
 const maxGroupBytes = 4 * 1024 * 1024;
 
-export class WriteQueue {
+export class WriteQueue implements ExtentKeeper {
   readonly segments: SegmentedLog;
   readonly identityFile: IdentityFile;
   identity: Identity;
@@ -76,6 +77,15 @@ export class WriteQueue {
     if (format <= (this.identity.format ?? 1)) return false;
     this.identity = { ...this.identity, format };
     return true;
+  }
+
+  get extent(): Extent | undefined {
+    return this.identity.extent;
+  }
+  /** This is part of a write to the segments, so no other save is in flight. */
+  saveExtent(extent: Extent, done: (error: DiskError | null) => void): void {
+    this.identity = { ...this.identity, extent };
+    this.identityFile.save(this.identity, (outcome) => done(outcome.kind === 'failed' ? outcome.error : null));
   }
 
   /** The batches at the front of the queue, as many as fit into one write. They stay queued until `done`. */

@@ -13,11 +13,16 @@ import { crc32 } from 'node:zlib';
 import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from '../membership/configuration.ts';
-import type { Unreadable } from './record.ts';
+import type { Place, Unreadable } from './record.ts';
 
 export const slotBytes = 4096;
 const slotMagic = 0xd15c_1de7;
 const headerBytes = 24;
+
+/** A place up to which the log was durable, and the least length of that segment's file. Truncating entries only appends frames. */
+export interface Extent extends Place {
+  readonly fileBytes: number;
+}
 
 export interface Identity {
   readonly clusterId: string | null;
@@ -33,6 +38,8 @@ export interface Identity {
   readonly boot: number;
   /** Whether the log has lost data that had been fsynced (R-D3). */
   readonly damaged: boolean;
+  /** Shows whether the newest segment was removed or cut (R-D3). An older release drops this field when it starts in the folder. */
+  readonly extent?: Extent | undefined;
   /** The log format. Absent as long as every release can read the log. */
   readonly format?: number;
   /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
@@ -77,6 +84,7 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       promisedTo,
       boot,
       damaged,
+      extent: identity.extent,
       rescue,
     }),
   );
@@ -144,12 +152,18 @@ function identityOf(value: unknown): Identity | null {
   if (members === 'malformed') return null;
   if (foundersFormat !== undefined && !isCount(foundersFormat)) return null;
   const required = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
-  const read = foundersFormat === undefined ? required : { ...required, foundersFormat };
+  const extent = extentOf(fields.extent);
+  const read = { ...required, ...(foundersFormat !== undefined && { foundersFormat }), ...(extent && { extent }) };
   if (rescue === undefined) return read;
   const { firstId, nextId, wallTime } = Object(rescue);
   return isCount(firstId) && isCount(nextId) && isCount(wallTime)
     ? { ...read, rescue: { firstId, nextId, wallTime } }
     : null;
+}
+
+function extentOf(value: unknown): Extent | null {
+  const { segment, offset, fileBytes } = Object(value);
+  return isCount(segment) && isCount(offset) && isCount(fileBytes) ? { segment, offset, fileBytes } : null;
 }
 
 function rosterOf(value: unknown): Roster | null | 'malformed' {

@@ -96,6 +96,20 @@ export class OpenSegments {
     });
   }
 
+  /** If this unused segment is too short for the largest write, deletes it and all later ones. The newest goes first, to leave no gap. */
+  discardIfShort(segment: number, then: () => void): void {
+    if (!this.has(segment)) return then();
+    const removeNewest = (): void => {
+      const newest = this.numbers.at(-1) ?? 0;
+      if (newest < segment) return then();
+      this.close((each) => each !== newest);
+      this.#zeros.delete(newest);
+      this.numbers = this.numbers.slice(0, -1);
+      this.#disk.remove(segmentName(newest), this.or(removeNewest));
+    };
+    this.open(segment, (file) => (file.bytes < this.#segmentBytes ? removeNewest() : then()));
+  }
+
   /** Quarantines everything after `at`: renames the later segments and copies the one that is cut. Nothing is deleted. */
   quarantineAfter(at: Place, then: () => void): void {
     const aside = freeQuarantine(this.names);

@@ -5,10 +5,11 @@
  *                                            `--else--> judge > clean or torn: settle > done
  *                                                             > damaged: done; later quarantine > settle
  *
- * - The bad place is the first one at which the checksum chain breaks. It is damage if and only if something was written after it
+ * - The bad place is the first one at which the checksum chain breaks. It is damage if something was written after it
  *   had been fsynced. The proof is a valid frame whose write began after it (`writeStart` in record.ts), or any valid record
  *   in a later segment. Otherwise it is a torn tail: a power cut can keep any subset of the sectors of the write in flight, so
  *   valid frames of that write prove nothing.
+ * - It is also damage if the newest segment was removed or cut, which no crash does (shortfall.ts).
  * - A damaged log is not changed until `quarantine` is called. That copies or renames first and truncates last, so a crash in the
  *   middle leaves either the damage or a cleanly truncated log.
  * - A torn tail is discarded for good (settling.ts).
@@ -24,6 +25,7 @@ import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
 import type { Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import {
   decodeFrameHeader,
   decodeSegmentHeader,
@@ -38,6 +40,7 @@ import { OpenSegments } from './openSegments.ts';
 import type { Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
 import { settle } from './settling.ts';
+import { findShortfall } from './shortfall.ts';
 import { KeysAhead, type KnownSegment, type Summaries } from './summaries.ts';
 
 const blockBytes = 2 * 1024 * 1024;
@@ -104,8 +107,16 @@ export class Recovery {
   /** The key table's floor: keys up to here have been evicted for good. */
   #keyFloor: LogPlace = { index: 0, lamport: 0 };
   readonly #adopted: number[] = [];
+  readonly #extent: Extent | undefined;
 
-  constructor(disk: Disk, segmentBytes: number, replay: Replay, summaries: Summaries | null) {
+  constructor(
+    disk: Disk,
+    segmentBytes: number,
+    replay: Replay,
+    summaries: Summaries | null,
+    extent: Extent | undefined,
+  ) {
+    this.#extent = extent;
     this.#segments = new OpenSegments(disk, segmentBytes, (error) => this.#done({ kind: 'failed', error }));
     this.#summaries = summaries;
     this.#replay = replay;
@@ -287,9 +298,12 @@ export class Recovery {
         if (isProof) return this.#judgeNext(bad);
         const { missing } = this.#segments;
         if (missing) return this.#damaged(bad, `segment ${missing} is missing`);
-        if (!this.#beginsWell()) return this.#damaged(bad, `segment ${this.#lowest - 1} is missing`);
-        const torn = data.length > 0 || hasData;
-        this.#conclude(bad, torn ? { kind: 'torn', at: bad } : { kind: 'clean' });
+        findShortfall(this.#segments, bad, data, this.#extent, (why) => {
+          if (why) return this.#damaged(bad, why);
+          if (!this.#beginsWell()) return this.#damaged(bad, `segment ${this.#lowest - 1} is missing`);
+          const torn = data.length > 0 || hasData;
+          this.#conclude(bad, torn ? { kind: 'torn', at: bad } : { kind: 'clean' });
+        });
       });
     });
   }

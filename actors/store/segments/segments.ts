@@ -16,6 +16,8 @@
  *   while half a segment is still left for writes in flight. The end of that segment is reserved for markers, because no file
  *   can be deleted without one.
  * - A segment that holds an erasure is closed before it is full, and shortened, so that it can be deleted in time (R-D5).
+ * - The log's extent is saved after the first write to a segment and before that is reported, and also before a segment is
+ *   shortened. So it names the newest segment with acknowledged entries, and never claims more than the disk holds.
  * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
  * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
  * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
@@ -26,6 +28,7 @@
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
+import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
 import type { SegmentStart } from '../../runtime/events.ts';
@@ -57,6 +60,8 @@ export interface SegmentedLogOptions {
    * startup reads every segment.
    */
   readonly stamp?: number;
+  /** The extent that was saved last. A log that falls short of it is damaged. */
+  readonly extent?: Extent | undefined;
 }
 export const defaultSegments: SegmentedLogOptions = { segmentBytes: 32 * 1024 * 1024, cacheBytes: 8 * 1024 * 1024 };
 
@@ -80,6 +85,12 @@ export type RecoverOutcome = Recovered | { readonly kind: 'failed'; readonly err
 export type WriteOutcome = { readonly kind: 'written' } | RequestError;
 export type RequestError = { readonly kind: 'full' | 'failed'; readonly error: DiskError };
 
+/** Keeps the log's extent outside of the segments, since a missing file cannot speak for itself. */
+export interface ExtentKeeper {
+  readonly extent: Extent | undefined;
+  saveExtent(extent: Extent, done: (error: DiskError | null) => void): void;
+}
+
 /** The space at the end of a segment that is reserved for markers while the disk is full. */
 const roomForMarkers = 16 * frameBytes(0);
 
@@ -100,6 +111,7 @@ export class SegmentedLog {
   #recovery: Recovery | null = null;
   /** Damage was found after the start. */
   damageFound = false;
+  extentKeeper: ExtentKeeper | null = null;
   #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
   #locations = new Locations();
   #end: LogMark = logStart;
@@ -159,6 +171,15 @@ export class SegmentedLog {
   get bytes(): number {
     return this.#bytesBefore + this.#fileEnd;
   }
+  /** The durable end of an open log. */
+  get extent(): Extent {
+    const segment = this.#segment;
+    if (this.#fileEnd > 0 || segment === 1)
+      return { segment, offset: this.#fileEnd, fileBytes: this.#currentFile().bytes };
+    // Recovery ends before a blank segment.
+    const offset = this.#ends[segment - 2] ?? 0;
+    return { segment: segment - 1, offset, fileBytes: offset };
+  }
   get segments(): number {
     return this.#segment;
   }
@@ -206,7 +227,13 @@ export class SegmentedLog {
   }
   #scan(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
     const replay = new Replay(reader, this.#options.cacheBytes);
-    const recovery = new Recovery(this.#disk, this.#options.segmentBytes, replay, this.#summaries);
+    const recovery = new Recovery(
+      this.#disk,
+      this.#options.segmentBytes,
+      replay,
+      this.#summaries,
+      this.#options.extent,
+    );
     this.#recovery = recovery;
     const finish = (outcome: ScanOutcome): void => {
       if (outcome.kind === 'failed') {
@@ -362,14 +389,13 @@ export class SegmentedLog {
   #put(items: readonly FrameItem[], from: number, commit: Index, done: (outcome: WriteOutcome) => void): void {
     const file = this.#currentFile();
     if (this.#closing === this.#segment && this.#next.file && this.#fileEnd > 0 && items[from]?.batch) {
-      // Recovery accepts either length, so an error here costs only space.
-      return this.#disk.shorten(
-        file.name,
-        Math.min(file.bytes, Math.ceil(this.#fileEnd / pageBytes) * pageBytes),
-        () => {
+      const fileBytes = Math.min(file.bytes, Math.ceil(this.#fileEnd / pageBytes) * pageBytes);
+      return this.#saveExtent({ ...this.extent, fileBytes }, done, () =>
+        // Recovery accepts either length, so an error here costs only space.
+        this.#disk.shorten(file.name, fileBytes, () => {
           this.#roll();
           this.#put(items, from, commit, done);
-        },
+        }),
       );
     }
     let end = this.#start();
@@ -418,8 +444,14 @@ export class SegmentedLog {
       if (to < items.length) return this.#put(items, to, commit, done);
       this.#prepareEarly();
       this.#unlink();
-      done({ kind: 'written' });
+      if (this.extentKeeper?.extent?.segment === this.#segment) done({ kind: 'written' });
+      else this.#saveExtent(this.extent, done, () => done({ kind: 'written' }));
     });
+  }
+
+  #saveExtent(extent: Extent, fail: (outcome: RequestError) => void, then: () => void): void {
+    if (!this.extentKeeper) return then();
+    this.extentKeeper.saveExtent(extent, (error) => (error ? fail({ kind: 'failed', error }) : then()));
   }
 
   #beginAnew(previous: Position): void {

@@ -19,15 +19,19 @@ export function settle(
   writeStart: Place,
   done: (file: DiskFile, next: DiskFile | null) => void,
 ): void {
-  segments.open(segment, (file) =>
-    blank(segments, segment + 1, (next) => {
-      const start = writeStart.segment === segment ? Math.min(writeStart.offset, end) : end;
-      segments.read(segment, start, end - start, (lastWrite) => {
-        const write = (dataEnd: number): void =>
-          writeAndSync(segments, file, start, [lastWrite, ...zeroParts(dataEnd - end)], () => done(file, next));
-        segments.endOfData({ segment, offset: end }, write);
-      });
-    }),
+  // The first segment always stays, because a folder without segments counts as a lost log.
+  const firstUnused = end === 0 && segment > 1 ? segment : segment + 1;
+  segments.discardIfShort(firstUnused, () =>
+    segments.open(segment, (file) =>
+      blank(segments, segment + 1, (next) => {
+        const start = writeStart.segment === segment ? Math.min(writeStart.offset, end) : end;
+        segments.read(segment, start, end - start, (lastWrite) => {
+          const write = (dataEnd: number): void =>
+            writeAndSync(segments, file, start, [lastWrite, ...zeroParts(dataEnd - end)], () => done(file, next));
+          segments.endOfData({ segment, offset: end }, write);
+        });
+      }),
+    ),
   );
 }
 
