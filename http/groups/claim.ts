@@ -97,10 +97,11 @@ export class Claim {
     };
     let timer = clock.setTimeout(renew, group.leaseMs / 3);
     try {
-      const attempts = yield* all(
+      const using = all(
         granted.map((position) => this.#use(group, position)),
         ports.spawn,
       );
+      const attempts = yield* ports.queue.answers.keep(`${group.id} ${this.#options.worker}`, clock, using);
       this.giveBacks = [...this.#held].map((lease) => lease.giveBack());
       if (!ports.isWorkerGone()) return attempts;
       // If this fails, the leases run out instead.

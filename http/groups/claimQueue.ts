@@ -8,6 +8,7 @@
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import { type Task, wait } from '../../actors/protocol/task.ts';
+import { AnswerOrder } from './answerOrder.ts';
 
 export interface Wish {
   readonly leases: number;
@@ -29,6 +30,7 @@ interface Line {
 export class ClaimQueue {
   /** When a claim at this node last waited its full time for the archive, and got nothing. */
   archiveHungAt = Number.NEGATIVE_INFINITY;
+  readonly answers = new AnswerOrder();
   readonly #streams: StreamsFacade;
   readonly #lines = new Map<GroupId, Line>();
   /** The functions that end the waits of the claims that have a name. */

@@ -28,6 +28,19 @@ Turns('one worker starts jobs in order, although slow ones make it give back wha
   }),
 );
 
+Turns('urgent jobs start first, although a delay makes them slower to read', () =>
+  play(async ({ own, start, until }) => {
+    const queue = own.log.queue('q');
+    await queue.addAll(Array(10).fill(1), { priority: 1, afterMs: 200 });
+    await queue.addAll(Array(20).fill(5), { priority: 5 });
+    await own.host.sleep(1_000);
+    let started = '';
+    start(({ log }) => log.queue('q').work(({ value }) => (started += value), { concurrency: 1 }));
+    await until('all jobs', () => started.length === 30);
+    assert.match(started, /^1{10}5{20}$/);
+  }),
+);
+
 Turns('concurrent sends to one instance take effect in the order of their calls', () =>
   play(async ({ own }) => {
     const machine = createMachine({
