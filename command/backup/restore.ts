@@ -90,7 +90,8 @@ export async function restoreLog(job: RestoreJob, isPartial = false): Promise<nu
     await verify(parser, digest, job);
     const endId = trailer?.nextId ?? lastId + 1;
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
-    else if (endId > firstFreeId) warn(wordsOfReusedIds(endId));
+    // This holds for every backup, so it is advice for a person, and no news for a script.
+    else if (endId > firstFreeId && job.io.stdin.isTTY) warn(wordsOfReusedIds(endId));
     return count;
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);

@@ -1,12 +1,10 @@
 /** Commands against three nodes, which die one by one. */
-
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { TestNode } from '../../testing/cluster.ts';
-import { noteOnIds } from './backup/backupWorld.ts';
 import { largeSegments } from './localNode.ts';
 import { Call, type Ran, run } from './running.ts';
 import { asUser, userSuite } from './user.ts';
@@ -58,7 +56,7 @@ Failover('work with a majority, and say what is wrong without one', three, async
     assert.equal(await run(another.urls, ['restore', file]), {
       code: 0,
       out: '6000 messages restored\n',
-      err: noteOnIds(6001),
+      err: '',
     });
     assert.equal(await another.node.texts(), log);
 

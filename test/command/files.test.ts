@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { slow } from '../support/seeds.ts';
-import { noteOnIds } from './backup/backupWorld.ts';
 import { largeSegments } from './localNode.ts';
 import { run } from './running.ts';
 import { asUser, userSuite } from './user.ts';
@@ -79,7 +78,8 @@ slow(Backup)('save a log to a file, extend the file, and load it again', largeSe
   assert.ok(readFileSync(file).equals(await user.node.list()), 'byte for byte as the node lists them');
 
   await asUser(async (other) => {
-    assert.equal(await other.run(['restore', file]), { code: 0, out: '10 messages restored\n', err: noteOnIds(11) });
+    assert.equal(await other.run(['restore', file]), { code: 0, out: '10 messages restored\n', err: '' });
+    assert.match((await run(other.urls, ['restore', file], { isTTY: true })).err, 'The next message gets id 11');
     assert.equal(await other.node.texts(), [...odd, 'later']);
     const again = await other.run(['restore', file, '--json']);
     assert.equal(again, { code: 0, out: '{"count":10}\n', err: 'The cluster already has messages up to id 10\n' });

@@ -1,5 +1,4 @@
 /** Commands against real nodes: a leader that is killed, and nodes of earlier releases. */
-
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -7,7 +6,6 @@ import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
 import { urlsOf } from '../support/operator.ts';
 import { pause, type RealNode, withCluster, withRunningCluster } from '../support/realCluster.ts';
-import { noteOnIds } from './backup/backupWorld.ts';
 import { Call, run } from './running.ts';
 
 const textsOf = async (node: RealNode): Promise<string[]> => messagesIn(await node.messages()).map(({ text }) => text);
@@ -74,7 +72,7 @@ for (const release of ['0.1.0', '0.7.1']) {
           assert.equal(await run(urlsOf([node]), ['restore', file]), {
             code: 0,
             out: '3 messages restored\n',
-            err: noteOnIds(4),
+            err: '',
           });
           assert.equal(await textsOf(node), await textsOf(old));
         });

@@ -1,12 +1,10 @@
 /** The programs in docs/ accept files in any common encoding and with any line endings. */
-
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { noteOnIds } from '../command/backup/backupWorld.ts';
 import { anHttpWorld, type HttpWorld } from '../support/httpWorld.ts';
 
 const docs = fileURLToPath(new URL('../../../docs/', import.meta.url));
@@ -85,7 +83,7 @@ Restore('reads the same messages in every encoding, even if the byte order mark 
   await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), utf16(backup), mac], async (file) =>
     assert.equal(await restore(file.subarray(0, 1), file.subarray(1)), {
       code: 0,
-      said: `${noteOnIds(5)}${noStreams}4 messages restored\n`,
+      said: `${noStreams}4 messages restored\n`,
       log: contents,
     }),
   );

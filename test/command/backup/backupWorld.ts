@@ -15,11 +15,6 @@ import { LocalNode, rescued, withLocalNode } from '../localNode.ts';
 
 const timeoutMs = 30_000;
 
-/** What `restore` says after it has written plain messages. */
-export const noteOnIds = (nextId: number): string =>
-  `The next message gets id ${nextId}, which the old cluster may have used after the backup. ` +
-  'To avoid reusing ids, send PATCH /cluster with {"next_id":1000000000} before clients write.\n';
-
 export interface Interference {
   /** Runs before each request. */
   beforeRequest?(interrupt: () => void): Promise<unknown>;
