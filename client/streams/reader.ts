@@ -44,6 +44,8 @@ export interface PageOptions extends StreamReadOptions {
    * because only a long poll keeps a stream from expiring.
    */
   readonly pacer?: Pacer;
+  /** With false, the read does not restart the stream's time to live. */
+  readonly touches?: boolean;
 }
 
 type Reading = [source: StreamSource, name: string, options: PageOptions, follows: boolean];
@@ -90,6 +92,7 @@ function read<V, Item>(
   /** The node refuses options that do not go together, so all are passed on. */
   async function fetchPage(parameter = '', waitMs = 0, isSurplus = false): Promise<Page<V>> {
     let query = `&envelope=true${parameter}`;
+    if (options.touches === false) query += '&touch=false';
     if (after !== undefined) query += `&offset=${encodeURIComponent(after)}`;
     if (before !== undefined) query += `&before=${encodeURIComponent(before)}`;
     const times = timeParameter('since', since) + timeParameter('until', options.until);

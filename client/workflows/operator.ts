@@ -3,8 +3,10 @@
 import { LogError } from '../errors.ts';
 import { deleteStream, isMissing, lacksRight } from '../streams/calls.ts';
 import { listings } from '../streams/listings.ts';
+import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import { groupOf } from '../workers/group.ts';
+import { unknownOptionsIn } from '../workers/options.ts';
 import { type Bounds, beforeWriting, notStarted } from './calls.ts';
 import { instanceStreamOf, taskStreamOf } from './dispatch.ts';
 import type { History } from './history.ts';
@@ -43,18 +45,24 @@ export class Operator {
   async *list({ status, ...options }: ListInstancesOptions = {}): AsyncIterable<InstanceSummary> {
     if (status !== undefined && !instanceStatuses.includes(status))
       throw new TypeError(`the status must be one of ${instanceStatuses.join(', ')}, not ${JSON.stringify(status)}`);
+    // Jobs are filtered by `state`. A caller that mixes the two up may go on to cancel all that it gets.
+    if ('state' in options) throw new TypeError('list has no filter "state"; use status');
     const instances = this.#instances;
+    for (const text of unknownOptionsIn(options, ['status', 'signal', 'timeoutMs']))
+      warnUser(instances.source, `workflow ${instances.name}: list: ${text}`);
     const prefix = `${instances.name}/`;
     for (let after = ''; ; ) {
       const page = await listings.listStreams(instances.source, { ...instances.boundsOf(options)(), prefix, after });
-      // Only a finished instance has a time to live, and reading it would start that again.
+      // Only a finished instance has a time to live.
       const streams = page.flatMap((entry) =>
         'stream' in entry && !(entry.ttl_seconds !== undefined && (status === 'active' || status === 'failed'))
           ? [entry.stream]
           : [],
       );
       for (let i = 0; i < streams.length; i += parallelReads) {
-        const bounds = instances.boundsOf(options);
+        const deadline = instances.boundsOf(options);
+        // A page that polls the list must not keep finished instances from expiring.
+        const bounds = () => ({ ...deadline(), touches: false });
         const found = await Promise.all(
           streams
             .slice(i, i + parallelReads)
