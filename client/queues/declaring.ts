@@ -2,6 +2,7 @@
 import type { Nodes } from '../connection/nodes.ts';
 import { firstTryMs } from '../limits.ts';
 import { askLines } from '../streams/lines.ts';
+import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
 import type { QueueContext, QueueSettings } from './context.ts';
 import { askQueue } from './requests.ts';
@@ -50,7 +51,12 @@ export function whileDeclaring<R>(
     .then((queue) => check(queue, bounds))
     .then(
       (isSettled) => isSettled && times.set(name, Infinity),
-      () => {},
+      (error) => {
+        // The write goes ahead, because its jobs can still run once the name or a group is free.
+        if (error.code !== 'GROUP_DIFFERS' && error.code !== 'GROUP_LIMIT') return;
+        times.set(name, Infinity);
+        warnUser({ nodes, runtime }, `no worker can run the jobs of the queue ${name}: ${error.message}`);
+      },
     );
   // The program may end as soon as its call has.
   return write().then((result) => declaring.then(() => result));

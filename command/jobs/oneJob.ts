@@ -29,6 +29,7 @@ export function planAdd(name: string, given: Arguments): Work {
     const check = id === undefined ? `${called} jobs ${name} --list` : checkOf({ queue: name, id });
     const adding = queue.add(value, { ...options, id, signal: context.signal });
     const job = await orUnsure(adding, check, context, unique === undefined ? 'job queues' : 'unique jobs');
+    await warnOfClash(name, context);
     const subject = { queue: name, id: job.id, is_new: job.isNew };
     const reason = unique === undefined ? 'is known already' : 'has this key and has yet to start';
     const words = job.isNew ? `Added the job ${job.id}.` : `The job ${job.id} ${reason}, so nothing was added.`;
@@ -90,4 +91,11 @@ async function cancel(job: Job<unknown>, subject: Subject, context: CommandConte
   if (isCancelled) return context.report({ ...subject, state: 'cancelled' }, wordsOf(job.id, { state: 'cancelled' }));
   const words = wordsOf(job.id, await statusOf(job, subject, context));
   throw new ExitError('failed', `There is nothing to cancel. ${words}`);
+}
+
+/** A token that may only add jobs cannot see the group, and gets no warning. */
+async function warnOfClash(name: string, { log, signal, warn }: CommandContext): Promise<void> {
+  const group = await log.describeGroup(name, { signal }).catch(() => undefined);
+  if (group && group.streams !== `jobs/${name}/*`)
+    warn(`Warning: no worker can run this job, because a workflow or another group has the name ${name}.\n`);
 }

@@ -84,5 +84,8 @@ async function* stepsOf(
 export async function pauseOrResume(queue: string, action: 'pause' | 'resume', context: CommandContext): Promise<void> {
   const change = new StreamCalls(context).send('POST', `/v1/queues/${queue}/${action}`, {});
   await orUnsure(change, `${called} jobs ${queue}`, context, `jobs --${action}`);
+  const streams = await context.log.listStreams({ prefix: `jobs/${queue}/`, limit: 1, signal: context.signal });
+  if (streams.length === 0)
+    context.warn(`Warning: the queue ${queue} has no jobs at all. Check its name with: ${called} jobs\n`);
   await context.report({ queue, paused: action === 'pause' }, `The queue ${queue} is ${action}d.`);
 }

@@ -81,5 +81,10 @@ async function list(instances: Instances, status: InstanceStatus | undefined, co
   }
   progress.clear();
   if (rows.length > 0) await flush();
-  if (count === 0) context.warn(`The workflow ${instances.name} has no ${status ? `${status} ` : ''}instances.\n`);
+  if (count > 0) return;
+  const isUsed =
+    status && (await context.log.listStreams({ prefix: `${instances.name}/`, limit: 1, signal })).length > 0;
+  context.warn(
+    `The workflow ${instances.name} has no ${isUsed ? `${status} instances.` : 'instances. Check its name.'}\n`,
+  );
 }

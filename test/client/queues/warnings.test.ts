@@ -1,5 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { untilTrue } from '../../support/waiting.ts';
 import { clientTests } from '../world.ts';
 
 const Warnings = suite('queues: warnings for a producer');
@@ -34,6 +35,17 @@ test(
     await queue.schedule('a', 1, { cron: '0 3 * * *' });
     assert.is((await log.listStreams({ prefix: 'jobs/q/schedules/a' }))[0]?.priority ?? 3, 3);
     assert.match(notices.join(), /"a" of the queue q keeps its tenant "acme"/);
+  },
+  { nodes: 1 },
+);
+
+test(
+  'a job gets a warning if another group has the name of its queue',
+  async ({ log, notices }) => {
+    log.consume('orders', { streams: 'orders/*' }, () => {});
+    await untilTrue('the group', async () => (await log.listGroups()).length > 0);
+    await log.queue('orders').add(1);
+    assert.match(notices.join(), 'no worker can run the jobs of the queue orders');
   },
   { nodes: 1 },
 );

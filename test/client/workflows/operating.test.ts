@@ -95,6 +95,37 @@ Operating('the library lists, describes, retries and cancels', (user) =>
   }),
 );
 
+Operating('a mistaken filter or name does not pass for an answer', (user) =>
+  withLog(user, async (log) => {
+    const { orders } = await aShop(log);
+    assert.match(await all(orders.list({ state: 'failed' } as never)).then(String, String), 'use status');
+    assert.match((await user.succeeds('workflows odrers --status failed')).err, 'Check its name');
+    assert.match((await user.succeeds('workflows orders --status cancelled')).err, 'has no cancelled instances.');
+    assert.match((await user.succeeds('jobs mials --pause')).err, 'Check its name');
+    assert.match((await user.succeeds('jobs orders --add 1')).err, 'no worker can run this job');
+  }),
+);
+
+Operating('a listing does not keep a finished instance from expiring', (user) =>
+  withLog(user, async (log) => {
+    const machine = setup({}).createMachine({ initial: 'over', states: { over: { type: 'final' } } });
+    const brief = workflows(log, 'brief', machine, { version: 'v1', finishedTtlSeconds: 3_600 });
+    await brief.start('a', undefined);
+    const worker = brief.work();
+    await untilTrue(
+      'the time to live',
+      async () => (await log.listStreams({ prefix: 'brief/' }))[0]?.ttl_seconds === 3_600,
+    );
+    await worker.stop();
+    user.node.cluster.jump(3_000_000);
+    assert.is((await all(brief.list())).length, 1);
+    await user.node.cluster.advance(1_000);
+    user.node.cluster.jump(1_500_000);
+    await user.node.cluster.advance(20_000);
+    assert.equal(await log.listStreams({ prefix: 'brief/' }), []);
+  }),
+);
+
 Operating(
   'a result that is awaited beside a running task hears that another client has cancelled the instance',
   (user) =>
