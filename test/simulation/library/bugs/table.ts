@@ -177,7 +177,7 @@ export const bugsInCi: readonly LibraryBug[] = [
     file: 'cancelFreesPlace',
     replaces: 'actors/protocol/groups/rows',
     breaks: 'L17',
-    measured: 4,
+    measured: 2,
     plan: { faults: [], hasQueue: true, queue: { ...plainQueue, groupLimit: 1 } },
     settings: {},
   },
