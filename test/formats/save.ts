@@ -28,6 +28,7 @@ import {
 } from '../support/realCluster.ts';
 import type { Envelope, Lease } from '../support/shopLoad.ts';
 import { newestFormatOf } from '../support/upgrade.ts';
+import { until } from '../support/waiting.ts';
 import { forwards } from '../support/wholeReads.ts';
 import { saveQueue, saveWorkflow } from './applicationOfFormat7.ts';
 import { saveRefund, saveReports } from './applicationOfFormat8.ts';
@@ -365,7 +366,11 @@ async function record(cluster: RealCluster, backup: string): Promise<Recording> 
     contents[name] = await forwards(node, name);
   await succeeds([node], ['backup', join(backup, 'messages.ndjson')]);
   await pause(5000); // The node saves its history every second, and uploads every two.
-  assert.is((await node.call('/cluster/archive')).json.lag_seconds, 0);
+  // The leader also writes by itself, for example when a stream expires.
+  await until(
+    'a complete archive',
+    async () => (await node.call('/cluster/archive')).json.lag_seconds === 0 || undefined,
+  );
   const period = { from, to: Date.now() };
   const [settings, history] = [await settingsOf(node), await historyOf(node, period)];
   return {
