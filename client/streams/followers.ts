@@ -30,7 +30,7 @@ interface Watch {
   readonly stop: AbortController;
 }
 
-class Turns {
+class ReadQueue {
   readonly #runtime: Runtime;
   /** The functions that start the reads that wait for their turn, oldest first. */
   readonly #queued = new Set<() => void>();
@@ -72,9 +72,9 @@ export function followersOf(source: StreamSource): Pacer {
 
 class Followers implements Pacer {
   readonly #source: StreamSource;
-  readonly #reads: Turns;
+  readonly #reads: ReadQueue;
   /** The reads that will probably find nothing have their own turns, so that they do not delay the others. */
-  readonly #checks: Turns;
+  readonly #checks: ReadQueue;
   readonly #watches = new Map<string, Watch>();
   /** The functions that wake the parked followers which are asleep, oldest first. */
   readonly #sleepers = new Set<() => void>();
@@ -84,8 +84,8 @@ class Followers implements Pacer {
 
   constructor(source: StreamSource) {
     this.#source = source;
-    this.#reads = new Turns(source.runtime, () => (this.#isCrowded ? maxFollowerReads : maxLongPolls));
-    this.#checks = new Turns(source.runtime, () => maxFollowerReads);
+    this.#reads = new ReadQueue(source.runtime, () => (this.#isCrowded ? maxFollowerReads : maxLongPolls));
+    this.#checks = new ReadQueue(source.runtime, () => maxFollowerReads);
   }
 
   get #isCrowded(): boolean {
