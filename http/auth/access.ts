@@ -188,7 +188,8 @@ export class Access {
   }
 }
 
+/** It has no detail, because the command gives its own advice only without one. */
 const unknownToken = (): HttpError =>
-  new HttpError('TOKEN_REQUIRED', 'this node does not accept the token that was sent', {
-    hint: "Send it as Authorization: Bearer <API token>. It may be mistyped or revoked, or missing from this node's TOKENS_FILE.",
+  new HttpError('TOKEN_REQUIRED', undefined, {
+    hint: 'This node does not accept the token that was sent. It may be mistyped, revoked or missing from TOKENS_FILE, and must come as Authorization: Bearer <API token>.',
   });

@@ -128,7 +128,7 @@ Rights(
       assert.equal([link.pathname, link.searchParams.get('next')], ['/prefix/dashboard', path.slice(1)]);
       assert.is((await call(port, path)).json.code, 'TOKEN_REQUIRED');
       assert.match(
-        String((await call(port, path, { headers: { authorization: 'Bearer old' } })).json.detail),
+        String((await call(port, path, { headers: { authorization: 'Bearer old' } })).json.hint),
         'does not accept the token',
       );
     }
