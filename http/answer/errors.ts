@@ -146,7 +146,7 @@ export const errors = {
   TOKEN_REQUIRED: {
     status: 401,
     error: 'Token required',
-    hint: 'Send the header Authorization: Bearer <API token>.',
+    hint: 'Send the header Authorization: Bearer <API token>. If you did, this node does not accept the token: it may be mistyped, revoked, or missing from TOKENS_FILE.',
   },
   RIGHT_MISSING: {
     status: 403,

@@ -108,7 +108,7 @@ export class Access {
   refusalOf(req: IncomingMessage, enough: readonly Grant[] = []): HttpError | undefined {
     if (!this.#asks(req)) return undefined;
     const caller = this.callerOf(req);
-    if (caller === undefined) return req.headers.authorization ? unknownToken() : new HttpError('TOKEN_REQUIRED');
+    if (caller === undefined) return new HttpError('TOKEN_REQUIRED');
     if (enough.length === 0 || enough.some((right) => caller.may.some((held) => covers(held, right)))) return undefined;
     // The empty prefix stands for all streams, and only the plain right covers those.
     const needed = enough.map((grant) => grant.replace(/^(\w+):$/, '$1')).join(' or ');
@@ -187,9 +187,3 @@ export class Access {
     return `${cookieName}=${value}; Path=/; Max-Age=${seconds}; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
   }
 }
-
-/** It has no detail, because the command gives its own advice only without one. */
-const unknownToken = (): HttpError =>
-  new HttpError('TOKEN_REQUIRED', undefined, {
-    hint: 'This node does not accept the token that was sent. It may be mistyped, revoked or missing from TOKENS_FILE, and must come as Authorization: Bearer <API token>.',
-  });
