@@ -113,7 +113,13 @@ Serve('a node writes on in a folder that was moved, and fails at the first write
   const failure = new Promise<string>((resolve) => {
     failed = resolve;
   });
-  const node = await serve(config, silent, { failed });
+  // A node that fails expects its process to end, and does not clear its timers.
+  const clock: Clock = {
+    now: realClock.now,
+    setTimeout: (callback, delayMs) => setTimeout(callback, delayMs).unref(),
+    clearTimeout: (timer) => clearTimeout(timer as NodeJS.Timeout),
+  };
+  const node = await serve(config, silent, { failed }, clock);
   const ending = new AbortController();
   const request = {
     method: 'POST',
