@@ -2,6 +2,7 @@
 
 import type { StreamsView } from '../actors/facade.ts';
 import type { GroupRequest } from '../actors/protocol/groups/requests.ts';
+import type { GroupRow } from '../actors/protocol/groups/rows.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import { rangeBelow } from '../actors/protocol/streams/streamMap.ts';
 import { waitOf } from '../http/groups/limitStatus.ts';
@@ -72,9 +73,12 @@ export class KitNode {
       return { kind: 'busy', work, progress: `${lastId} ${count}` };
     }
     if (maxMs === 0) return { kind: 'jumped', ms: 0 };
-    if (running.length > 0) await this.#extendLeases(running);
+    const extended = running.length > 0 ? await this.#extendLeases(running) : [];
+    // The settings go back in the same tick as the jump. A worker's own renewal in between would shorten its lease again.
+    const restoring = extended.map((row) => this.#write(putOf(row)));
     const ms = Math.max(0, Math.min(maxMs, this.#nextDueMs));
     this.#cluster.jump(ms);
+    await Promise.all(restoring);
     return { kind: 'jumped', ms };
   }
 
@@ -114,21 +118,33 @@ export class KitNode {
     }
   }
 
-  /** A worker would renew its leases during the time that we skip. So we renew them for longer than any jump. */
-  async #extendLeases(running: readonly number[]): Promise<void> {
-    const write = (head: GroupRequest) =>
-      this.#facade.streams.write([{ head, messages: [] }], { timeoutMs: writeTimeoutMs });
+  #write(head: GroupRequest): Promise<unknown> {
+    return this.#facade.streams.write([{ head, messages: [] }], { timeoutMs: writeTimeoutMs });
+  }
+
+  /**
+   * A worker would renew its leases during the time that we skip. So we renew them for longer than any jump. Resolves with the earlier
+   * settings of their groups, which the caller must restore.
+   */
+  async #extendLeases(running: readonly number[]): Promise<GroupRow[]> {
+    const rows = new Set<GroupRow>();
     const writes: GroupRequest[] = [];
     for (const { row, held } of this.#view.table.groups.all)
       for (const { lease, stream, offset, count } of held.values()) {
         if (!lease || !running.includes(lease.number)) continue;
-        const put = { kind: 'putGroup', name: row.name, streams: row.streams, isFromNow: false } as const;
-        writes.push(
-          { ...put, settings: { ...row, leaseMs: extendedLeaseMs } },
-          { kind: 'renew', group: row.id, receipt: { stream, offset, count, lease: lease.number } },
-          { ...put, settings: row },
-        );
+        if (!rows.has(row)) writes.push(putOf({ ...row, leaseMs: extendedLeaseMs }));
+        rows.add(row);
+        writes.push({ kind: 'renew', group: row.id, receipt: { stream, offset, count, lease: lease.number } });
       }
-    await Promise.all(writes.map(write));
+    await Promise.all(writes.map((head) => this.#write(head)));
+    return [...rows];
   }
 }
+
+const putOf = (row: GroupRow): GroupRequest => ({
+  kind: 'putGroup',
+  name: row.name,
+  streams: row.streams,
+  isFromNow: false,
+  settings: row,
+});

@@ -41,6 +41,30 @@ Kit('goes on without it, keeps its lease, and waits for its group again once it 
   }
 });
 
+Kit('keeps its lease even if the worker renews that just before a jump', () =>
+  withWarnings(async () => {
+    const log = await testLog({ handlerWaitMs: 0 });
+    let release = (): void => {};
+    try {
+      await log.stream('a').append([1]);
+      await log.stream('ticks').schedule(1, { name: 'tick', everyMs: 60_000 });
+      const signals: AbortSignal[] = [];
+      log.consume('g', { streams: 'a', leaseMs: 1_000 }, ({ signal }) => {
+        signals.push(signal);
+        return new Promise<void>((resolve) => (release = resolve));
+      });
+      await log.advance(600 * 60_000);
+      assert.equal(
+        signals.map(({ aborted }) => aborted),
+        [false],
+      );
+    } finally {
+      release();
+      await log.close();
+    }
+  }),
+);
+
 Kit('gives up on the handler of a second client with one warning, and lets its lease run out', () =>
   withWarnings(async (warnings) => {
     const log = await testLog();
