@@ -35,7 +35,8 @@ import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
 import { DuplicateLookup } from './duplicateLookup.ts';
 import { Followers } from './followers.ts';
 import type { InternalEntry } from './internalEntry.ts';
-import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
+import { ReadRounds } from './readRounds.ts';
+import { Reads } from './reads.ts';
 import { StreamWriter } from './streamWriter.ts';
 import { countOf, originsOf, type Submission, WriteQueues } from './submissions.ts';
 import { Uncommitted } from './uncommitted.ts';
@@ -70,15 +71,12 @@ export interface FollowerHealth {
 /** An alarm for a later time is set in steps, because the wall clock may drift meanwhile. */
 const maxAlarmMs = 60_000;
 
-/** Marks the read rounds that admin requests wait for. No read has a negative nonce. */
-const adminNonce = -1;
-
 const needsRoom = ({ write: { decoded } }: ForwardedWrite): boolean => !decoded || !isRemoval(decoded.requests);
 
 export class Leader {
   readonly epoch: Epoch;
   readonly #core: Core;
-  readonly reads: ReadRounds;
+  readonly reads: Reads;
   readonly followers: Followers;
   readonly #submissions = new WriteQueues();
   readonly streams: StreamWriter;
@@ -116,8 +114,9 @@ export class Leader {
     this.#answers = new Answers(core);
     this.#nextTurn = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
     this.#nextDue = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
-    this.reads = new ReadRounds(core);
-    this.followers = new Followers(core, epoch, this.reads);
+    const rounds = new ReadRounds(core);
+    this.followers = new Followers(core, epoch, rounds);
+    this.reads = new Reads(core, epoch, rounds, this.followers, () => this.changes.confirmed());
     this.movedAt = core.clock.now();
     for (const peer of connected) this.followers.connected(peer);
     const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
@@ -130,7 +129,7 @@ export class Leader {
     this.#claims = new Claims(this.streams, this.#answers, (node) => node === core.self || responsive.has(node));
     this.changes = new Changes(core, epoch, this.streams, {
       connected: () => core.candidates(this.followers.progress.keys(), near),
-      confirm: () => this.#awaitRound(core.self, adminNonce, 0),
+      confirm: () => this.reads.askForAdmin(),
     });
     this.#form({ writes: [], count: 1, entry: 'barrier', decidesClaims: false });
   }
@@ -358,7 +357,7 @@ export class Leader {
   /** Drops the peer's forwarded writes that are not appended yet, including those in the batch that is being stamped (R24). */
   disconnected(peer: NodeId): void {
     this.followers.disconnected(peer);
-    this.reads.disconnected(peer);
+    this.reads.rounds.disconnected(peer);
     this.#submissions.dropFrom(peer);
     this.#claims.dropFrom(peer);
     this.#keys.dropFrom(peer);
@@ -377,7 +376,7 @@ export class Leader {
   acknowledged({ peer, frame }: FrameReceived<'ack'>): void {
     if (frame.epoch !== this.epoch || !this.followers.acknowledged(peer, frame)) return;
     this.movedAt = this.#core.clock.now();
-    if (!frame.learner) this.confirmed(peer, frame.readRound);
+    if (!frame.learner) this.reads.confirmed(peer, frame.readRound);
     this.#advance();
     this.followers.feed(peer);
   }
@@ -455,53 +454,12 @@ export class Leader {
 
   // ------------------------------------------------------------------------------------------------- reading
 
-  /**
-   * Handles a read index request, which requires a committed barrier (R6). If the leader and the requesting follower form a
-   * majority, no confirmation round is needed (R6a).
-   */
+  /** Handles a read index request, which requires a committed barrier (R6). */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
     this.followers.hasReaders(peer);
     if (nonce === readersNonce) return;
-    if (!this.established) return this.#noRead(peer, nonce);
-    const index = Math.max(this.#core.log.commit, this.followers.highestEarlyCommit);
-    if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
-    this.#awaitRound(peer, nonce, index);
-  }
-
-  #awaitRound(peer: NodeId, nonce: number, index: Index): void {
-    this.reads.ask(peer, nonce, index);
-    this.#beginRound();
-  }
-
-  #isMajorityWith(peer: NodeId): boolean {
-    const core = this.#core;
-    return core.configuration.decides((voter) => core.isVoter(core.self, voter) || core.isVoter(peer, voter));
-  }
-
-  #beginRound(): void {
-    if (!this.reads.begin(this.#core.clock.now())) return;
-    for (const peer of this.followers.progress.keys()) this.followers.probe(peer);
-    this.#serve(this.reads.settle());
-  }
-
-  /** A peer has confirmed a read round, with an ACK or PING in this epoch. */
-  confirmed(peer: NodeId, round: number): void {
-    if (this.followers.progress.get(peer)?.learner === false) this.#serve(this.reads.confirm(peer, round));
-  }
-
-  #serve(reads: readonly ConfirmedRead[]): void {
-    const { self, scope } = this.#core;
-    for (const { peer, nonce, index } of reads) {
-      if (peer !== self) this.#core.send(peer, { kind: 'readIndexOk', nonce, epoch: this.epoch, index });
-      else if (nonce === adminNonce) this.changes.confirmed();
-      else tell(scope, 'sessions', { type: 'readIndex.confirmed', nonce, epoch: this.epoch, index });
-    }
-    this.#beginRound();
-  }
-
-  #noRead(peer: NodeId, nonce: number): void {
-    if (peer === this.#core.self) tell(this.#core.scope, 'sessions', { type: 'readIndex.refused', nonce });
-    else this.#core.send(peer, { kind: 'readIndexNo', nonce });
+    if (this.established) this.reads.ask(peer, nonce, epoch);
+    else this.reads.refuse(peer, nonce);
   }
 
   // ------------------------------------------------------------------------------------ leadership transfer
@@ -534,7 +492,7 @@ export class Leader {
     this.#forming = null;
     const queued = [...this.#submissions.takeAll(), ...this.#claims.takeAll()];
     this.#answers.refuseAll([...forming, ...queued, ...this.#keys.waiting, ...this.#recall.waiting], 'notLeader');
-    for (const { peer, nonce } of this.reads.abandon()) if (nonce !== adminNonce) this.#noRead(peer, nonce);
+    this.reads.end();
   }
 
   cancelTimers(): void {

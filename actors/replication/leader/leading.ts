@@ -67,7 +67,7 @@ export class Leading extends Role {
         return leader.flush();
       case 'ping.fill':
         this.sendPing(
-          { ...event.ping, readRound: leader.reads.round, start: core.start.index },
+          { ...event.ping, readRound: leader.reads.rounds.round, start: core.start.index },
           leader.followers.sendingFrom,
         );
         return this.#watch(event.timing, event.quorumConnected);
@@ -75,7 +75,7 @@ export class Leading extends Role {
         this.#pingedAt.set(event.peer, core.clock.now());
         if (event.rttMs >= 0) leader.followers.progress.get(event.peer)?.noteRoundTrip(event.rttMs);
         if (event.ping.receiving) leader.receiving(event.peer);
-        if (event.ping.confirmEpoch === leader.epoch) leader.confirmed(event.peer, event.ping.confirmRound);
+        if (event.ping.confirmEpoch === leader.epoch) leader.reads.confirmed(event.peer, event.ping.confirmRound);
         return;
       case 'peer.connected':
         // Drop unappended writes from the peer's previous connection first, so that the answer is final (R24).
