@@ -45,7 +45,7 @@ export class Scrubber implements Pace {
 
   rest(goOn: () => void): void {
     const worked = this.#clock.now() - this.#since;
-    this.#after(this.#segments.hasIndexBacklog ? restMs : Math.max(restMs, worked * restShare), goOn);
+    this.#after(this.#segments.surveys.hasIndexBacklog ? restMs : Math.max(restMs, worked * restShare), goOn);
   }
 
   #after(ms: number, next: () => void): void {
@@ -60,9 +60,9 @@ export class Scrubber implements Pace {
 
   #scrubNext(): void {
     if (this.isStopped) return;
-    const next = this.#segments.nextToSurvey();
+    const next = this.#segments.surveys.next();
     if (!next) return this.#after(lookEveryMs, () => this.#scrubNext());
-    this.#segments.survey(next, this.#keys, this, (why) => {
+    this.#segments.surveys.run(next, this.#keys, this, (why) => {
       if (why !== null)
         this.#log.write(
           'error',

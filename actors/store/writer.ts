@@ -92,7 +92,7 @@ export class Writer {
     return this.#input.queue.segments.lowestLamport;
   }
   get damageFound(): boolean {
-    return this.#input.queue.segments.damageFound;
+    return this.#input.queue.segments.surveys.damageFound;
   }
   get metrics() {
     const { queue } = this.#input;
@@ -411,7 +411,7 @@ export class Writer {
     const fail = (why: string): void => this.#fail(`the log cannot be read: ${why}`);
     if (outcome.kind === 'failed') return fail(outcome.error.message);
     const why = `${outcome.why}; restart the node, and it will fetch that part from its peers. A node without peers needs a backup or "rescue"`;
-    this.#input.queue.segments.distrust(outcome.at.segment, () => fail(why));
+    this.#input.queue.segments.surveys.distrust(outcome.at.segment, () => fail(why));
   }
 
   /** The sparse index may point a few batches before the message. Skips those, and reads on if nothing else was returned. */

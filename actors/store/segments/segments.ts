@@ -26,7 +26,6 @@
  */
 
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
-import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import type { Extent } from '../../protocol/formats/identityRecord.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
@@ -41,7 +40,8 @@ import { Recovery, type ScanOutcome, type Verdict, type WriterState } from './re
 import { type RecoveryReader, Replay } from './replay.ts';
 import { segmentName } from './segmentFiles.ts';
 import { Summaries } from './summaries.ts';
-import { type FullSegment, type Pace, survey } from './survey.ts';
+import { type Pace, survey } from './survey.ts';
+import { Surveys } from './surveys.ts';
 
 export type { LogItem } from './group.ts';
 export type { ReadOutcome } from './reader.ts';
@@ -105,12 +105,8 @@ export class SegmentedLog {
   readonly #reader: SegmentReader;
   readonly #summaries: Summaries | null;
   readonly streams: StreamStore;
-  /** `#summarized` segments have a summary or cannot get one. For `#unread` segments, only the summary has been read so far. */
-  readonly #summarized = new Set<number>();
-  #unread: number[] = [];
+  readonly surveys: Surveys;
   #recovery: Recovery | null = null;
-  /** Damage was found after the start. */
-  damageFound = false;
   extentKeeper: ExtentKeeper | null = null;
   #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
   #locations = new Locations();
@@ -141,14 +137,21 @@ export class SegmentedLog {
     this.#next = new NextSegment(disk, this.#options.segmentBytes);
     this.#reader = new SegmentReader(disk);
     this.#summaries = options.stamp === undefined ? null : new Summaries(disk, options.stamp);
+    const isTrimmed = (segment: number): boolean => segment < this.#firstKept;
     this.streams = new StreamStore(disk, options.recentStreamBytes ?? 0, {
       reader: this.#reader,
-      isTrimmed: (segment) => segment < this.#firstKept,
+      isTrimmed,
       buildIndex: (segment, done) => {
         const full = { segment, end: this.#ends[segment - 1] ?? 0, isCrossed: false };
         const input = { ...full, disk, summaries: this.#summaries as Summaries, keys: null, pace: fullSpeed };
         survey(input, (found) => done((found.kind === 'whole' && found.streams) || null));
       },
+    });
+    this.surveys = new Surveys(disk, this.#summaries, this.streams, {
+      locations: () => (this.#state === 'open' ? this.#locations : null),
+      endOf: (segment) => this.#ends[segment - 1] ?? 0,
+      isFull: (segment) => segment < this.#segment,
+      isTrimmed,
     });
   }
 
@@ -281,8 +284,7 @@ export class SegmentedLog {
     this.#file = writer.file;
     this.#fileEnd = writer.end;
     this.#ends = writer.ends;
-    this.#unread = [...writer.adopted];
-    for (const segment of writer.adopted) this.#summarized.add(segment);
+    this.surveys.adopted(writer.adopted);
     this.#bytesBefore = writer.ends.reduce((sum, end) => sum + end, -writer.end);
     this.#chain = writer.chain;
     this.#write = writer.write;
@@ -472,8 +474,7 @@ export class SegmentedLog {
       this.#unlinking = false;
       if (!outcome.ok && outcome.error.kind !== 'missing') return;
       this.#lowest = segment + 1;
-      this.#summarized.delete(segment);
-      this.#summaries?.remove(segment, () => {});
+      this.surveys.forget(segment);
       this.streams.remove(segment);
       this.#bytesBefore -= this.#ends[segment - 1] ?? 0;
       this.#ends[segment - 1] = 0;
@@ -535,52 +536,6 @@ export class SegmentedLog {
    */
   read(after: Index, maxBytes: number, done: (outcome: ReadOutcome) => void): void {
     this.#reader.read({ locations: this.#locations, ends: this.#ends, after, maxBytes, done });
-  }
-
-  // ---------------------------------------------------------------------------------------------------- summaries
-
-  /** Whether the stream indexes of several full segments are waiting in memory for the scrubber. */
-  get hasIndexBacklog(): boolean {
-    const isWaiting = (segment: number): boolean => segment < this.#segment && !this.#summarized.has(segment);
-    return this.streams.index.segmentsInMemory.filter(isWaiting).length > 1;
-  }
-
-  /** The next segment to scrub: a full one without a summary, or else one that startup did not read. Null if there is none. */
-  nextToSurvey(): FullSegment | null {
-    if (!this.#summaries || this.#state !== 'open') return null;
-    const settled = this.#locations.firstSettled((segment) => !this.#summarized.has(segment));
-    const unread = settled ? undefined : this.#unread.shift();
-    const found = settled ?? (unread === undefined ? null : { segment: unread, isCrossed: false });
-    return found && { ...found, end: this.#ends[found.segment - 1] ?? 0 };
-  }
-
-  /** Verifies the segment and writes its summary if it has none. Calls back with a description of any damage, or null. */
-  survey(full: FullSegment, keys: KeyTable, pace: Pace, done: (why: string | null) => void): void {
-    const summaries = this.#summaries as Summaries;
-    const { segment } = full;
-    const isKnown = this.#summarized.has(segment);
-    const index = this.streams.index.inMemory(segment);
-    survey({ ...full, disk: this.#disk, summaries, keys, index, pace, isUrgent: this.hasIndexBacklog }, (found) => {
-      this.#summarized.add(segment);
-      if (segment < this.#firstKept || found.kind === 'failed') done(null);
-      else if (found.kind === 'damaged') this.distrust(segment, () => done(`segment ${segment}: ${found.why}`));
-      else if (isKnown || !found.summary) done(null);
-      else {
-        const { summary, streams } = found;
-        const summarize = (): void =>
-          segment < this.#firstKept ? done(null) : summaries.write(segment, summary, () => done(null));
-        const rest = (goOn: () => void): void => pace.rest(() => (pace.isStopped ? done(null) : goOn()));
-        if (streams) this.streams.file(segment, streams, rest, summarize);
-        else summarize();
-      }
-    });
-  }
-
-  /** Deletes the summary of a damaged segment, so that the next startup reads the segment itself. */
-  distrust(segment: number, done: () => void): void {
-    this.damageFound = true;
-    if (this.#summaries) this.#summaries.remove(segment, done);
-    else done();
   }
 
   /** An index to read after, such that the batch with this message starts within the first 64 KiB. */

@@ -55,9 +55,9 @@ function play(seed: number): void {
     },
     scrub: () => {
       const keys = new KeyTable({ volumes: 3, marks: 40, lastMs: 1 });
-      for (let full = log.nextToSurvey(); full; full = log.nextToSurvey()) {
+      for (let full = log.surveys.next(); full; full = log.surveys.next()) {
         const segment = full;
-        const damage = call<string | null>(clock, (done) => log.survey(segment, keys, pace, done));
+        const damage = call<string | null>(clock, (done) => log.surveys.run(segment, keys, pace, done));
         assert.is(damage, null);
       }
     },

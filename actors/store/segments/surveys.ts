@@ -1,0 +1,94 @@
+/** Chooses the full segments that the scrubber verifies, and writes their summaries and stream indexes (survey.ts). */
+import type { Disk } from '../../ports.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import type { StreamStore } from '../streams/streamStore.ts';
+import type { Locations } from './locations.ts';
+import type { Summaries } from './summaries.ts';
+import { type FullSegment, type Pace, survey } from './survey.ts';
+
+/** What the surveys need to know about the log, which goes on changing while they run. */
+export interface SurveyedLog {
+  /** Null unless the log is open. */
+  locations(): Locations | null;
+  /** The offset at which the segment's frames end. */
+  endOf(segment: number): number;
+  isFull(segment: number): boolean;
+  isTrimmed(segment: number): boolean;
+}
+
+export class Surveys {
+  /** Damage was found after the start. */
+  damageFound = false;
+  readonly #disk: Disk;
+  readonly #summaries: Summaries | null;
+  readonly #streams: StreamStore;
+  readonly #log: SurveyedLog;
+  /** These segments have a summary, or cannot get one. */
+  readonly #summarized = new Set<number>();
+  /** Only the summaries of these segments have been read so far. */
+  #unread: number[] = [];
+
+  constructor(disk: Disk, summaries: Summaries | null, streams: StreamStore, log: SurveyedLog) {
+    this.#disk = disk;
+    this.#summaries = summaries;
+    this.#streams = streams;
+    this.#log = log;
+  }
+
+  /** Notes the segments whose summaries startup has read in their place. */
+  adopted(segments: Iterable<number>): void {
+    this.#unread = [...segments];
+    for (const segment of this.#unread) this.#summarized.add(segment);
+  }
+
+  /** Deletes the summary of a segment that has been deleted. */
+  forget(segment: number): void {
+    this.#summarized.delete(segment);
+    this.#summaries?.remove(segment, () => {});
+  }
+
+  /** Whether the stream indexes of several full segments are waiting in memory for the scrubber. */
+  get hasIndexBacklog(): boolean {
+    const isWaiting = (segment: number): boolean => this.#log.isFull(segment) && !this.#summarized.has(segment);
+    return this.#streams.index.segmentsInMemory.filter(isWaiting).length > 1;
+  }
+
+  /** The next segment to scrub: a full one without a summary, or else one that startup did not read. Null if there is none. */
+  next(): FullSegment | null {
+    const locations = this.#log.locations();
+    if (!this.#summaries || !locations) return null;
+    const settled = locations.firstSettled((segment) => !this.#summarized.has(segment));
+    const unread = settled ? undefined : this.#unread.shift();
+    const found = settled ?? (unread === undefined ? null : { segment: unread, isCrossed: false });
+    return found && { ...found, end: this.#log.endOf(found.segment) };
+  }
+
+  /** Verifies the segment and writes its summary if it has none. Calls back with a description of any damage, or null. */
+  run(full: FullSegment, keys: KeyTable, pace: Pace, done: (why: string | null) => void): void {
+    const summaries = this.#summaries as Summaries;
+    const { segment } = full;
+    const isKnown = this.#summarized.has(segment);
+    const index = this.#streams.index.inMemory(segment);
+    survey({ ...full, disk: this.#disk, summaries, keys, index, pace, isUrgent: this.hasIndexBacklog }, (found) => {
+      this.#summarized.add(segment);
+      if (this.#log.isTrimmed(segment) || found.kind === 'failed') done(null);
+      else if (found.kind === 'damaged') this.distrust(segment, () => done(`segment ${segment}: ${found.why}`));
+      else if (isKnown || !found.summary) done(null);
+      else {
+        const { summary, streams } = found;
+        const summarize = (): void =>
+          this.#log.isTrimmed(segment) ? done(null) : summaries.write(segment, summary, () => done(null));
+        const rest = (goOn: () => void): void => pace.rest(() => (pace.isStopped ? done(null) : goOn()));
+        if (streams) this.#streams.file(segment, streams, rest, summarize);
+        else summarize();
+      }
+    });
+  }
+
+  /** Deletes the summary of a damaged segment, so that the next startup reads the segment itself. */
+  distrust(segment: number, done: () => void): void {
+    this.damageFound = true;
+    if (this.#summaries) this.#summaries.remove(segment, done);
+    else done();
+  }
+}
