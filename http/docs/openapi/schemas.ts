@@ -10,6 +10,7 @@ import { maxMessageBytes } from '../../messages/requests.ts';
 import { groupSchemas } from './groupSchemas.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
 import { enumOf, fields, nodeId, object, type Properties, positive, ref, type Schema, whole } from './jsonSchema.ts';
+import { leaseSchemas } from './leaseSchemas.ts';
 import { queueSchemas } from './queueSchemas.ts';
 import { spaceSchema } from './spaceSchema.ts';
 import { streamSchemas } from './streamSchemas.ts';
@@ -327,6 +328,7 @@ export const schemas = {
   ...incidentSchemas,
   ...streamSchemas,
   ...groupSchemas,
+  ...leaseSchemas,
   ...queueSchemas,
   Error: object('Why a request failed.', errorMembers, errorExtras),
 } as const satisfies Properties;
