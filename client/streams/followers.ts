@@ -18,6 +18,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, type Signal, Stop, sleep, within } from '../runtime/waiting.ts';
 import type { StreamSource } from './calls.ts';
 import { type Pacer, readPages } from './reader.ts';
+import { warnUser } from './warning.ts';
 
 const crowdedWarning =
   'the nodes have no room for all waiting calls of result(), so some now check their instance only when its prefix has news, or every 10 to ' +
@@ -155,9 +156,7 @@ class Followers implements Pacer {
   #warnOnce(refusal: unknown): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const { nodes, runtime } = this.#source;
-    if (nodes.hasNotice) nodes.notice(crowdedWarning, refusal);
-    else runtime.warn(`distributed-log: ${crowdedWarning}`);
+    warnUser(this.#source, crowdedWarning, refusal);
   }
 
   /** Calls `wake` whenever the stream may have new messages, until the returned function is called. */

@@ -39,7 +39,7 @@ const maxWarnings = 100;
 /** Programs may call `workflows` for every request, so this is kept for each client. */
 const warned = new WeakMap<StreamSource['nodes'], Set<string>>();
 
-/** Of the concurrent sends to one instance, all but one would conflict and start again. So those of one client take turns. */
+/** A client sends to an instance one event at a time, because concurrent sends would conflict and have to start again. */
 const sendTurns = new WeakMap<StreamSource['nodes'], Turns>();
 
 function warningOnce({ nodes, runtime }: StreamSource, name: string): (text: string) => void {

@@ -112,7 +112,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   else send(ctx, 200, jsonType, answer);
 }
 
-/** Behind a load balancer, the claim may wait at another node. That node then learns of this call from the log. */
+/** Ends the wait of a claim. If the claim is not waiting at this node, the request goes into the log, where every node sees it. */
 export async function postEndWait(edge: Needs, ctx: LiveExchange, name: string): Promise<void> {
   const call = await callOf(edge, ctx, { parameters: ['timeout', 'id'] });
   if (!call) return;
