@@ -71,7 +71,7 @@ export class Changes {
   constructor(core: Core, epoch: Epoch, streams: StreamWriter, leadership: Leadership) {
     this.#core = core;
     this.trimmer = new Trimmer(core, epoch, streams);
-    this.retention = new Retention(core);
+    this.retention = new Retention(core, streams.garbage);
     this.checkpointer = new Checkpointer(core, streams);
     this.archiving = new Archiving(core);
     this.#leadership = leadership;

@@ -296,7 +296,7 @@ export class Leader {
     const origins = originsOf(submissions);
     this.#note(batch, submissions, origins);
     if (!forming.isChange) {
-      this.changes.retention.changedAt = batch.endIndex;
+      this.streams.garbage.appended(batch);
       this.streams.removalRoom.appended(batch);
     }
     // Send to the followers first, because the path to their disks is longer than the path to ours.

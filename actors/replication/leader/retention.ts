@@ -11,6 +11,7 @@ import type { Index } from '../../protocol/epoch.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
+import type { Garbage } from './garbage.ts';
 import type { InternalEntry } from './internalEntry.ts';
 
 const checkEveryMs = 10_000;
@@ -26,6 +27,7 @@ const forgettableShareOfTerm = 1 / 8;
 
 export class Retention {
   readonly #core: Core;
+  readonly #garbage: Garbage;
   readonly #ledSince: number;
   #lookedAt: number;
   /** The log has grown enough for an early check once this node has written this many bytes. */
@@ -34,11 +36,10 @@ export class Retention {
   /** The target comes from the limits of this revision. */
   #revision: Index;
   #wasDiskFull = false;
-  /** The newest entry that is not part of a trim. */
-  changedAt: Index = 0;
 
-  constructor(core: Core) {
+  constructor(core: Core, garbage: Garbage) {
     this.#core = core;
+    this.#garbage = garbage;
     this.#ledSince = core.clock.now();
     this.#lookedAt = this.#ledSince;
     this.#revision = core.configuration.revision;
@@ -91,10 +92,10 @@ export class Retention {
 
   /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
   measured(first: Index): void {
-    const { room, configuration, start, diskFull } = this.#core;
+    const { room, configuration, diskFull } = this.#core;
     this.#grownAt = room.writtenBytes + configuration.keep.bytes / checksPerRetainedSize;
     // On full disks, a trim copies whatever it must. Once the log holds only its copies, another round would free nothing.
-    if (!diskFull || start.index <= this.changedAt) this.want(first);
+    if (!diskFull || this.#garbage.mayExist) this.want(first);
   }
 
   /** Requests a trim. `index` is the first entry that one of the limits retains. */

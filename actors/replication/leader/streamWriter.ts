@@ -43,6 +43,7 @@ import type { Core } from '../core.ts';
 import { Chores } from './chores.ts';
 import { Expirer } from './expirer.ts';
 import { encodedWriteOf, FollowUps } from './followUps.ts';
+import { Garbage } from './garbage.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import { RemovalRoom } from './removalRoom.ts';
 
@@ -65,6 +66,7 @@ export interface OwnWrite {
 export class StreamWriter {
   readonly #core: Core;
   readonly removalRoom: RemovalRoom;
+  readonly garbage: Garbage;
   #table: StreamTable | undefined;
   #expirer: Expirer | undefined;
   readonly #deadlines = new Deadlines(() => this.#core.wallClock.now());
@@ -84,6 +86,7 @@ export class StreamWriter {
   constructor(core: Core) {
     this.#core = core;
     this.removalRoom = new RemovalRoom(core);
+    this.garbage = new Garbage(core);
   }
 
   /** Do not use this before the barrier is committed. */

@@ -14,6 +14,7 @@ import type { BlockedTrim } from '../../status.ts';
 import type { Core } from '../core.ts';
 import { Copier, type Survey } from './copier.ts';
 import { Errand } from './errand.ts';
+import type { Garbage } from './garbage.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import type { StreamWriter } from './streamWriter.ts';
 
@@ -48,12 +49,14 @@ export class TrimStep {
   readonly #goal: Start;
   readonly #errand: Errand;
   readonly #copier: Copier;
+  readonly #garbage: Garbage;
   #floor = Number.NEGATIVE_INFINITY;
 
   /** An optional trim is given up if it would copy too much for what it frees. */
   constructor(core: Core, writer: StreamWriter, goal: Start, isOptional: boolean) {
     this.#core = core;
     this.#goal = goal;
+    this.#garbage = writer.garbage;
     // An errand first waits for the log's end, where a stream may just have become a kept one.
     this.#errand = new Errand(core, () => this.#run(isOptional));
     this.#copier = new Copier(core, writer, this.#errand);
@@ -129,7 +132,8 @@ export class TrimStep {
     const isOld = seconds > 0 && this.#goal.index <= log.configurations.datedBy(time - seconds);
     // An age limit copies each message only once in its period, so the copies' overhead does not matter.
     if (isOld && space.log >= minLogPerKeptByte * table.keptBytes) return true;
-    return space.log >= (room.isShort ? minLogPerLiveByte * liveBytesOf(table) : steadyLogBytesOf(table));
+    const minLogBytes = room.isShort ? minLogPerLiveByte * liveBytesOf(table) : steadyLogBytesOf(table);
+    return space.log >= minLogBytes && this.#garbage.isWorthCopies();
   }
 
   #atOnce(): Plan {
