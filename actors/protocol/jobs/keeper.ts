@@ -24,7 +24,7 @@ import { QueueStats } from './stats.ts';
 
 /** A stream that is finished with these gets no lease, and is not cleaned up by itself. */
 export const noCleanup: FinishLimits = { keepSeconds: null, keepStreams: null };
-const cleanUpAtOnce: FinishLimits = { keepSeconds: 0, keepStreams: null };
+export const cleanUpAtOnce: FinishLimits = { keepSeconds: 0, keepStreams: null };
 
 /** A line is truncated once its queue has passed this many messages. */
 const messagesPerTruncation = 64;

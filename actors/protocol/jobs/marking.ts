@@ -8,7 +8,7 @@ import type { AppendOperation, Operation } from '../streams/operations.ts';
 import type { StreamRow } from '../streams/rows.ts';
 import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
-import { noCleanup } from './keeper.ts';
+import { cleanUpAtOnce, noCleanup } from './keeper.ts';
 import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from './marks.ts';
 import { isWake, outcomeStateOf, textOf } from './messages.ts';
 import { folderOf, ownTimer, siblingOf } from './names.ts';
@@ -21,12 +21,17 @@ export function markAppends(table: StreamTable, steps: readonly Step<Operation>[
     const group = queueOf(table, head.name);
     if (!group) continue;
     const folder = folderOf(head.name);
-    // Progress is deleted with its job, and not before.
-    if (folder === 'progress' && table.named(siblingOf(head.name))?.job) Object.assign(head, { finish: noCleanup });
+    if (folder === 'progress') tieToJob(head, table.named(siblingOf(head.name)));
     if (folder) continue;
     const before = head.settings ? undefined : table.get(head.id);
     Object.assign(head, { job: markAfter(before, head, messages.at(-1) as Buffer, isLinked(group), at) });
   }
+}
+
+/** Progress is deleted with its job, and not before. A worker that has stalled may still report some when the job is gone. */
+function tieToJob(progress: AppendOperation, record: StreamRow | undefined): void {
+  if (record?.job) Object.assign(progress, { finish: noCleanup });
+  else if (!record && progress.finish) Object.assign(progress, { finish: cleanUpAtOnce });
 }
 
 function markAfter(

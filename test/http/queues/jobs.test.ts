@@ -1,7 +1,7 @@
 /** Adding and running jobs over HTTP, and what their status says. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { clusterTests, errorOf } from '../../support/nodeCalls.ts';
+import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';
 import { append, get, hasMetrics, post, put, timeAt, Wall } from '../jobCalls.ts';
 import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';
 
@@ -60,6 +60,21 @@ test('a waiting job says what holds it back, and a sequence runs in order', asyn
   await queue.post('/complete', { receipt });
   assert.is(await queue.run('/complete'), 'a');
 });
+
+const wall = new Wall();
+test(
+  'progress that arrives when its job is gone is not kept',
+  async ([one], cluster) => {
+    await new QueueCalls(one, 'late').post('/jobs', { id: 'here', value: 1 });
+    for (const id of ['here', 'gone'])
+      await append(one, { stream: `jobs/late/progress/${id}`, values: [1], finish: {} });
+    wall.ms += 6000;
+    await cluster.advance(6000);
+    const statusOf = async (id: string) => (await callAt(one, `/v1/stream/jobs/late/progress/${id}`)).status;
+    assert.equal([await statusOf('here'), await statusOf('gone')], [200, 404]);
+  },
+  { ports: wall.ports },
+);
 
 test('a job keeps its options, and numbers keep all their digits', async ([one]) => {
   const queue = new QueueCalls(one, 'exact');
