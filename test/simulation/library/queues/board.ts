@@ -131,12 +131,12 @@ export class Board {
     }
   }
 
-  #appended({ id, name, settings, finish }: AppendOperation, messages: number): void {
+  #appended({ id, name, settings, routing, finish }: AppendOperation, messages: number): void {
     const fresh = { id, name, tenant: undefined, priority: 3, count: 0, passed: 0, backsOffSince: undefined };
     const row: Row = this.#rows.get(id) ?? fresh;
     this.#rows.set(id, row);
-    row.tenant = settings?.tenant ?? row.tenant;
-    if (settings) row.priority = settings.priority ?? fresh.priority;
+    row.tenant = (settings ?? routing)?.tenant ?? row.tenant;
+    row.priority = (settings ?? routing)?.priority ?? row.priority;
     row.count += messages;
     if (finish) row.backsOffSince = undefined;
     this.#pass(row, finish ? row.count : 0);
