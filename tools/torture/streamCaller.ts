@@ -27,9 +27,10 @@ export class StreamCaller {
   readonly #recorder: Recorder;
   /** The node that gets all calls, or 0 if the library chooses. */
   readonly #node: number;
-  /** The headers of the first and the last response to the current call that have a Lamport time. */
+  /** The headers of the first response to the current call that has a Lamport time. */
   #first: Headers | undefined;
-  #last: Headers | undefined;
+  /** Those of its last refusal. A fence may follow that, at a later time (client/streams/lostAttempts.ts). */
+  #refusal: Headers | undefined;
 
   constructor(targets: readonly Target[], recorder: Recorder) {
     this.#recorder = recorder;
@@ -41,7 +42,7 @@ export class StreamCaller {
           const response = await fetch(url, init);
           if (`${url}`.includes('/v1/') && response.status < 500 && response.headers.has('lamport-time')) {
             this.#first ??= response.headers;
-            this.#last = response.headers;
+            if (!response.ok) this.#refusal = response.headers;
           }
           return response;
         },
@@ -80,7 +81,7 @@ export class StreamCaller {
     } catch (thrown) {
       const { code, stream = '', tail, outcome: reported } = this.#failed(kind, thrown, beganAt, withinMs);
       if (code === 'OFFSET_CONFLICT' && reported === 'not_done' && tail !== undefined) {
-        const at = Number(this.#last?.get('lamport-time'));
+        const at = Number(this.#refusal?.get('lamport-time'));
         outcome = { kind: 'refused', reason: 'offsetConflict', at, tail: timeOf(tail) };
         tails.set(stream, tail);
       } else {
@@ -137,7 +138,7 @@ export class StreamCaller {
       if (code === 'STREAM_REPLACED' || (code !== 'STREAM_NOT_FOUND' && !isTrouble(code)))
         this.#recorder.complain(`a read of ${name} got the unexpected error ${code}: ${thrown}`);
     }
-    const headers = code === 'STREAM_NOT_FOUND' ? this.#last : this.#first;
+    const headers = code === 'STREAM_NOT_FOUND' ? this.#refusal : this.#first;
     if (headers === undefined) return { newest, code };
     const asOf = Number(headers.get('lamport-time'));
     const isUpToDate = code === undefined && kind === 'streamRead';
@@ -161,7 +162,7 @@ export class StreamCaller {
   }
 
   #begin(): number {
-    this.#first = this.#last = undefined;
+    this.#first = this.#refusal = undefined;
     return now();
   }
 
