@@ -115,6 +115,8 @@ const substituted = (expr: string): string =>
 async function runJob(node: RealNode): Promise<void> {
   const post = (path: string, body: object) =>
     node.call(`/v1/queues/mails/${path}`, { body: JSON.stringify(body), withinMs: 2_000 });
+  // Only refused claims count as latency. If a failover refused just one, Prometheus could compute no rate from it.
+  await post('claim?timeout=never', {});
   await post('jobs', { value: 1 });
   await post('complete', { receipt: (await post('claim?timeout=0', {})).json.receipt });
 }
@@ -297,7 +299,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
 
 Monitoring('documents every metric that real nodes export', async () => {
   await withRunningCluster({}, async (cluster) => {
-    const [, section = ''] = monitoringText('README.md').split('<!-- metrics -->');
+    const [, section = ''] = monitoringText('README.md').split(/<!-- \/?metrics -->/);
     const listed = [...section.matchAll(/`(\w+)`/g)].map(([, name]) => name);
     await cluster.node(1).post('one');
     for (const node of cluster.nodes) {
