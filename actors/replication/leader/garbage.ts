@@ -35,7 +35,8 @@ export class Garbage {
     return this.#core.start.index <= this.#changedAt;
   }
 
-  isWorthCopies(): boolean {
+  /** Starts a round of copies if there is enough new garbage. Returns whether a round is under way. */
+  requestRound(): boolean {
     const { log, start, streams } = this.#core;
     const liveBytes = liveBytesOf(streams.table);
     const bytes = this.#writtenBytes - liveBytes;

@@ -78,7 +78,7 @@ export class TrimStep {
       tell(scope, 'writer', { type: 'segments.list', after: configuration.start.index, upTo: this.#goal.index, reply }),
     );
     const cheapBytes = (segments.at(-1)?.freedBytes ?? 0) / minLogPerKeptByte;
-    const maxBytes = isOptional && !this.#isWorthAnyCopies ? cheapBytes : Number.POSITIVE_INFINITY;
+    const maxBytes = isOptional && !this.#requestFullCopy() ? cheapBytes : Number.POSITIVE_INFINITY;
     const due = yield* this.#copier.survey(this.#goal.lamport, maxBytes);
     const plan: Plan | BlockedTrim =
       due.bytes > maxBytes ? { cause: 'smallLog', streamId: due.largest } : yield* this.#plan(due, segments);
@@ -123,8 +123,8 @@ export class TrimStep {
     return { start, keyBytes, isTight: true, floor: Number.NEGATIVE_INFINITY };
   }
 
-  /** Whether so much of the log is not kept that retention should get at it, whatever lies in the way. */
-  get #isWorthAnyCopies(): boolean {
+  /** Returns whether so much of the log is not kept that retention may copy whatever lies in the way. */
+  #requestFullCopy(): boolean {
     const { room, space, diskFull, streams, log, time, configuration } = this.#core;
     if (!space || diskFull) return true;
     const { table } = streams;
@@ -133,7 +133,7 @@ export class TrimStep {
     // An age limit copies each message only once in its period, so the copies' overhead does not matter.
     if (isOld && space.log >= minLogPerKeptByte * table.keptBytes) return true;
     const minLogBytes = room.isShort ? minLogPerLiveByte * liveBytesOf(table) : steadyLogBytesOf(table);
-    return space.log >= minLogBytes && this.#garbage.isWorthCopies();
+    return space.log >= minLogBytes && this.#garbage.requestRound();
   }
 
   #atOnce(): Plan {

@@ -65,7 +65,7 @@ function blockedTrim({
   const words = {
     noRoom: english.noRoom(needed_bytes),
     smallLog:
-      'Retention keeps old messages longer than asked: it waits until the log is about twice as large as the kept streams, which it must copy, or until the disks get short of room. To see those streams: distributed-log streams.',
+      'Retention keeps old messages longer than asked: it waits until the log is about twice as large as the kept streams, which it must copy, or until the disks get short of room. It copies them again only when that would free enough. To see those streams: distributed-log streams.',
   }[cause];
   const hint = streamId > 0 ? `${words} The largest stream to copy has the id ${streamId}.` : words;
   return [

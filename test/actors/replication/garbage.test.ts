@@ -12,8 +12,8 @@ function afterOneRound() {
   const garbage = new Garbage({ start, log: { last }, streams: { table } } as never);
   const write = (bytes: number) => garbage.appended({ bytes: Buffer.alloc(bytes), endIndex: ++last.index } as never);
   const copyAll = (): void => {
-    for (const end = last.index; start.index <= end; start.index++, last.index++) assert.ok(garbage.isWorthCopies());
-    assert.equal([garbage.mayExist, garbage.isWorthCopies()], [false, false]);
+    for (const end = last.index; start.index <= end; start.index++, last.index++) assert.ok(garbage.requestRound());
+    assert.equal([garbage.mayExist, garbage.requestRound()], [false, false]);
   };
   copyAll();
   return { garbage, table, write, copyAll };
@@ -22,7 +22,7 @@ function afterOneRound() {
 Rounds('a trickle of writes causes one more round, once it has added up', () => {
   const { garbage, write, copyAll } = afterOneRound();
   write(900);
-  assert.equal([garbage.mayExist, garbage.isWorthCopies()], [true, false]);
+  assert.equal([garbage.mayExist, garbage.requestRound()], [true, false]);
   write(100);
   copyAll();
 });
@@ -31,7 +31,7 @@ Rounds('kept data causes a round only when it is deleted, even if its size was o
   const { garbage, table, write, copyAll } = afterOneRound();
   write(4000);
   table.keptBytes += 8000;
-  assert.not(garbage.isWorthCopies());
+  assert.not(garbage.requestRound());
   table.keptBytes -= 2000;
   copyAll();
 });
