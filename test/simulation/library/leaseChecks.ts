@@ -1,5 +1,5 @@
 /** Checks each lease that runs out, in every group: it needs a cause (L9, L30), and must not cost a try too early (L31). */
-import { crashesBeforeAlone, type EndedLease, type Lease, ranAlone, triesUsedBy } from './leases.ts';
+import { crashesBeforeAlone, type EndedLease, type Lease, type Leases, ranAlone, triesUsedBy } from './leases.ts';
 import { deadConnectionMs, type Journal } from './promises.ts';
 
 /**
@@ -24,12 +24,27 @@ export function isLostToFault(journal: Journal, { worker, renewedAt, end }: Ende
   return journal.aftermaths(machine, renewedAt, end.at).some(({ kind, ms }) => kind !== 'delay' || ms > toleratedMs);
 }
 
-export function checkLostLease(journal: Journal, lease: EndedLease, leaseMs: number): void {
+/** The library of 0.10.0 aborts a claim within a second. The rest allows for a round trip. */
+const oldClaimAbortMs = 1_050;
+
+/** When the library of 0.10.0 gets a suspect, it aborts its other claims, and never sees an answer that is already on its way. */
+function isLostToAbortedClaim(journal: Journal, lease: EndedLease, leases: Leases): boolean {
+  const { worker, group, grantedAt, renewedAt } = lease;
+  if (!journal.lifeOf(worker).isOld || renewedAt > grantedAt) return false;
+  return leases
+    .of(worker)
+    .filter((other) => other !== lease && other.group === group && other.crashes > 0)
+    .some((suspect) => suspect.grantedAt <= grantedAt && grantedAt <= suspect.grantedAt + oldClaimAbortMs);
+}
+
+export function checkLostLease(journal: Journal, lease: EndedLease, leaseMs: number, leases: Leases): void {
   const { stream, worker, grantedAt, crashes, end } = lease;
   const { killedAt, abortsAt } = journal.lifeOf(worker);
   journal.counts.leasesRunOut++;
   journal.tell(`the lease of ${worker} on ${stream} runs out`);
-  if (killedAt === undefined && !isLostToFault(journal, lease, leaseMs)) {
+  const hasCause =
+    killedAt !== undefined || isLostToFault(journal, lease, leaseMs) || isLostToAbortedClaim(journal, lease, leases);
+  if (!hasCause) {
     if (abortsAt === undefined)
       journal.report('L9', `${worker} has lost its lease on ${stream} after ${Math.round(end.at - grantedAt)} ms`);
     else if (!hasOldTerms(journal, lease))

@@ -187,7 +187,7 @@ class Run implements Application, Target {
     const { how } = lease.end;
     if (how === 'revoked') checkRevokedLease(this.journal, lease);
     if (how === 'ranOut') {
-      checkLostLease(this.journal, lease, this.plan.settings.leaseMs);
+      checkLostLease(this.journal, lease, this.plan.settings.leaseMs, this.nodes.leases);
       this.limits.ranOut(lease);
       this.#checks.ranOut(lease);
     }
