@@ -142,7 +142,7 @@ export class Sweep {
     // An earlier job may have had the same id.
     if (record && (this.#isRestored || row.tail > record.first))
       noteSideStream(keeper, row.name, folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts');
-    else if (finishOf(row)?.keepSeconds === null) journal.log(deletionOf(table, row, journal.moment.now));
+    else if (finishOf(row)) journal.log(deletionOf(table, row, journal.moment.now));
   }
 
   // ---------------------------------------------------------------------------------------------------------- lines

@@ -76,6 +76,18 @@ test(
   { ports: wall.ports },
 );
 
+test('the nodes delete progress that belongs to no job when they take over a queue', async ([one], cluster) => {
+  const report = (id: string) =>
+    append(one, { stream: `jobs/older/progress/${id}`, values: [1], finish: { keep_seconds: 3600 } });
+  for (const id of ['gone', 'reused']) await report(id);
+  for (const id of ['here', 'reused']) await append(one, { stream: `jobs/older/${id}`, values: [{ value: 1 }] });
+  await report('here');
+  await new QueueCalls(one, 'older').post('/jobs', { value: 1 });
+  await cluster.advance(1000);
+  const statusOf = async (id: string) => (await callAt(one, `/v1/stream/jobs/older/progress/${id}`)).status;
+  assert.equal(await Promise.all(['here', 'gone', 'reused'].map(statusOf)), [200, 404, 404]);
+});
+
 test('a job keeps its options, and numbers keep all their digits', async ([one]) => {
   const queue = new QueueCalls(one, 'exact');
   const big = '[12345678901234567890123,1.0]';
