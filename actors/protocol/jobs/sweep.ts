@@ -139,9 +139,11 @@ export class Sweep {
   #adoptSideStream(keeper: Keeper, row: StreamRow): void {
     const { table, journal } = keeper;
     const record = table.named(siblingOf(row.name));
+    const flag = folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts';
+    // The job may come from an earlier restore, so its mark overrules the offsets.
+    if (record?.job?.[flag]) return;
     // An earlier job may have had the same id.
-    if (record && (this.#isRestored || row.tail > record.first))
-      noteSideStream(keeper, row.name, folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts');
+    if (record && (this.#isRestored || row.tail > record.first)) noteSideStream(keeper, row.name, flag);
     else if (finishOf(row)) journal.log(deletionOf(table, row, journal.moment.now));
   }
 

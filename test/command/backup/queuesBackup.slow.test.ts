@@ -101,6 +101,25 @@ Backup('a restore continues after a failure at any step, and workers of 0.10.0 t
   })();
 });
 
+Backup(
+  'restored jobs stay as they are when the deletion of a sequence makes the leader sweep their queue',
+  async (user) => {
+    await withLog(user, (log) => addJobs(log));
+    const file = await backUp(user);
+    await asUser(async (other) => {
+      await other.succeeds(['restore', file]);
+      const restored = await pictureOf(other);
+      await withLog(other, async (log) => {
+        const job = await log.queue('q').add('extra', { id: 'extra', sequence: 'extra' });
+        await log.stream('jobs/q/sequences/extra').delete();
+        await untilTrue('the sweep', async () => (await job.status())?.state === 'cancelled');
+        await log.stream('jobs/q/extra').delete();
+      });
+      assert.equal(await pictureOf(other), restored);
+    })();
+  },
+);
+
 Backup('a paused queue stays paused, and a second restore never takes it out of service', async (user) => {
   await user.succeeds('jobs q --id 1 --add 1');
   await user.succeeds('jobs q --pause');
