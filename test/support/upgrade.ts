@@ -122,7 +122,10 @@ export async function remembersStarts({ nodes }: RealCluster, starts: ReadonlyMa
   const keepers = nodes.filter(({ release }) => release !== '0.1.0');
   const remembers = (node: RealNode): Promise<void> =>
     untilTrue(`${node.id} to report all starts`, async () => {
-      const histories = ((await ok(node.call('/incidents'))).json as unknown as IncidentsView).nodes;
+      const answer = node.call('/incidents').catch((error) => {
+        throw new Error(`/incidents has failed at node ${node.id} (${node.release ?? 'this build'}): ${error}`);
+      });
+      const histories = ((await ok(answer)).json as unknown as IncidentsView).nodes;
       const eventsOf = (id: number) => histories.find((history) => history.id === id)?.events ?? [];
       return keepers.every(({ id }) => eventsOf(id).filter(({ kind }) => kind === 'started').length === starts.get(id));
     });
