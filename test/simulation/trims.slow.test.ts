@@ -91,6 +91,25 @@ Trims('a node that has copied a trimmed log still knows which keys it has forgot
   assert.equal(scenario.verdict(), []);
 });
 
+Trims('needs no more round trips after many earlier trims, and still knows all their keys (R33)', () => {
+  const latencyMs = 20;
+  const scenario = Scenario.up({ latencyMs, segmentBytes: 1024 * 1024 });
+  const { clock } = scenario.cluster;
+  for (const format of [2, 3]) order(scenario, 3, { format });
+  const roundTrips = Array.from({ length: 40 }, (_, i) => {
+    scenario.written(3, key(`k${i}`));
+    const { firstId } = scenario.written(3) as Appended;
+    const beganAt = clock.now();
+    order(scenario, 3, { first_id: firstId });
+    return Math.round((clock.now() - beganAt) / (2 * latencyMs));
+  });
+  assert.ok(Math.max(...roundTrips) <= (roundTrips[0] as number) + 1, `${roundTrips}`);
+  scenario.cluster.kill(3);
+  scenario.cluster.settleLeader(2);
+  for (const i of roundTrips.keys()) assert.is((scenario.written(2, key(`k${i}`)) as Appended).firstId, 2 * i + 1);
+  assert.equal(scenario.cluster.violations, []);
+});
+
 Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;

@@ -64,6 +64,8 @@ const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
 };
 
 export class KeyCheckpoint {
+  /** The estimated size of the entries that `next` has returned. */
+  takenBytes = 0;
   readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
   readonly #ready: ReadyEntry[] = [];
   readonly #draft: Draft = { batches: [], bytes: 0 };
@@ -115,7 +117,9 @@ export class KeyCheckpoint {
   }
   /** The content of the next `keys` entry, if one is ready. */
   next(): CheckpointEntry | undefined {
-    return this.isReady ? this.#ready.shift()?.entry : undefined;
+    const ready = this.isReady ? this.#ready.shift() : undefined;
+    this.takenBytes += ready?.bytes ?? 0;
+    return ready?.entry;
   }
   get isReady(): boolean {
     return this.#ready.length > 0 && (this.#maxBytes === Number.POSITIVE_INFINITY || this.#isFinished);

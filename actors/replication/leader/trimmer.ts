@@ -8,7 +8,7 @@
  *   3. Wait until the whole log is committed, and append a last `keys` entry with the state of the key table.
  *   4. Append the configuration that moves the start.
  *
- * - Clients keep writing during a trim, which has only one entry in flight at a time. They wait only in stage 3, for one round
+ * - Clients keep writing during a trim, which has only about one full entry in flight. They wait only in stage 3, for one round
  *   trip to a majority, so that the state in that entry is correct on every node that commits it.
  * - After a leader change, the new leader starts over. The checkpoints that were already written remain valid.
  */
@@ -58,6 +58,8 @@ interface KeyProgress {
   /** The indexes of the newest and the first key checkpoint of this step, or 0 if there is none yet. */
   checkpointIndex: Index;
   firstCheckpointIndex: Index;
+  /** How much of the checkpoint's `takenBytes` is known to be committed. */
+  committedBytes: number;
   /** Whether the checkpoint of stage 3 has been appended, or is not needed. */
   hasLastCheckpoint: boolean;
 }
@@ -104,7 +106,9 @@ export class Trimmer {
     const trim = this.#trim;
     const { goal } = trim;
     if (!goal) return this.#find(target);
-    if ((trim.keys?.checkpointIndex ?? 0) > log.commit) return null;
+    if (trim.keys && trim.keys.checkpointIndex <= log.commit)
+      trim.keys.committedBytes = trim.keys.checkpoint.takenBytes;
+    else if (trim.keys && !this.#mayGoAhead(trim.keys)) return null;
     const removesStreams = configuration.tableFrom > 0 && goal.index > configuration.start.index;
     if (goal.firstId <= configuration.start.firstId && !removesStreams) {
       this.#trim = null;
@@ -123,6 +127,14 @@ export class Trimmer {
     return this.needsTable ? null : this.#saveKeys(trim, trim.keys);
   }
 
+  /**
+   * Whether to go on while `keys` entries are uncommitted. Each trim leaves a small entry for the later ones to carry over. With a
+   * round trip for each of those, retention would get slower and slower, and fall behind the writers.
+   */
+  #mayGoAhead({ checkpoint, committedBytes, hasLastCheckpoint }: KeyProgress): boolean {
+    return !hasLastCheckpoint && checkpoint.takenBytes - committedBytes < this.#core.streamSizes.keyEntryBytes;
+  }
+
   #beginKeys({ start, keyBytes }: Plan): KeyProgress {
     const { log, keys, keyAge, clock, streamSizes, configuration } = this.#core;
     const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), keyBytes, streamSizes.keyEntryBytes);
@@ -133,6 +145,7 @@ export class Trimmer {
       readTo: Math.max(configuration.start.index - 1, log.beginning.index, unread),
       checkpointIndex: 0,
       firstCheckpointIndex: 0,
+      committedBytes: 0,
       hasLastCheckpoint: start.index === configuration.start.index,
     };
   }
