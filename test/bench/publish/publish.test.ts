@@ -74,6 +74,11 @@ Pages('name a failed scenario, and treat a missing figure as a failure', () => {
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
 });
 
+Pages('count the failure of a scenario that is published separately', () => {
+  for (const name of ['jobs-retry', 'memory-cap'])
+    assert.equal(faultsOf(name, changed(name, { failures: ['the disk is full'] })), ['the disk is full']);
+});
+
 Pages('have a column for each system that promises the same, which can win a row', () => {
   const rates = { ours: [50, 0, 0], rabbitmq: [80, 0, 0], nats: [20, 0, 0], bullmq: [30, 0, 0] } as const;
   const pages = pagesOf(changed('application', { figures: { 'application place 64': rates } }), read);

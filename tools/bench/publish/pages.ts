@@ -1,6 +1,6 @@
 /** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
 
-import { outdatedIn, steps } from './plan.ts';
+import { allSteps, outdatedIn, steps } from './plan.ts';
 import { figureOf, publishedRows } from './rows.ts';
 import type { Saved } from './saved.ts';
 import { Sheet } from './sheet.ts';
@@ -39,9 +39,11 @@ const zerosIn = (saved: Saved, scenario: string): string[] =>
 export function faultsIn(saved: Saved): readonly { readonly scenario: string; readonly words: string }[] {
   const sheet = new Sheet(saved);
   speedParts(sheet);
-  return steps.flatMap(({ scenario, isOptional }) => {
+  return allSteps.flatMap((step) => {
+    const { scenario } = step;
     const found = saved.scenarios[scenario];
-    if (!found) return isOptional ? [] : [{ scenario, words: 'it has not run' }];
+    const isRequired = steps.includes(step) && !step.isOptional;
+    if (!found) return isRequired ? [{ scenario, words: 'it has not run' }] : [];
     const lacking = sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row);
     const all =
       found.failures.length > 0 || lacking.length === 0 || outdatedIn(saved).includes(scenario)
