@@ -2,7 +2,6 @@
 
 import type { Clock } from '../../actors/ports.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
-import { type Task, wait } from '../../actors/protocol/task.ts';
 import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { readWithArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
@@ -13,6 +12,7 @@ import { booleanOf, defaultTimeoutMs, integerOf, maxTimeoutMs } from '../request
 import { callOf } from '../request/writes.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
+import { awaited, runAsync } from './asyncTask.ts';
 import { claimIn } from './bodies.ts';
 import { groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
@@ -81,7 +81,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
       return result.steps?.map(({ head }) => head) ?? []; // Only a write with a key can lack its steps.
     },
     read: (range, waitMs) => awaited(readWithArchiveWait(node.streams, range, waitMs)),
-    spawn: (task) => void run(task).catch((bug) => failed(bug)),
+    spawn: (task) => void runAsync(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
   };
   const claim = new Claim(ports, {
@@ -97,7 +97,7 @@ export async function postClaim(edge: Needs, ctx: LiveExchange, name: string, { 
   const unregister = claimName ? edge.claims.register(claimName, claim.stopWaiting) : undefined;
   const answer = await new Promise<ClaimAnswer>((resolve, reject) => {
     failed = reject;
-    run(claim.run()).then(resolve, reject);
+    runAsync(claim.run()).then(resolve, reject);
   }).finally(() => {
     leave();
     unregister?.();
@@ -127,17 +127,4 @@ export async function postEndWait(edge: Needs, ctx: LiveExchange, name: string):
   setHeaders(ctx, { 'Lamport-Time': call.lamportTime ?? 0 });
   if (edge.claims.endWait(claim)) return sendNothing(ctx);
   if (await writeTo(edge, ctx, name, call, (group) => ({ kind: 'endWait', group, claim }))) sendNothing(ctx);
-}
-
-/** Resuming with a promise makes `run` wait for it. */
-const awaited = <T>(promise: Promise<T>): Task<T> => wait((resume) => resume(promise as T));
-
-async function run<T>(task: Task<T>): Promise<T> {
-  for (let next = task.next(); ; ) {
-    if (next.done) return next.value;
-    next = await new Promise(next.value).then(
-      (value) => task.next(value),
-      (bug) => task.throw(bug),
-    );
-  }
 }
