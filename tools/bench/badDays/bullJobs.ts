@@ -3,10 +3,16 @@ import { Job, Queue, QueueEvents, WaitingError, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { type JobLibrary, pageLength } from './library.ts';
 
+/** A job is added, waits, becomes active and completes. */
+const eventsPerJob = 4;
+const defaultKeptEvents = 10_000;
+
 export const bullJobs: JobLibrary = {
-  open({ addresses: [connection], name, tries, backoffMs }) {
+  open({ addresses: [connection], name, tries, backoffMs, awaitedJobs = 0 }) {
     const defaultJobOptions = { attempts: tries, backoff: { type: 'exponential', delay: backoffMs } };
-    const queue = new Queue<{ job: number }>(name, { connection, defaultJobOptions });
+    // A call never gets its result if BullMQ trims that event before the listener has read it.
+    const streams = { events: { maxLen: defaultKeptEvents + eventsPerJob * awaitedJobs } };
+    const queue = new Queue<{ job: number }>(name, { connection, defaultJobOptions, streams });
     // Each waiting call adds a listener.
     queue.setMaxListeners(0);
     let events: QueueEvents | undefined;

@@ -7,6 +7,8 @@ export interface QueueSettings extends Pick<Sizes, 'concurrency' | 'leaseMs' | '
   readonly addresses: readonly [Endpoint, ...Endpoint[]];
   readonly name: string;
   readonly tries: number;
+  /** How many calls of `result` will wait at once. */
+  readonly awaitedJobs?: number;
 }
 
 export const pageLength = 100;

@@ -66,7 +66,7 @@ export const steps: readonly Step[] = [
 
 const secondsWithManyJobs = {
   deaths: 300,
-  retry: 600,
+  retry: 1_000,
   cancel: 360,
   results: 300,
   lookups: 240,

@@ -53,7 +53,7 @@ export const lookups: ScaledDay = {
   async begin(turn) {
     const queue = await turn.open();
     let requestCount = 0;
-    const counted = await turn.open(queue.settings.name, (url, init) => {
+    const counted = await turn.open(queue.settings, (url, init) => {
       requestCount++;
       return fetch(url, init);
     });

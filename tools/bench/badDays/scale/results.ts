@@ -22,8 +22,8 @@ export const results: ScaledDay<'alone' | 'awaited' | 'ratio'> = {
     await pause(turn.settleMs);
     const alone = (1000 * jobs) / (await turn.workOff(plain, jobs));
 
-    const queue = await turn.open();
-    const producer = await turn.open(queue.settings.name);
+    const queue = await turn.open({ awaitedJobs: jobs });
+    const producer = await turn.open(queue.settings);
     let count = 0;
     const calls = Promise.all((await fill(producer, jobs)).map((id) => producer.result(id).then(() => count++)));
     calls.catch(() => {}); // It is awaited below.

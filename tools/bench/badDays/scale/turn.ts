@@ -33,10 +33,11 @@ export class Turn {
   }
 
   /** Opens a new queue, unless it is given a name. */
-  async open(name = `queue-${queueCount++}`, customFetch?: typeof fetch): Promise<OpenQueue> {
+  async open(wanted: Partial<QueueSettings> = {}, customFetch?: typeof fetch): Promise<OpenQueue> {
     const { leader } = await this.#cluster.running.endpoints();
     const { concurrency, leaseMs, backoffMs } = fullSizes;
-    const settings: QueueSettings = { addresses: [leader], name, tries: 1, concurrency, leaseMs, backoffMs };
+    const name = `queue-${queueCount++}`;
+    const settings: QueueSettings = { addresses: [leader], name, tries: 1, concurrency, leaseMs, backoffMs, ...wanted };
     const queue = (await libraryOf(this.side)).open(settings, customFetch);
     this.#cleanups.push(queue.close);
     return { ...queue, settings };
