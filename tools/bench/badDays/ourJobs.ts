@@ -42,7 +42,7 @@ export const ourJobs = (connect: Connect): JobLibrary => ({
     };
   },
 
-  work({ addresses, name, ...options }, handle) {
+  work({ addresses, name, awaitedJobs: _, ...options }, handle) {
     const log = connect(addresses.map(urlOf));
     log.queue<number>(name).work(({ value, failures, signal }) => handle(value, failures, signal), options);
     return { close: (timeoutMs) => log.close({ timeoutMs }) };
