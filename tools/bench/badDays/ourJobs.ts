@@ -42,8 +42,9 @@ export const ourJobs = (connect: Connect): JobLibrary => ({
     };
   },
 
-  work({ addresses, name, awaitedJobs: _, ...options }, handle) {
+  work({ addresses, name, concurrency, leaseMs, backoffMs, tries }, handle) {
     const log = connect(addresses.map(urlOf));
+    const options = { concurrency, leaseMs, backoffMs, tries };
     log.queue<number>(name).work(({ value, failures, signal }) => handle(value, failures, signal), options);
     return { close: (timeoutMs) => log.close({ timeoutMs }) };
   },
