@@ -68,10 +68,10 @@ const secondsWithManyJobs = {
   deaths: 300,
   retry: 1_000,
   cancel: 360,
-  results: 300,
-  lookups: 240,
-  'good-day': 240,
-  memory: 300,
+  results: 560,
+  lookups: 440,
+  'good-day': 550,
+  memory: 540,
 };
 
 /** `--publish --only` also accepts `memory-cap` and those with many jobs, which a whole run has no time for, and `post`, which appears in no table. */

@@ -18,7 +18,7 @@ import {
   systems,
   workflowRows,
 } from './rows.ts';
-import { isTrial, type Saved, type SavedScenario } from './saved.ts';
+import { isTrial, type Saved } from './saved.ts';
 import { type Cells, type Language, type Sheet, table } from './sheet.ts';
 
 // ---------------------------------------------------------------------------------------------- beside other systems
@@ -86,21 +86,24 @@ export const versionOf = ({ scenarios }: Saved, system: string): string =>
 const machineWords = ({ cores, cpu, memoryGiB, fileSystem, node }: Machine): string =>
   `${cores} cores (${cpu}), ${memoryGiB} GiB, ${fileSystem} and Node ${node.slice(1)}`;
 
+const listOf = (items: Iterable<string>): string => new Intl.ListFormat('en').format(items);
+
 /** A sentence for each other machine, which names the scenarios that ran there. */
 export function otherMachinesOf({ scenarios }: Saved): string[] {
   const names = new Map<string, string[]>();
   for (const [name, { machine }] of Object.entries(scenarios))
     if (machine) names.set(machineWords(machine), [...(names.get(machineWords(machine)) ?? []), `\`${name}\``]);
-  return [...names].map(([words, all]) => `For ${new Intl.ListFormat('en').format(all)}, it had ${words}.`);
+  return [...names].map(([words, all]) => `For ${listOf(all)}, it had ${words}.`);
 }
 
 export function settingOf(saved: Saved): readonly [when: string, where: string] {
   const all = Object.values(saved.scenarios);
-  const distinct = (of: (each: SavedScenario) => string): string => [...new Set(all.map(of))].join(' and ');
+  const days = new Set(all.map(({ began }) => began.slice(0, 10)));
+  const commits = new Set(all.map(({ commit }) => commit));
   const minutes = Math.round(all.reduce((sum, { seconds }) => sum + seconds, 0) / 60);
   const rivals = systems.slice(1).map((system) => `${systemNames[system]} ${versionOf(saved, system)}`);
   return [
-    `Measured on ${distinct(({ began }) => began.slice(0, 10))} at commit ${distinct(({ commit }) => commit)}, in ${minutes} minutes, with ${rivals.join(', ')}.`,
+    `Measured on ${listOf(days)} at ${commits.size === 1 ? 'commit' : 'commits'} ${listOf(commits)}, in ${minutes} minutes, with ${rivals.join(', ')}.`,
     `The machine has ${machineWords(saved.machine)}.`,
   ];
 }
@@ -192,6 +195,7 @@ const memoryCapRows: readonly ValueRow[] = [
   ['all nodes ran for', 'minutes', 'min'],
   ['jobs', 'rate', '/s'],
   ['peak memory of a node', 'memoryMiB', 'MiB'],
+  ['elections, counted by each node that saw them', 'elections', 'count'],
 ];
 
 function conditions(sheet: Sheet): string {

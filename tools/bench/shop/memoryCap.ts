@@ -89,7 +89,10 @@ async function run(stage: Stage): Promise<void> {
   judge.aim('minutes', seconds / 60, { least: minutes }, `the queue ran for ${seconds} s`);
   judge.aim('rate', rate, { least: 1 }, `${words(rate)} jobs/s`);
   judge.aim('memoryMiB', peakMiB, {}, `peak memory of a node: ${words(peakMiB)} MiB`);
-  if (areAllUp()) judge.tell(`${(await elections(cluster)) - electionsBefore} elections`);
+  if (areAllUp()) {
+    const seen = (await elections(cluster)) - electionsBefore;
+    judge.aim('elections', seen, {}, `${seen} elections, counted by each node that saw them`);
+  }
   stage.book.verdicts.push(judge.verdict(scenario, ours.name));
   await log.close({ timeoutMs: 5_000 });
 }
