@@ -16,7 +16,18 @@ export const realRuntime: Runtime = {
   monotonicNow: () => process.uptime() * 1000,
   setTimer: setRealTimer,
   fetch: httpFetch,
+  openSocket,
 };
+
+/**
+ * Opens a socket that closes without a handshake. `ws` times the handshake with the global timers, and may clear that timer only
+ * during the next test. If the mock of node:test has been reset by then, it loses one of that test's timers.
+ */
+function openSocket(...args: Parameters<Runtime['openSocket']>): ReturnType<Runtime['openSocket']> {
+  const socket = nodeRuntime.openSocket(...args);
+  if (socket) socket.close = Object(socket).terminate ?? socket.close;
+  return socket;
+}
 
 /**
  * The part of `fetch` that the client needs. Node's own `fetch` uses the global timers, so a test that runs all fake timers would

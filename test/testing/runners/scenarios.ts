@@ -81,6 +81,12 @@ async function useEverything(log: TestLog, disturb = (): void => {}): Promise<vo
   await log.advance(hour);
   assert.equal(seen.join(), 'now,later');
 
+  const doubling = log.queue<number, number>('doubling');
+  doubling.work(({ value }) => 2 * value);
+  const doubled = (await doubling.add(21)).result();
+  disturb();
+  assert.equal(await doubled, 42);
+
   const counter = { initial: 0, reduce: (sum: number, added: number) => sum + added };
   const writer = await log.state('counter', counter);
   const reader = await log.session().state('counter', counter);
@@ -92,10 +98,24 @@ async function useEverything(log: TestLog, disturb = (): void => {}): Promise<vo
   await log.close();
 }
 
+/** Runs `use`, and resolves with the call stack of each timer that was set meanwhile through the global functions. */
+async function timersSetBy(use: () => Promise<void>): Promise<string[]> {
+  const stacks: string[] = [];
+  const originals = { setTimeout, setInterval, setImmediate };
+  const apply = (target: (...args: never[]) => unknown, self: unknown, args: unknown[]): unknown => {
+    stacks.push(`${new Error('a timer was set').stack}`);
+    return Reflect.apply(target, self, args);
+  };
+  for (const [name, original] of Object.entries(originals))
+    Reflect.set(globalThis, name, new Proxy(original, { apply }));
+  await use().finally(() => Object.assign(globalThis, originals));
+  return stacks;
+}
+
 export const scenarios: Readonly<Record<string, (fakes: Fakes) => Promise<void>>> = {
-  'works if the timers are faked before testLog()': async (fakes) => {
+  'works if the timers are faked before testLog(), and sets none of them': async (fakes) => {
     fakes.install();
-    await useEverything(await open());
+    assert.deepEqual(await timersSetBy(async () => useEverything(await open())), []);
   },
 
   'works if the timers are faked after testLog()': async (fakes) => {
