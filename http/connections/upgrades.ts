@@ -117,6 +117,8 @@ export class ServerSocket extends WebSocket {
 
   /** Only ws calls this. For a client's close frame, it passes either a reason or no arguments. */
   override close(code?: number, reason?: string | Buffer): void {
+    // Once we have sent our own close frame, nothing is left to answer, so ws may end the connection.
+    if (this.readyState === WebSocket.CLOSING) super.close();
     if (reason === undefined && code !== undefined) return;
     this.hasReceivedClose = true;
     this.onLast?.();

@@ -1,7 +1,7 @@
 /** Append streams: what they write, and what they acknowledge. */
 import * as assert from 'uvu/assert';
 import { requestError } from '../../support/faultyFacade.ts';
-import { type HttpWorld, httpSuite, metricsAt, RawClient, until } from '../../support/httpWorld.ts';
+import { anHttpWorld, type HttpWorld, httpSuite, metricsAt, RawClient, until } from '../../support/httpWorld.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 
 const Streams = httpSuite('append streams');
@@ -250,6 +250,20 @@ Failures(
     assert.is(node.appends.length, 3);
   },
 );
+Failures('end the connection if their close frame is answered by another, or by an invalid frame', async () => {
+  const world = await anHttpWorld({ limits: { stallMs: 3_600_000 } }); // No timeout can end it instead.
+  try {
+    for (const opcode of [8, 3]) {
+      const client = new RawClient(world.port).say(handshake());
+      await client.hears(/^HTTP\/1.1 101 /);
+      await client.say(frameOf(Buffer.from([0xff]))).hears(/"n":1,"error"/);
+      await client.say(frameOf('', { opcode })).ends();
+      assert.ok(client.closed);
+    }
+  } finally {
+    await world.stop();
+  }
+});
 Failures('refuse a Lamport token that no node can have issued', async (world) => {
   const client = await open(world, '', { 'Lamport-Time': '9007199254740991' });
   const { code, failure } = await client.send('a').closed;
