@@ -11,6 +11,8 @@ x-environment: &environment
   PEERS: 8001@node1:9000,8002@node2:9000,8003@node3:9000
   CLUSTER_SECRET: ${CLUSTER_SECRET:?make one first, as compose.yaml says at its beginning}
   PEER_TLS: ${PEER_TLS:-preferred}
+  # The nodes answer only to these names, to localhost and to IP addresses, so that no web page can call them by a name of its own.
+  ALLOWED_HOSTS: ${ALLOWED_HOSTS:-node1,node2,node3,host.docker.internal,host.containers.internal}
   # If set, every write needs this token. A space means unset: older podman-compose versions do not support an empty default.
   API_TOKEN: '${API_TOKEN:- }'
   # Which calls need a token: `writes`, or `all` except health checks, which is the default with TOKENS_FILE.

@@ -72,7 +72,7 @@ serviceAccount:
 
 # More variables for the nodes (docs/configuration.md), as `NAME: value` or `NAME: {valueFrom: ...}`.
 env:
-  # With `writes`, anyone who can reach the Service can read the log.
+  # With `writes`, anyone who can reach the Service can read the log. Then also set ALLOWED_HOSTS (docs/security.md).
   API_TOKEN_FOR: all
 
 clusterDomain: cluster.local

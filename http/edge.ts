@@ -36,6 +36,8 @@ export interface Edge {
   readonly access: Access;
   /** Origins (`https://log.example`) whose pages may call this API, and whose host names this node answers to. */
   readonly allowedOrigins: readonly string[];
+  /** More host names that this node answers to, in lower case. If there are any, it refuses other names on every address. */
+  readonly allowedHosts: readonly string[];
   /** Kills the process immediately. Set only if chaos testing is enabled. */
   readonly kill: (() => void) | undefined;
   /** Injects the other faults. Set only if `kill` is. */

@@ -64,8 +64,10 @@ export interface HttpOptions extends AccessOptions {
   readonly host?: string;
   /** If set, the server speaks HTTPS. */
   readonly certificate?: Certificate | undefined;
-  /** Origins such as `https://log.example` whose pages may call this API. Their host names are also accepted on loopback. */
+  /** Origins such as `https://log.example` whose pages may call this API. The server also answers to their host names. */
   readonly allowedOrigins?: readonly string[];
+  /** Host names in lower case. If there are any, the server refuses other names on every address, and not only on loopback. */
+  readonly allowedHosts?: readonly string[];
   /** The public URLs of the nodes, for links between their dashboards. */
   readonly nodeUrls?: ReadonlyMap<number, string>;
   /** Ends the process as abruptly as kill -9. Set only if chaos is enabled; it adds /kill, /metrics/reset and /chaos/…. */
@@ -129,6 +131,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     incidentHistory,
     access,
     allowedOrigins: options.allowedOrigins ?? [],
+    allowedHosts: options.allowedHosts ?? [],
     kill: options.kill,
     chaos,
     tailBlocks: new TailBlocks(options.node, longReads),

@@ -85,6 +85,8 @@ export interface Config {
   readonly keepAliveMs: number;
   readonly longPollMs: number;
   readonly allowedOrigins: readonly string[];
+  /** The host names that the node answers to, in lower case. Without any, it checks names only on loopback. */
+  readonly allowedHosts?: readonly string[];
   /** The public HTTP URLs of the nodes, as far as they are configured. */
   readonly nodeUrls: ReadonlyMap<number, string>;
 }
@@ -169,6 +171,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     keepAliveMs: reader.integer('KEEP_ALIVE_MS', defaultLimits.keepAliveMs),
     longPollMs: reader.integer('LONG_POLL_MS', defaultLimits.longPollMs),
     allowedOrigins: Object.freeze(reader.origins()),
+    allowedHosts: Object.freeze(reader.allowedHosts(host)),
     nodeUrls: reader.nodeUrls(),
   };
 

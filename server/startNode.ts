@@ -205,6 +205,7 @@ export async function startNode(
     host: config.host,
     port: config.port,
     allowedOrigins: config.allowedOrigins,
+    allowedHosts: config.allowedHosts ?? [],
     nodeUrls: config.nodeUrls,
     wrongSecretWith: () => links.wrongSecretWith,
     limits: { ...room, keepAliveMs: config.keepAliveMs, longPollMs: config.longPollMs },

@@ -161,7 +161,7 @@ export const errors = {
   FOREIGN_HOST: {
     status: 421,
     error: 'Foreign host',
-    hint: 'Use an IP address or localhost, or configure an allowed origin with this host name.',
+    hint: 'Use an IP address or localhost, or add this host name to ALLOWED_HOSTS on the node.',
   },
   NOT_FOUND: { status: 404, error: 'Not found', hint: 'See /docs for the available endpoints.' },
   MESSAGE_NOT_FOUND: {

@@ -3,8 +3,9 @@
  *
  * - Cross-site request forgery: a page from another site cannot write, because browsers send `Origin` or `Sec-Fetch-Site` with
  *   every such request. It cannot open a WebSocket either, since browsers would let it read from one.
- * - DNS rebinding: a request that arrives on loopback must be addressed to an IP address, to localhost, or to the host of an
- *   allowed origin. A request with two Host headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
+ * - DNS rebinding: a request must be addressed to an IP address, to localhost, to an allowed host, or to the host of an allowed
+ *   origin. Without a list of allowed hosts, this applies only to requests that arrive on loopback. A request with two Host
+ *   headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
  * - Authentication: if a token is configured, every write needs one. If tokens are required for all calls, so does every call
  *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (rights.ts).
  */
@@ -18,6 +19,7 @@ import { type Access, isWrite } from './access.ts';
 export interface GuardOptions {
   readonly access: Access;
   readonly allowedOrigins: readonly string[];
+  readonly allowedHosts?: readonly string[] | undefined;
   readonly maxUrlBytes: number;
   readonly maxHeaderCount: number;
 }
@@ -53,7 +55,9 @@ const hasPath = (url: string): boolean => URL.canParse(url) && new URL(url).path
 
 export function createGuard(options: GuardOptions): Guard {
   const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
-  const names = new Set(['localhost', ...[...origins].map((origin) => hostName(hostOf(origin)))]);
+  const { allowedHosts = [] } = options;
+  const names = new Set(['localhost', ...allowedHosts, ...[...origins].map((origin) => hostName(hostOf(origin)))]);
+  const checksHost = (req: IncomingMessage): boolean => allowedHosts.length > 0 || isLoopback(req.socket.localAddress);
   /** A cache of the hosts that passed the check. There are rarely more than two. */
   const known = new Set<string>();
 
@@ -86,7 +90,7 @@ export function createGuard(options: GuardOptions): Guard {
       return new HttpError('HEADER_INVALID', 'Expect must be 100-continue or absent');
     }
     if (namesTwoHosts(req)) return new HttpError('MALFORMED_REQUEST', 'Host was sent twice');
-    if (headers.host !== undefined && !isOurs(headers.host) && isLoopback(req.socket.localAddress)) {
+    if (headers.host !== undefined && !isOurs(headers.host) && checksHost(req)) {
       return new HttpError(
         'FOREIGN_HOST',
         `${JSON.stringify(headers.host.slice(0, 100))} is not an allowed host name for this server`,

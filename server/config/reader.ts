@@ -8,6 +8,7 @@ import { type ArchiveLocation, parseArchiveUrl } from '../../storage/archive/loc
 import { messageOf } from '../messageOf.ts';
 import {
   flag,
+  hostsAccepted,
   type IntegerName,
   integers,
   nodeUrlsAccepted,
@@ -60,6 +61,9 @@ function isOrigin(text: string): boolean {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   return url !== undefined && /^https?:$/.test(url.protocol) && url.origin === text;
 }
+
+/** Container names may have underscores, although DNS names should not. */
+const isHostName = (text: string): boolean => /^[\w-]+(?:\.[\w-]+)*\.?$/.test(text);
 
 /** An origin, optionally followed by the path prefix of a proxy, without a trailing slash. */
 const isNodeUrl = (text: string): boolean => isOrigin(text.replace(/(?<!\/)(\/[\w.~-]+)+$/, ''));
@@ -194,6 +198,16 @@ export class Reader {
     const given = origins.filter((origin) => origin !== '');
     if (given.some((origin) => !isOrigin(origin))) this.fault('ALLOWED_ORIGINS', originsAccepted);
     return given;
+  }
+
+  /** A list always includes the name that the node listens on, because the health check calls it by that name (health.ts). */
+  allowedHosts(ownHost: string): readonly string[] {
+    const text = this.text('ALLOWED_HOSTS');
+    if (text === undefined) return [];
+    const names = text.split(',').map((name) => name.trim());
+    const given = names.filter((name) => name !== '');
+    if (given.length === 0 || !given.every(isHostName)) this.fault('ALLOWED_HOSTS', hostsAccepted);
+    return [...given, ownHost].map((name) => name.toLowerCase());
   }
 
   nodeUrls(): ReadonlyMap<number, string> {

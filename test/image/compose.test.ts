@@ -10,6 +10,7 @@ interface Service {
   readonly build?: object;
   readonly pull_policy: string;
   readonly restart: string;
+  readonly environment: Readonly<Record<string, string>>;
 }
 /** The package's types omit the options parameter. */
 const parse = YAML.parse as (text: string, options: { merge: boolean }) => { services: Record<string, Service> };
@@ -27,5 +28,9 @@ Compose('builds one image for all three nodes, and never pulls it', () => {
 });
 Compose('starts its nodes after a reboot, with podman too', () => {
   for (const { restart } of services) assert.is(restart, 'always');
+});
+Compose('lets its nodes answer only to listed names, which include those of the services', () => {
+  for (const { environment } of services)
+    assert.match(environment.ALLOWED_HOSTS ?? '', /^\$\{ALLOWED_HOSTS:-node1,node2,node3[,}]/);
 });
 Compose.run();

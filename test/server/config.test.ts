@@ -148,6 +148,14 @@ Reading('reports all errors together, each with variable, value and accepted val
   assert.ok(lines.includes('INSPECT: 1; accepted: off, actors, all'));
 });
 
+Reading('accepts plain names in ALLOWED_HOSTS, and adds the one that the health check uses', () => {
+  const { allowedHosts } = configOf({ ALLOWED_HOSTS: 'Log.Example, app_node1_1,', HOST: 'localhost' });
+  assert.equal(allowedHosts, ['log.example', 'app_node1_1', 'localhost']);
+  assert.equal(configOf({ ALLOWED_HOSTS: ' ' }).allowedHosts, []);
+  for (const wrong of ['*', '*.example', 'node1:8080', 'https://log.example', 'a b', ','])
+    assert.equal(faulty({ ALLOWED_HOSTS: wrong }), ['ALLOWED_HOSTS'], wrong);
+});
+
 Reading('accepts NODE_URLS with plain URLs, each id once', () => {
   const { nodeUrls } = configOf({ NODE_URLS: '8001@http://127.0.0.1:8001, 8002@https://two.example' });
   assert.equal([...nodeUrls], [[8001, 'http://127.0.0.1:8001'], [8002, 'https://two.example']]); // biome-ignore format: one line

@@ -2,6 +2,7 @@
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { WebSocket } from 'ws';
 import { errors, HttpError } from '../../../http/answer/errors.ts';
 import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLog.ts';
 import { Access } from '../../../http/auth/access.ts';
@@ -117,6 +118,31 @@ Origins('are checked by host name only on loopback, and any name is accepted els
   assert.is(from('10.0.0.5'), undefined);
   assert.ok(from('127.0.0.1') instanceof HttpError);
   assert.ok(from('::ffff:127.0.0.1') instanceof HttpError);
+});
+Origins('are checked by host name on every address if hosts are listed, for WebSockets too', async () => {
+  const allowed = { allowedOrigins: ['https://app.example'], allowedHosts: ['node1'] };
+  const guard = createGuard({ access: new Access({}), ...allowed, maxUrlBytes: 100, maxHeaderCount: 10 });
+  const codeFor = (host: string): string | undefined =>
+    guard(
+      { url: '/', method: 'GET', rawHeaders: [], headers: { host }, socket: { localAddress: '10.0.0.5' } } as never,
+      {} as never,
+    )?.code;
+  for (const host of ['node1', 'NODE1:8080', '10.0.0.5:8080', '[::1]', 'localhost:8001', 'app.example'])
+    assert.is(codeFor(host), undefined, host);
+  for (const host of ['evil.example', 'node1.evil.example', 'evil.node1'])
+    assert.is(codeFor(host), 'FOREIGN_HOST', host);
+
+  await inWorld(async ({ port }) => {
+    const statusOf = (path: string, host: string): Promise<number | undefined> =>
+      new Promise((resolve) => {
+        const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { headers: { host }, origin: `http://${host}` });
+        socket.on('unexpected-response', (_, response) => resolve(response.resume().statusCode));
+        socket.on('open', () => socket.close());
+        socket.on('close', () => resolve(101));
+      });
+    for (const path of ['/append', '/live', '/v1/socket'])
+      assert.equal([await statusOf(path, 'node1'), await statusOf(path, 'evil.example')], [101, 421], path);
+  }, allowed)();
 });
 Origins.run();
 
