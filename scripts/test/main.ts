@@ -8,6 +8,7 @@ import { summaryLine } from './judge.ts';
 import { endAllOnSignals } from './run.ts';
 import { commit, cores, saveResult, say, seconds, TestRun, testFiles } from './testRun.ts';
 import { isWanted, planOf, usage } from './tiers.ts';
+import { saveTimes } from './times.ts';
 
 const plan = optionsOrExit('npm test', planOf(process.argv.slice(2), process.env), usage);
 const wanted = testFiles().filter((name) => isWanted(name, plan));
@@ -23,9 +24,10 @@ if (isWhole) {
     depth: plan.depth,
     cores,
     ...run.counts,
-    tiers: run.tierSeconds,
+    stages: run.stageSeconds,
     files,
   });
+  if (plan.savesTimes) saveTimes(plan.depth, files);
 }
 for (const failure of run.failures) say(failure);
 if (wanted.length === 0) say(`no test file's path contains ${plan.words.join(' or ')}`);

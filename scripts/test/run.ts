@@ -1,9 +1,9 @@
 /** Runs test files in a process of their own. No process that they start outlives it: a leftover is killed, and is a failure. */
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
-import { tmpdir } from 'node:os';
+import { constants, setPriority, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -48,6 +48,20 @@ function endGroup(pid: number): void {
   else endQuietly(-pid);
 }
 
+/**
+ * Gives a new process the lowest priority, which its children inherit. Linux may first divide the CPU time evenly among sessions
+ * ("autogroups", see sched(7)). Each test process has a session of its own, so that needs the low priority too.
+ */
+function moveToBackground(pid: number): void {
+  try {
+    setPriority(pid, constants.priority.PRIORITY_LOW);
+    writeFileSync(`/proc/${pid}/autogroup`, `${constants.priority.PRIORITY_LOW}`, { flag: 'r+' });
+  } catch (error) {
+    // Without root, Linux allows one such change in 100 ms. Other errors mean that there are no autogroups, or the process has ended.
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') setTimeout(moveToBackground, 100, pid).unref();
+  }
+}
+
 const running = new Set<() => void>();
 /** Makes the runner kill all test processes when it is stopped. */
 export function endAllOnSignals(): void {
@@ -86,7 +100,12 @@ export interface TestFile {
 }
 
 /** `timeoutMs` applies to each file. */
-export function runFiles(files: readonly TestFile[], timeoutMs: number, env: NodeJS.ProcessEnv): Promise<Ended> {
+export function runFiles(
+  files: readonly TestFile[],
+  timeoutMs: number,
+  env: NodeJS.ProcessEnv,
+  { isBackground = false } = {},
+): Promise<Ended> {
   const mark = randomUUID();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
   const child = spawn(
@@ -98,6 +117,7 @@ export function runFiles(files: readonly TestFile[], timeoutMs: number, env: Nod
       env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },
     },
   );
+  if (isBackground && child.pid !== undefined) moveToBackground(child.pid);
   const end = (): number => {
     const left = marked(mark).filter(endQuietly).length;
     if (child.pid !== undefined) endGroup(child.pid);

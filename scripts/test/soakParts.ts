@@ -51,6 +51,8 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },
   bench: { about: 'short runs of the benchmarks', files: /^test\/bench\/.*\.soak\./ },
   rest: { about: 'all other heavy suites, such as those of the dashboard', files: /\.soak\./ },
+  // This part takes every file that is left, so a test or case that CI leaves to the soak cannot be forgotten.
+  suite: { about: 'all other files of CI, with the tests and cases that it leaves out', files: /\.test\.ts$/ },
 };
 const names = Object.keys(soakParts);
 

@@ -1,4 +1,4 @@
-/** Runs test files tier by tier, prints each result, and adds them up. Nothing is ever retried. */
+/** Runs test files stage by stage (schedule.ts), prints each result, and adds them up. Nothing is ever retried. */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -6,13 +6,17 @@ import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Counts, type FileOutcome, judge, recapOf } from './judge.ts';
 import { runFiles } from './run.ts';
-import { type Depth, depthVariable, environmentFor, runsOn, scheduleOf, type Tier, tierOf, tiers } from './tiers.ts';
+import { type Queue, scheduleOf } from './schedule.ts';
+import { type Depth, depthVariable, environmentFor, runsOn } from './tiers.ts';
+import { estimateAt } from './times.ts';
 
 /** The directory of package.json. This file runs from dist/scripts/test/. */
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 export const cores = availableParallelism();
 /** A file that takes longer than this must be hanging. */
 const timeoutsMs: Readonly<Record<Depth, number>> = { quick: 120_000, ci: 480_000, full: 3_000_000 };
+/** A file in the background may take this many times as long, because it often waits for a core. */
+const backgroundSlowdown = 3;
 
 export const say = (line: string): void => void process.stdout.write(`${line}\n`);
 export const seconds = (ms: number): number => Math.round(ms / 100) / 10;
@@ -35,9 +39,14 @@ export function saveResult(name: string, result: unknown): void {
   writeFileSync(join(root, 'results', name), `${JSON.stringify(result, null, 2)}\n`);
 }
 
+function describe({ lanes, processes, isBackground }: Queue): string {
+  const how = isBackground ? 'others in the background' : `to run, ${Math.min(lanes, processes.length)} at a time`;
+  return `${processes.flat().length} ${how}`;
+}
+
 export class TestRun {
   readonly outcomes: FileOutcome[] = [];
-  readonly tierSeconds: Partial<Record<Tier, number>> = {};
+  readonly stageSeconds: Record<string, number> = {};
   readonly #depth: Depth;
   #skipped = 0;
 
@@ -70,29 +79,32 @@ export class TestRun {
     const able = wanted.filter((name) => runsOn(process.platform, name));
     if (able.length < wanted.length) say(`skipped: ${wanted.length - able.length} files that need a Unix system`);
     this.#skipped += wanted.length - able.length;
-    for (const tier of tiers) {
-      const names = able.filter((name) => tierOf(name) === tier);
-      if (names.length === 0) continue;
+    for (const { name, queues } of scheduleOf(able, cores, estimateAt(this.#depth))) {
       const beganAt = performance.now();
-      const { lanes, processes } = scheduleOf(tier, names, cores);
-      say(`${tier} tier: ${names.length} files, ${lanes} at a time …`);
-      const lane = async (): Promise<void> => {
-        for (let next = processes.shift(); next; next = processes.shift()) await this.#process(next);
-      };
-      await Promise.all(Array.from({ length: lanes }, lane));
-      this.tierSeconds[tier] = seconds(performance.now() - beganAt);
-      say(`${tier} tier: ${this.tierSeconds[tier]} s\n`);
+      say(`${name}: ${queues.map(describe).join(', and ')} …`);
+      await Promise.all(queues.map((queue) => this.#queue(queue)));
+      this.stageSeconds[name] = seconds(performance.now() - beganAt);
+      say(`${name}: ${this.stageSeconds[name]} s\n`);
     }
   }
 
-  async #process(names: readonly string[]): Promise<void> {
+  async #queue({ lanes, processes, isBackground }: Queue): Promise<void> {
+    const waiting = processes.values();
+    const lane = async (): Promise<void> => {
+      for (const names of waiting) await this.#process(names, isBackground);
+    };
+    await Promise.all(Array.from({ length: lanes }, lane));
+  }
+
+  async #process(names: readonly string[], isBackground: boolean): Promise<void> {
     const files = names.map((name) => ({
       name,
       source: readFileSync(join(root, name), 'utf8'),
       compiled: join(root, 'dist', name.replace(/\.ts$/, '.js')),
     }));
     const env = { ...environmentFor(names[0] ?? '', process.env), [depthVariable]: this.#depth };
-    const ended = await runFiles(files, timeoutsMs[this.#depth], env);
+    const timeoutMs = timeoutsMs[this.#depth] * (isBackground ? backgroundSlowdown : 1);
+    const ended = await runFiles(files, timeoutMs, env, { isBackground });
     const judged = judge(ended);
     this.#skipped += judged.skipped;
     for (const outcome of judged.files) this.#add(outcome);

@@ -29,7 +29,6 @@ process.once('exit', buggy.remove);
 const command = (args: readonly string[], env: Readonly<Record<string, string>> = {}, path = script) =>
   spawnSync(process.execPath, ['--no-turbo-inlining', path, ...args], {
     encoding: 'utf8',
-    timeout: 50_000,
     env: { ...process.env, ...env },
   });
 

@@ -24,6 +24,6 @@ type Register<Args extends unknown[]> = (...args: Args) => void;
 export const slow = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
   isFull ? register : () => undefined;
 
-/** Leaves one test to the soak. A part of the soak must take its file (scripts/test/soakParts.ts). */
+/** Leaves one test to the soak, which runs every test file: `heavy(Suite)('name', () => …)`. */
 export const heavy = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
   isSoak ? register : () => undefined;

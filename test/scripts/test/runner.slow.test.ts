@@ -14,6 +14,7 @@ const Shared = suite('test files that share a process');
 const Needs = suite('needs');
 
 const uvu = JSON.stringify(import.meta.resolve('uvu'));
+const waiting = JSON.stringify(new URL('../../support/waiting.js', import.meta.url).href);
 
 /** Writes a temporary test file. */
 function aFile(name: string, body: string): TestFile {
@@ -43,7 +44,6 @@ Files('pass when all their tests pass', async () => {
 });
 
 Files('show stack traces with positions in the TypeScript sources', async () => {
-  const waiting = JSON.stringify(new URL('../../support/waiting.js', import.meta.url).href);
   const { output } = await planted(`import { until } from ${waiting}; S('a', () => until('x', () => {}, 0)); S.run();`);
   const [, path = '', line = ''] = /at until \((.*waiting\.ts):(\d+):\d+\)/.exec(output) ?? [];
   assert.match(readFileSync(path, 'utf8').split('\n')[Number(line) - 1] ?? '', 'throw new Error');
@@ -120,6 +120,19 @@ Files('leave no process behind, even in another process group', async () => {
   await untilTrue('its death', () => !alive(pid)); // It has been killed, but may not have exited yet.
   assert.is(counts(outcome), '1 1 0');
   assert.match(outcome.problems.join(), 'left 1 process behind');
+});
+
+Files('have the lowest priority in the background, and so has their session', async () => {
+  const body = `
+    import { existsSync, readFileSync } from 'node:fs';
+    import { getPriority } from 'node:os';
+    import { untilTrue } from ${waiting};
+    const group = '/proc/self/autogroup';
+    const isGroupLow = () => !existsSync(group) || readFileSync(group, 'utf8').includes('nice 19');
+    S('a', () => untilTrue('the lowest priority', () => getPriority() === 19 && isGroupLow()));
+    S.run();`;
+  const { files } = judge(await runFiles([aFile('a.slow.test.ts', body)], 60_000, process.env, { isBackground: true }));
+  assert.is(files[0]!.failed, 0, files[0]!.output);
 });
 
 const passing = `S('a', () => {}); S.run();`;

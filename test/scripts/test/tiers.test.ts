@@ -1,13 +1,13 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { recapOf, suitesNotRun, summaryLine } from '../../../scripts/test/judge.ts';
+import { type Stage, scheduleOf } from '../../../scripts/test/schedule.ts';
 import { partOf, seedsIn, soakOf } from '../../../scripts/test/soakParts.ts';
-import { root, testFiles } from '../../../scripts/test/testRun.ts';
-import { environmentFor, isWanted, planOf, runsOn, scheduleOf, tierOf, tiers } from '../../../scripts/test/tiers.ts';
+import { testFiles } from '../../../scripts/test/testRun.ts';
+import { environmentFor, isWanted, planOf, runsOn, tierOf, tiers } from '../../../scripts/test/tiers.ts';
 
 const Tiers = suite('test tiers');
+const Schedule = suite('the schedule');
 const Soak = suite('the soak');
 const Results = suite('test results');
 
@@ -32,6 +32,7 @@ Tiers('are selected by flags, CI and words', () => {
   assert.is(tiersOf(['/a.']), 'full: quick slow soak');
   assert.is(tiersOf(['--ci', '/a.']), 'ci: quick slow');
   assert.is(tiersOf(['--fast']), 'refused');
+  assert.is(tiersOf(['--save-times', '/a.']), 'refused');
 });
 
 Tiers(
@@ -57,29 +58,38 @@ Tiers('skip Unix-only tests on Windows', () => {
   );
 });
 
-Tiers('give real nodes the machine to themselves, and start the slow simulations first', () => {
-  const names = ['test/a', 'test/b', 'test/simulation/c', 'test/simulation/d', 'test/simulation/e'] as const;
-  const [a, b, c, d, e] = names;
-  assert.equal(scheduleOf('quick', names, 2), {
-    lanes: 2,
-    processes: [
-      [a, c, e],
-      [b, d],
-    ],
-  });
-  assert.equal(scheduleOf('slow', names, 2), { lanes: 3, processes: [[c, e], [d], [a], [b]] });
-  assert.equal(scheduleOf('real', [a, b], 2), { lanes: 1, processes: [[a], [b]] });
+/** Schedules files such as `simulation/7.slow`, whose number is their time, on two cores. Returns a line for each queue. */
+function scheduled(...names: readonly string[]): string[][] {
+  const paths = names.map((name) => `test/${name}.test.ts`);
+  const linesOf = ({ queues }: Stage): string[] =>
+    queues.map(({ lanes, processes, isBackground }) => {
+      const list = processes.map((process) => process.map((path) => names[paths.indexOf(path)]).join('+')).join(' ');
+      return `${lanes}${isBackground ? ' in the background' : ''}: ${list}`;
+    });
+  return scheduleOf(paths, 2, (path) => Number(/\d+/.exec(path))).map(linesOf);
+}
+
+Schedule('deals the quick files to processes that take equally long', () => {
+  assert.equal(scheduled('1', '2', '3', '6'), [['3: 1+2+3 6']]);
 });
 
-Soak('has a part for each of its files', () => {
+Schedule('starts the longest slow files first, and lets simulations share processes', () => {
+  assert.equal(scheduled('1.slow', '9.slow', 'simulation/2.slow', 'simulation/3.slow', 'simulation/4.slow'), [
+    ['3: 9.slow simulation/2.slow+simulation/3.slow simulation/4.slow 1.slow'],
+  ]);
+});
+
+Schedule('runs only computing files beside a real one, in the background, and nothing beside a soak file', () => {
+  assert.equal(scheduled('1', '2.slow', '3.real', '4.real', '5.soak', 'model/6.slow', 'simulation/7.slow'), [
+    ['3: 1 2.slow'],
+    ['1: 3.real 4.real', '2 in the background: simulation/7.slow model/6.slow'],
+    ['1: 5.soak'],
+  ]);
+});
+
+Soak('has a part for every test file', () => {
   assert.equal(
-    testFiles().filter((path) => tierOf(path) === 'soak' && partOf(path) === undefined),
-    [],
-  );
-  const doesMore = (path: string): boolean =>
-    /\b(?:heavy|seeds)\(|\bisSoak\b/.test(readFileSync(join(root, path), 'utf8'));
-  assert.equal(
-    testFiles().filter((path) => doesMore(path) && partOf(path) === undefined),
+    testFiles().filter((path) => partOf(path) === undefined),
     [],
   );
   assert.is(partOf('test/processes/torture.soak.test.ts'), 'torture');
@@ -129,5 +139,6 @@ Results('repeat each failure with its cause at the end', () => {
 });
 
 Tiers.run();
+Schedule.run();
 Soak.run();
 Results.run();

@@ -1,0 +1,82 @@
+/**
+ * Decides which test files share a process, and which processes run side by side. Pure.
+ *
+ *   stage 1   quick and slow files, in about one lane per core
+ *   stage 2   real files, one at a time; in the background, the slow files that only compute
+ *   stage 3   soak files, one at a time
+ *
+ * A real node that is stalled causes an election, which many tests forbid. But real files also wait for much of their time. So the
+ * only files beside them have the lowest priority, and use virtual time, so that they do not mind being stalled themselves.
+ */
+import { type Tier, tierOf } from './tiers.ts';
+
+/** Processes that take turns in a number of lanes. */
+export interface Queue {
+  /** How many processes run at a time. */
+  readonly lanes: number;
+  /** The files of each process, in the order in which the processes start. */
+  readonly processes: readonly (readonly string[])[];
+  /** If true, the processes get only the CPU time that no other process wants. */
+  readonly isBackground: boolean;
+}
+
+/** The queues of a stage run side by side, and the next stage starts when all of them are done. */
+export interface Stage {
+  readonly name: string;
+  readonly queues: readonly Queue[];
+}
+
+/** How many seconds a file is expected to take. */
+export type Estimate = (path: string) => number;
+
+/** No test in these folders may wait for real time, or set a limit on it. */
+const onlyComputes = (path: string): boolean => /^test\/(?:actors|model|protocol|simulation)\//.test(path);
+const isSimulation = (path: string): boolean => path.startsWith('test/simulation/');
+
+const totalOf = (paths: readonly string[], estimate: Estimate): number =>
+  paths.reduce((sum, path) => sum + estimate(path), 0);
+
+const oneEach = (paths: readonly string[]): string[][] => paths.map((path) => [path]);
+
+/** Starting the longest processes first leaves the short ones to even out the lanes at the end. */
+const longestFirst = (processes: readonly string[][], estimate: Estimate): string[][] =>
+  processes.toSorted((a, b) => totalOf(b, estimate) - totalOf(a, estimate));
+
+/** Deals the files to at most `count` processes that take about equally long. Each runs its files in alphabetical order. */
+function dealt(paths: readonly string[], count: number, estimate: Estimate): string[][] {
+  const hands = Array.from({ length: Math.min(count, paths.length) }, (): string[] => []);
+  for (const path of paths.toSorted((a, b) => estimate(b) - estimate(a)))
+    longestFirst(hands, estimate).at(-1)?.push(path);
+  return hands.map((hand) => hand.sort());
+}
+
+export function scheduleOf(paths: readonly string[], cores: number, estimate: Estimate): Stage[] {
+  const filesOf = (tier: Tier): string[] => paths.filter((path) => tierOf(path) === tier);
+  const oneAtATime = (tier: Tier): Queue => ({ lanes: 1, processes: oneEach(filesOf(tier)), isBackground: false });
+
+  // Simulations share processes, so that the engine optimises the simulator only once in each.
+  const processesOf = (slow: readonly string[]): string[][] => {
+    const simulations = dealt(slow.filter(isSimulation), cores, estimate);
+    const others = oneEach(slow.filter((path) => !isSimulation(path)));
+    return longestFirst([...simulations, ...others], estimate);
+  };
+
+  const background = filesOf('real').length > 0 ? filesOf('slow').filter(onlyComputes) : [];
+  const foreground = filesOf('slow').filter((path) => !background.includes(path));
+  const sideBySide: Queue = {
+    // Many slow files wait for some of their time, so one more lane keeps the cores busy.
+    lanes: cores + 1,
+    processes: [...dealt(filesOf('quick'), cores, estimate), ...processesOf(foreground)],
+    isBackground: false,
+  };
+  const inBackground: Queue = { lanes: cores, processes: processesOf(background), isBackground: true };
+
+  const stages: Stage[] = [
+    { name: foreground.length > 0 ? 'quick and slow files' : 'quick files', queues: [sideBySide] },
+    { name: 'real files', queues: [oneAtATime('real'), inBackground] },
+    { name: 'soak files', queues: [oneAtATime('soak')] },
+  ];
+  return stages
+    .map(({ name, queues }) => ({ name, queues: queues.filter(({ processes }) => processes.length > 0) }))
+    .filter(({ queues }) => queues.length > 0);
+}
