@@ -30,7 +30,7 @@ export interface Stage {
 export type Estimate = (path: string) => number;
 
 /** No test in these folders may wait for real time, or set a limit on it. */
-const onlyComputes = (path: string): boolean => /^test\/(?:actors|model|protocol|simulation)\//.test(path);
+export const onlyComputes = (path: string): boolean => /^test\/(?:actors|model|protocol|simulation)\//.test(path);
 const isSimulation = (path: string): boolean => path.startsWith('test/simulation/');
 
 const totalOf = (paths: readonly string[], estimate: Estimate): number =>
@@ -63,10 +63,11 @@ export function scheduleOf(paths: readonly string[], cores: number, estimate: Es
 
   const background = filesOf('real').length > 0 ? filesOf('slow').filter(onlyComputes) : [];
   const foreground = filesOf('slow').filter((path) => !background.includes(path));
+  // Many files wait for some of their time, so one more lane keeps the cores busy.
+  const lanes = cores + 1;
   const sideBySide: Queue = {
-    // Many slow files wait for some of their time, so one more lane keeps the cores busy.
-    lanes: cores + 1,
-    processes: [...dealt(filesOf('quick'), cores, estimate), ...processesOf(foreground)],
+    lanes,
+    processes: [...dealt(filesOf('quick'), lanes, estimate), ...processesOf(foreground)],
     isBackground: false,
   };
   const inBackground: Queue = { lanes: cores, processes: processesOf(background), isBackground: true };

@@ -11,6 +11,7 @@ import { maxFound, Search } from '../../ui/messages/search.ts';
 import { logSource, nextPageSize, type Source } from '../../ui/messages/source.ts';
 import { aLogLine, aMessage } from '../support/fakeFeed.ts';
 import { inWorld } from '../support/httpWorld.ts';
+import { slow } from '../support/seeds.ts';
 import { until } from '../support/waiting.ts';
 
 const never = new AbortController().signal;
@@ -72,7 +73,7 @@ Window('moves back to the first message and forward again, bounded and without h
     assert.equal([idsOf(browser.window.peek()?.rows), browser.window.peek()?.start], [range(701, maxRows + 700), null]);
   }),
 );
-Window('retries after a failure, and skips to the end of a log that grows faster than it reads', async () => {
+slow(Window)('retries after a failure, and skips to the end of a log that grows faster than it reads', async () => {
   const source = aSource(10);
   source.error = new LogError('UNREACHABLE', 'down');
   await browsing(source, async (browser, reach) => {
@@ -94,7 +95,7 @@ Window('ignores a response that arrives after the user has jumped elsewhere', as
     assert.equal([Math.max(...seen) < 600, browser.target.peek()], [true, { asked: 500, id: 500 }]);
   });
 });
-Window(
+slow(Window)(
   'drops trimmed messages from its rows and from the search results, and then cannot open them',
   inWorld(async ({ url, node, expireAll }) => {
     node.fill(texts(1, 30));

@@ -1,4 +1,4 @@
-/** The logic that `fromMachine` makes of a machine. replicaRecovery.test.ts runs one on a real stream. */
+/** The logic that `fromMachine` makes of a machine. replicaRecovery.slow.test.ts runs one on a real stream. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createMachine, emit, enqueueActions, fromCallback, log, raise, spawnChild } from 'xstate';

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import { useFormat } from '../../formats/format5.ts';
 import { redirecting, withServer } from '../../support/loopbackServer.ts';
+import { slow } from '../../support/seeds.ts';
 import { Call, run } from '../running.ts';
 import { json, runWith, userSuite } from '../user.ts';
 
@@ -101,7 +102,7 @@ Streams(
   },
 );
 
-Streams(
+slow(Streams)(
   'in log format 7, backup moves on to a later offset when a stream is deleted under it, and does not restart a time to live',
   async (user) => {
     await useFormat(user.node.cluster, 7);

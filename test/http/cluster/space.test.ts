@@ -5,6 +5,7 @@ import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
 import { estimateDeletedBytes } from '../../../http/cluster/space/deletedBytes.ts';
 import type { SpaceView } from '../../../http/cluster/space/spaceView.ts';
 import { asJson, type HttpWorld, httpSuite } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Space = httpSuite('advice about disk space');
 
@@ -73,7 +74,7 @@ Space(
   },
 );
 
-Space('finds one large stream among more small ones than it looks at', async (world) => {
+slow(Space)('finds one large stream among more small ones than it looks at', async (world) => {
   const namesOf = (part: number) => Array.from({ length: 100 }, (_, i) => `many/${part}-${i}`);
   await Promise.all(Array.from({ length: 80 }, (_, part) => write(world, namesOf(part), 10)));
   await write(world, ['one'], 300_000);

@@ -6,6 +6,7 @@ import { connect, type Log, type StreamReadOptions } from '../../../client/node.
 import { PrefixReader } from '../../../http/streams/prefixReader.ts';
 import { prefixMessagesBefore } from '../../../http/streams/scrollback.ts';
 import { callAt, errorOf, trimAll } from '../../support/nodeCalls.ts';
+import { slow } from '../../support/seeds.ts';
 import { largeWrites, withTestCluster } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';
 
@@ -52,7 +53,7 @@ Finding('a prefix read in either direction lets the event loop run while it scan
   }),
 );
 
-Finding('a prefix read from its end gives what a read from its start gives', () =>
+slow(Finding)('a prefix read from its end gives what a read from its start gives', () =>
   withTestCluster({ nodes: 1, ...largeWrites }, async (cluster) => {
     const log = connect(cluster.urls);
     for (let round = 0; round < 12; round++) {

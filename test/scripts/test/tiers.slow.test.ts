@@ -70,7 +70,7 @@ function scheduled(...names: readonly string[]): string[][] {
 }
 
 Schedule('deals the quick files to processes that take equally long', () => {
-  assert.equal(scheduled('1', '2', '3', '6'), [['3: 1+2+3 6']]);
+  assert.equal(scheduled('1', '2', '3', '4', '5'), [['3: 2+3 1+4 5']]);
 });
 
 Schedule('starts the longest slow files first, and lets simulations share processes', () => {
