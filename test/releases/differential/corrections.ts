@@ -1,0 +1,19 @@
+/**
+ * The wrong results of 0.11.0 that have been corrected. These are the only differences that the differential test accepts, and an
+ * entry that no case needs fails it.
+ */
+
+export interface Correction {
+  /** Why the released answer was wrong. */
+  readonly reason: string;
+  readonly operations: readonly string[];
+  /** Matches the labels of the cases, as a failure prints them. */
+  readonly label: RegExp;
+  /**
+   * Matches today's answer, which begins with its status and code, as in `400 PARAMETER_INVALID`. If only the states afterwards
+   * differ, it begins with `listings`.
+   */
+  readonly is: RegExp;
+}
+
+export const corrections: readonly Correction[] = [];

@@ -1,0 +1,84 @@
+/**
+ * Sends the same valid and invalid requests to a node of 0.11.0 and to today's, over HTTP and the socket, with and without tokens.
+ * Statuses, headers, bodies and the states afterwards must be equal, except for an error's `detail` and the entries of
+ * corrections.ts.
+ *
+ *   npm test -- --ci differential                              all operations
+ *   OPERATIONS=addJob,getJob npm test -- --ci differential     only those with these ids in /openapi.json
+ *   DETAILS=1 node dist/test/releases/differential/differential.slow.test.js     also prints each reworded `detail`
+ *
+ * CI sends only a share of the variations that many operations have in common. The soak sends all, and so does a run without `--ci`.
+ */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { casesWithoutTokens, casesWithTokens } from './cases.ts';
+import { Comparison, type Difference, release } from './comparison.ts';
+import { type Correction, corrections } from './corrections.ts';
+import { namesIn, type Operation, operationsIn } from './description.ts';
+import type { TokenFor } from './node.ts';
+import { reportOf, rewordingsText } from './report.ts';
+import { type Case, get } from './request.ts';
+
+const chosenIds = process.env.OPERATIONS?.split(',');
+const isChosen = (id: string): boolean => chosenIds?.includes(id) ?? true;
+
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
+
+const neededCorrections = new Set<Correction>();
+
+function isCorrected({ operation, label, is }: Difference): boolean {
+  const correction = corrections.find(
+    (each) => each.operations.includes(operation) && each.label.test(label) && each.is.test(is),
+  );
+  if (correction) neededCorrections.add(correction);
+  return correction !== undefined;
+}
+
+/** Reads come first, while the log is still short. Changes of the cluster come last, because they cannot be undone. */
+const rankOf = ({ id, method }: Operation): number => (method === 'GET' ? 0 : id === 'patchCluster' ? 2 : 1);
+
+async function compare(
+  tokenFor: TokenFor,
+  casesOf: (operation: Operation, tokenFor: TokenFor) => readonly Case[],
+): Promise<void> {
+  const comparison = await Comparison.start(tokenFor);
+  try {
+    const [released, today] = await comparison.ask(get('/openapi.json'));
+    const description = JSON.parse(released.body);
+    const operations = operationsIn(description).toSorted((a, b) => rankOf(a) - rankOf(b));
+    const unknownIds = chosenIds?.filter((chosen) => !operations.some(({ id }) => id === chosen)) ?? [];
+    assert.equal(unknownIds, [], `OPERATIONS must list ids that ${release} has.`);
+    for (const operation of operations.filter(({ id }) => isChosen(id)))
+      await comparison.run(casesOf(operation, tokenFor));
+
+    print(`${comparison.caseCount} requests`);
+    if (process.env.DETAILS) print(rewordingsText(comparison.rewordings));
+    const differences = comparison.differences.filter((difference) => !isCorrected(difference));
+    if (differences.length > 0) print(reportOf(differences));
+    assert.is(differences.length, 0, 'Some answers differ; see above.');
+    const names = new Set(namesIn(JSON.parse(today.body)));
+    assert.equal(
+      namesIn(description).filter((name) => !names.has(name)),
+      [],
+      '/openapi.json has lost these names.',
+    );
+  } finally {
+    await comparison.stop();
+  }
+}
+
+const Differential = suite(`today's node, compared with ${release},`);
+
+Differential('answers the same without tokens', () => compare('nothing', casesWithoutTokens));
+Differential('answers the same if writes need a token', () => compare('writes', casesWithTokens));
+Differential('answers the same if all calls need a token', () => compare('all', casesWithTokens));
+
+Differential('needs every entry of corrections.ts', () => {
+  const unneeded = corrections.filter((each) => each.operations.every(isChosen) && !neededCorrections.has(each));
+  assert.equal(
+    unneeded.map(({ reason }) => reason),
+    [],
+  );
+});
+
+Differential.run();
