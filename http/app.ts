@@ -36,8 +36,12 @@ import { getMetrics, resetMetrics } from './metrics/metrics.ts';
 import { addQueueRoutes } from './queues/routes.ts';
 import { discardRest } from './request/body.ts';
 import { optionCheck } from './request/options.ts';
+import { routes } from './routes.ts';
+import { dispatcherOf } from './routing/dispatch.ts';
+import { pathMatcherOf } from './routing/paths.ts';
+import type { Route } from './routing/route.ts';
 import type { ServeCall } from './socket/callSocket.ts';
-import { openSocket, socketRouteOf } from './socket/route.ts';
+import { openSocket, socketRouterOf } from './socket/route.ts';
 import { addStreamRoutes, directStreamRoute } from './streams/routes.ts';
 
 type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
@@ -100,9 +104,22 @@ export function createHandlers(edge: Edge): Handlers {
       return refusal ? refuse(exchange, refusal) : postMessage(edge, exchange);
     },
   };
+  const directRoutes = routes
+    .filter(({ isDirect }) => isDirect)
+    .map((route) => {
+      const dispatch = dispatcherOf(route);
+      const { matches, textsIn } = pathMatcherOf(route.call);
+      const to = (path: string): DirectRoute => ({
+        pattern: route.call.path,
+        handle: (exchange) => dispatch(edge, exchange, textsIn(path)),
+      });
+      return { matches, to };
+    });
   const directRouteOf: Handlers['directRouteOf'] = (url) => {
     const path = withoutQuery(url);
     if (path.includes('#')) return undefined; // Only the router knows how to drop a fragment.
+    const declared = directRoutes.find(({ matches }) => matches(path));
+    if (declared) return declared.to(path);
     return path === '/' ? root : directStreamRoute(edge, path);
   };
   const post: Handlers['post'] = ({ pattern, handle }, req, res, whole) =>
@@ -119,6 +136,7 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   const app = new Koa();
   app.context.logId = () => edge.node.logId();
   const router = new Router();
+  for (const route of routes) if (edge.kill || route.call.topic !== 'chaos') register(router, edge, route);
   const add: AddRoute = (method, path, handle) =>
     void router.register(path, [method], [routeRights(edge, method, path), handle]);
   for (const [path, handler] of edge.kill ? [...posts, ...chaosPosts] : posts)
@@ -126,10 +144,12 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   add('PATCH', '/cluster', (ctx) => patchCluster(edge, ctx));
   for (const [path, handler] of gets) add('GET', path, (ctx) => handler(edge, ctx));
   add('GET', '/health/ready', readinessRoute(edge.node));
+  const socketRouteOf = socketRouterOf(routes);
   const serveCall: ServeCall = (req, res, { body, parts }) => {
     const path = withoutQuery(req.url ?? '');
     const { pattern, handle } = socketRouteOf(req, path);
     const exchange = new DirectExchange(req, res, edge.node, body, parts);
+    exchange.isOnSocket = true;
     return wrap(
       exchange,
       () => handle(edge, exchange, path),
@@ -160,6 +180,13 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   // These are socket errors after a request was answered or abandoned, caused by clients that disconnect.
   app.on('error', (error: Error) => edge.log.write('debug', 'http_client_error', error.message));
   return app;
+}
+
+function register(router: Router, edge: Edge, route: Route): void {
+  const { method, path } = route.call;
+  const dispatch = dispatcherOf(route);
+  const { textsIn } = pathMatcherOf(route.call);
+  router.register(path, [method], (ctx) => dispatch(edge, ctx, path.includes('*') ? textsIn(ctx.path) : ctx.params));
 }
 
 /** Wraps the handling of one request. `routeOf` gives its metrics label, which is only known after routing. */

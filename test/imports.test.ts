@@ -81,6 +81,14 @@ const rules: readonly Rule[] = [
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
+  // The declarations do no I/O and know no handler, so that the clients can take their types from them.
+  {
+    of: 'http/api/',
+    may: [
+      ...['http/api/', 'http/answer/errors.ts', 'http/auth/covers.ts', 'http/auth/rights.ts', ...edge],
+      ...['json', 'offsets', 'query', 'times'].map((name) => `http/request/${name}.ts`),
+    ],
+  },
   { of: 'http/', may: ['http/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },

@@ -1,7 +1,8 @@
 /**
  * Every error that a client can get, in one table from code to status, message and hint. docs/api.md lists the table.
  *
- * - An error is a value, `HttpError`. Parsers and readers return it, and routes send it. Nothing here throws.
+ * - An error is an `HttpError`. A handler throws it, and the dispatcher sends it. Where one part of a call can fail alone, it is a value.
+ *   It has no stack trace, so it costs little.
  * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
 import type { RequestError, RequestErrorCode } from '../../actors/facade.ts';
@@ -367,12 +368,14 @@ export class HttpError {
   readonly fields: ErrorFields | undefined;
   readonly outcome: 'not_done' | 'unknown' = 'not_done';
   readonly retryAfterMs: number | undefined;
+  /** Whether the request may be repeated even if its outcome is unknown, although its call is not always repeatable. */
+  readonly isRepeatable: boolean = false;
 
   constructor(
     code: ErrorCode,
     detail?: string,
     fields?: ErrorFields,
-    failure?: Pick<RequestError, 'outcome' | 'retryAfterMs'>,
+    failure?: { readonly outcome: RequestError['outcome']; readonly retryAfterMs?: number | undefined },
   ) {
     this.code = code;
     this.detail = detail;
@@ -383,6 +386,11 @@ export class HttpError {
 
   get status(): number {
     return errors[this.code].status;
+  }
+
+  /** The same error, for a step that does no harm if the client repeats it. */
+  repeatable(): HttpError {
+    return Object.assign(new HttpError(this.code, this.detail, this.fields, this), { isRepeatable: true });
   }
 
   /** The response body. A retry is safe if nothing was done, or if the write has an idempotency key. */
@@ -398,6 +406,12 @@ export class HttpError {
       ...this.fields,
     });
   }
+}
+
+/** Returns the value, or throws it if it is an error. */
+export function orThrow<T>(value: T | HttpError): T {
+  if (value instanceof HttpError) throw value;
+  return value;
 }
 
 export const refusalOf = (failure: RequestError): HttpError =>

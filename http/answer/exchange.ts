@@ -50,6 +50,8 @@ export interface Exchange {
   readonly whole?: Buffer | undefined;
   /** Set if the call is a joint write (streams/parts.ts). */
   readonly parts?: readonly RawPart[] | undefined;
+  /** Whether the call came over `/v1/socket`. */
+  readonly isOnSocket?: boolean;
   /** False if the response bypasses Koa. */
   respond?: boolean | undefined;
   /** What the log and the metrics should record, where that differs from the response. */
@@ -77,6 +79,7 @@ export class DirectExchange<Res extends Answer = Answer> implements Exchange {
   readonly res: Res;
   readonly whole: Buffer | undefined;
   readonly parts: readonly RawPart[] | undefined;
+  isOnSocket = false;
   respond = false;
   readonly state: Exchange['state'] = {};
   readonly #node: Pick<NodeFacade, 'logId'>;

@@ -5,8 +5,9 @@
  * The line is written when the outcome is known. A call that may kill this process is also logged beforehand. No line contains a
  * token or a message.
  */
-import type { Context } from 'koa';
+
 import type { LogLines } from '../../actors/ports.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import { pathOf } from '../answer/failureLog.ts';
 import type { Access } from './access.ts';
 
@@ -14,7 +15,7 @@ const maxForwardedLength = 200;
 
 export function writeAuditLog(
   { log, access }: { readonly log: LogLines; readonly access: Access },
-  ctx: Context,
+  ctx: Exchange,
   outcome = outcomeOf(ctx),
 ): void {
   const { req, state } = ctx;
@@ -36,7 +37,7 @@ export function writeAuditLog(
 /**
  * The outcome is unknown if no response was sent, for example because the client disconnected. The call may have taken effect.
  */
-function outcomeOf({ state, res }: Context): string {
+function outcomeOf({ state, res }: Exchange): string {
   const { refusal } = state;
   if (refusal) return refusal.detail === undefined ? refusal.code : `${refusal.code}, ${refusal.detail}`;
   return res.headersSent ? 'done' : 'unknown';

@@ -2,8 +2,9 @@
 
 import type { RouterContext, RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
-import type { HttpError } from '../answer/errors.ts';
+import { type HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import type { Need } from '../api/call.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { optionCheck } from '../request/options.ts';
@@ -23,6 +24,15 @@ export function requireRights(
   const refusal = access.refusalOf(req, needs);
   if (!refusal && req instanceof ClientRequest) req.needs = needs;
   return refusal;
+}
+
+/** Throws unless the caller meets all these needs. */
+export function requireNeeds(edge: Pick<Edge, 'access'>, ctx: Exchange, needs: readonly Need[]): void {
+  for (const need of needs) {
+    if (typeof need === 'string') orThrow(requireRights(edge, ctx, [need]));
+    else if ('anyOf' in need) orThrow(requireRights(edge, ctx, need.anyOf));
+    else if (edge.access.tokenFor === 'all') orThrow(requireRights(edge, ctx, [need.toLook]));
+  }
 }
 
 /** Returns the middleware that runs before the route's handler. It also checks the options, and writes the audit log. */

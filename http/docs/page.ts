@@ -15,8 +15,7 @@ import { parametersOf } from '../request/query.ts';
 import { html, Markup } from './markup.ts';
 import { openApiOf, version } from './openapi/document.ts';
 import { allErrors, everyCall, everyWrite, ofNoCall } from './openapi/errorAnswers.ts';
-import { operationsOf } from './openapi/operations.ts';
-import { schemas } from './openapi/schemas.ts';
+import { operationsOf, schemasOf } from './openapi/operations.ts';
 import { type Group, groups, type Language, languages, type Operation } from './openapi/vocabulary.ts';
 import { codesPart, errorTable, operationPart, type Reader, schemaPart } from './parts.ts';
 import { style } from './style.ts';
@@ -91,7 +90,7 @@ ${calls}<section aria-labelledby="errors"><h2 id="errors">${said.errors}</h2>
 <h3 id="all-errors">${said.allErrors}</h3>${errorTable(allErrors, reader)}
 </section>
 <section aria-labelledby="data"><h2 id="data">${said.data}</h2>
-${Object.entries(schemas).map(([name, schema]) => schemaPart(name, schema, reader))}</section>
+${Object.entries(schemasOf(chaos)).map(([name, schema]) => schemaPart(name, schema, reader))}</section>
 </main>
 </div>
 <footer>distributed-log ${version}</footer>

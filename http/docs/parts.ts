@@ -1,10 +1,10 @@
 /** Renders the parts of the page at /docs: operations, schemas and the error table. */
 import { type ErrorCode, errors } from '../answer/errors.ts';
+import type { Schema } from '../api/jsonSchema.ts';
 import { html, type Markup, type Part, prose } from './markup.ts';
 import { curlOf, streamCommandOf } from './openapi/commands.ts';
 import { templateOf } from './openapi/document.ts';
 import { allErrors, byStatus, errorValue, rightsOf } from './openapi/errorAnswers.ts';
-import type { Schema } from './openapi/jsonSchema.ts';
 import {
   type Content,
   type Example,
@@ -41,7 +41,8 @@ const code = (text: string): Markup => html`<code>${text}</code>`;
 
 export function kindOf(schema: Schema, reader: Reader): Part {
   const { words } = reader;
-  const { $ref, items, oneOf, type } = schema;
+  const { $ref, items, type } = schema;
+  const oneOf = schema.oneOf ?? schema.anyOf;
   if ($ref !== undefined) {
     const name = $ref.slice($ref.lastIndexOf('/') + 1);
     return html`<a href="#schema-${name}">${name}</a>`;
@@ -92,6 +93,10 @@ function boundsOf(schema: Schema, { words }: Reader): Part {
 const isCodes = ({ enum: values }: Schema): boolean =>
   values !== undefined && values.length === Object.keys(errors).length;
 
+/** The description of an object ends with its rules about which fields go together. */
+const descriptionOf = ({ description, allOf = [] }: Schema): string =>
+  [description, ...allOf.map((rule) => rule.description)].filter(Boolean).join(' ');
+
 function membersOf({ properties = {}, required = [] }: Schema, reader: Reader): Markup {
   const rows = Object.entries(properties).map(([name, member]) => {
     const optional = required.includes(name) ? undefined : `(${reader.words.optional}) `;
@@ -100,7 +105,7 @@ function membersOf({ properties = {}, required = [] }: Schema, reader: Reader): 
       : [kindOf(member, reader), boundsOf(member, reader)];
     return row(
       html`<code>${name}</code> <span class="kind">${optional}${kind}</span>`,
-      html`<p${englishIn(reader)}>${prose(member.description ?? '')}</p>`,
+      html`<p${englishIn(reader)}>${prose(descriptionOf(member))}</p>`,
     );
   });
   return html`<dl class="members">${rows}</dl>`;
@@ -108,7 +113,7 @@ function membersOf({ properties = {}, required = [] }: Schema, reader: Reader): 
 
 export const schemaPart = (name: string, schema: Schema, reader: Reader): Markup =>
   html`<article id="schema-${name}"><h3${englishIn(reader)}><a href="#schema-${name}">${name}</a></h3>
-<p${englishIn(reader)}>${prose(schema.description ?? '')}</p>
+<p${englishIn(reader)}>${prose(descriptionOf(schema))}</p>
 ${schema.properties ? membersOf(schema, reader) : html`<p class="kind">${kindOf(schema, reader)}${boundsOf(schema, reader)}</p>`}
 </article>
 `;
@@ -118,9 +123,9 @@ ${schema.properties ? membersOf(schema, reader) : html`<p class="kind">${kindOf(
 function parametersPart(parameters: readonly Parameter[], reader: Reader): Part {
   if (parameters.length === 0) return undefined;
   const { words } = reader;
-  const rows = parameters.map(({ name, in: place, schema, description }) =>
+  const rows = parameters.map(({ name, in: place, schema, description, required }) =>
     row(
-      html`<code>${name}</code> <span class="kind">${words[place]}, ${kindOf(schema, reader)}${boundsOf(schema, reader)}</span>`,
+      html`<code>${name}</code> <span class="kind">${words[place]}, ${required && `${words.required}, `}${kindOf(schema, reader)}${boundsOf(schema, reader)}</span>`,
       html`<p${englishIn(reader)}>${prose(description)}</p>`,
     ),
   );

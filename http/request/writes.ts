@@ -4,7 +4,7 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { abandon, refuse } from '../answer/answer.ts';
-import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { readBody } from './body.ts';
@@ -21,6 +21,8 @@ export interface WriteOptions {
 }
 export type WriteHead = WriteOptions & { readonly query: Query };
 export type Call = WriteHead & { readonly body: Buffer };
+/** A call that writes to the log. `body` has the bytes that the client sent. */
+export type Write = WriteOptions & { readonly body: Buffer };
 
 export interface WriteRules {
   /** The accepted query parameters. Default: `timeout`. With `any`, unknown ones are ignored, as the stream protocol asks. */
@@ -55,6 +57,14 @@ export function writeHeadOf(
   const keySince = isKeyed ? keySinceOf(req, partsHaveKeys || key !== undefined) : undefined;
   if (keySince instanceof HttpError) return keySince;
   return { query, timeoutMs, lamportTime, key, keySince };
+}
+
+/** Parses the headers that all writes to the log share. Throws an `HttpError` if one is invalid. */
+export function writeOptionsOf(node: NodeFacade, { req, parts }: Exchange, timeoutMs: number): WriteOptions {
+  const lamportTime = orThrow(lamportTimeOf(node, req));
+  const key = orThrow(keyOf(req));
+  const keySince = orThrow(keySinceOf(req, parts !== undefined || key !== undefined));
+  return { timeoutMs, lamportTime, key, keySince };
 }
 
 /** Reads a whole call to a stream or a group. If that fails, it answers the client and resolves to undefined. */

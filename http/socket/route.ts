@@ -13,6 +13,9 @@ import { listQueues } from '../queues/counts.ts';
 import { inQueue, queueCalls } from '../queues/routes.ts';
 import { optionCheck } from '../request/options.ts';
 import { parseQuery } from '../request/query.ts';
+import { dispatcherOf } from '../routing/dispatch.ts';
+import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
+import type { Route } from '../routing/route.ts';
 import { getStream } from '../streams/reads.ts';
 import { named, streamRoute } from '../streams/routes.ts';
 import { postAppend } from '../streams/transactions.ts';
@@ -101,5 +104,22 @@ const notCarried: SocketRoute = {
   handle: (_, ctx) => refuse(ctx, new HttpError('NOT_FOUND', 'a socket does not carry this call; use HTTP')),
 };
 
-export const socketRouteOf = ({ method }: IncomingMessage, path: string): SocketRoute =>
-  routes.find((route) => route.method === method && route.paths.test(path)) ?? notCarried;
+export function socketRouterOf(all: readonly Route[]): (req: IncomingMessage, path: string) => SocketRoute {
+  const carried = all.filter(({ call }) => call.onSocket).map(socketRouteFor);
+  return ({ method }, path) =>
+    carried.find((route) => route.method === method && route.matches(path)) ??
+    routes.find((route) => route.method === method && route.paths.test(path)) ??
+    notCarried;
+}
+
+function socketRouteFor(route: Route): SocketRoute & Pick<PathMatcher, 'matches'> & { readonly method: string } {
+  const { method, path: pattern, onSocket } = route.call;
+  const dispatch = dispatcherOf(route);
+  const { matches, textsIn } = pathMatcherOf(route.call);
+  const handle: Handler = (edge, ctx, path) => {
+    if (onSocket === 'joint') ctx.res.setHeader('Max-Parts', String(maxParts));
+    else if (ctx.parts) return refuse(ctx, invalid('only an append, ack, fail or renew can have "keys"'));
+    return dispatch(edge, ctx, textsIn(path));
+  };
+  return { method, pattern, matches, handle };
+}

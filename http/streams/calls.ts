@@ -69,6 +69,20 @@ export async function write(
   return resultOf(outcome, options);
 }
 
+/** Throws if the write fails without a logged result. Otherwise it gives the answer the write's Lamport time. */
+export async function commit(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  steps: readonly Step<StreamRequest>[],
+  options: WriteOptions,
+): Promise<Result> {
+  const result = await write(edge, steps, options);
+  if (result instanceof HttpError)
+    throw steps.some(({ head }) => head.kind !== 'append' || head.producer) ? result.repeatable() : result;
+  setHeaders(ctx, { 'Lamport-Time': result.token });
+  return result;
+}
+
 /** If the write fails without a logged result, this answers the client and resolves to undefined. */
 export async function submit(
   edge: WriteNeeds,

@@ -3,23 +3,23 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
 import { parsed } from '../../actors/protocol/formats/json.ts';
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { finishOf } from '../../actors/protocol/streams/finish.ts';
 import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
-import { formatOfTimers, maxTextBytes, nameError, streamSizes } from '../../actors/protocol/streams/limits.ts';
+import { formatOfTimers, streamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import { refuse, sendJson } from '../answer/answer.ts';
+import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { requireRights } from '../auth/routeRights.ts';
+import * as api from '../api/streams.ts';
 import { isTtl, ttlRule } from '../request/appends.ts';
 import { checkedJson } from '../request/json.ts';
 import { routingOf } from '../request/routing.ts';
-import { type Call, callOf } from '../request/writes.ts';
-import { answer, type FailureReason, failureOf } from './answers.ts';
+import { callOf, type WriteOptions } from '../request/writes.ts';
+import { answered, route } from '../routing/route.ts';
+import { answer, type FailureReason, failureOf, setHeaders } from './answers.ts';
 import { submit, type WriteNeeds, write } from './calls.ts';
 import { messagesBefore } from './scrollback.ts';
 import { rowIn, viewAt } from './views.ts';
@@ -40,7 +40,12 @@ async function callWith(edge: WriteNeeds, ctx: Exchange, names: readonly string[
 }
 
 /** Makes a write that has no result, and answers the client. */
-export async function carryOut(edge: WriteNeeds, ctx: Exchange, head: StreamRequest, call: Call): Promise<void> {
+export async function carryOut(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  head: StreamRequest,
+  call: WriteOptions,
+): Promise<void> {
   const result = await submit(edge, ctx, [{ head, messages: [] }], call);
   if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, result.head.name));
   else if (result) answer(ctx, 204, {});
@@ -60,72 +65,49 @@ export async function patchStream(edge: WriteNeeds, ctx: Exchange, name: string)
   await carryOut(edge, ctx, { kind: 'change', name, keep: keep ?? null, ttl, ...(routing && { routing }) }, given.call);
 }
 
-export async function postTruncate(edge: WriteNeeds, ctx: Exchange): Promise<void> {
-  const given = await callWith(edge, ctx, ['stream', 'before']);
-  if (!given) return;
-  const { call, fields } = given;
-  const { stream: name } = fields;
-  if (typeof name !== 'string' || nameError(name)) return refuse(ctx, invalid('"stream" must be the name of a stream'));
-  const before =
-    fields.before === 'now' ? 'now' : typeof fields.before === 'string' ? parseOffset(fields.before) : undefined;
-  if (before === undefined) return refuse(ctx, invalid('"before" must be "now" or an offset from an earlier response'));
-  const view =
-    requireRights(edge, ctx, [`write=${name}`]) ??
-    (await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true }));
-  if (view instanceof HttpError) return refuse(ctx, view);
-  if (before !== 'now' && before > view.commit)
-    return refuse(ctx, invalid('the log has not reached the offset "before"'));
-  const row = rowIn(view, name);
-  if (row instanceof HttpError) return refuse(ctx, row);
-  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(call.timeoutMs));
+export const truncateStream = route(api.truncateStream, async ({ edge, ctx, body, write: options }) => {
+  const { stream: name, before } = body;
+  const view = orThrow(await viewAt(edge.node, { timeoutMs: options.timeoutMs, linearizable: true }));
+  if (before !== 'now' && before > view.commit) throw invalid('the log has not reached the offset "before"');
+  const row = orThrow(rowIn(view, name));
+  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(options.timeoutMs));
   const found =
     before === 'now' || before > row.tail
       ? [{ offset: row.tail, count: row.count }]
       : await messagesBefore(streams, view, row, before, 1);
   // If the earlier messages are gone already, the write changes nothing.
-  if (found instanceof HttpError && found.code !== 'OFFSET_GONE') return refuse(ctx, found);
+  if (found instanceof HttpError && found.code !== 'OFFSET_GONE') throw found;
   const [{ offset, count } = row.cut] = found instanceof HttpError ? [] : found;
-  await carryOut(edge, ctx, { kind: 'truncate', name, id: row.id, cut: { offset, count } }, call);
-}
+  await carryOut(edge, ctx, { kind: 'truncate', name, id: row.id, cut: { offset, count } }, options);
+  return answered;
+});
 
 /** Each stream is deleted by a write of its own. After an error some may be gone, and a repeat deletes the rest. */
-export async function postDelete(edge: WriteNeeds, ctx: Exchange): Promise<void> {
-  const given = await callWith(edge, ctx, ['prefix', 'idle_ms', 'finished', 'from', 'dry_run']);
-  if (!given) return;
-  const { call, fields } = given;
-  const { prefix, idle_ms: idleMs = 0, finished = false, from = '', dry_run: isDry = false } = fields;
-  if (typeof prefix !== 'string' || prefix === '' || prefix.includes('*') || Buffer.byteLength(prefix) > maxTextBytes)
-    return refuse(ctx, invalid('"prefix" must be the beginning of stream names, such as "orders/", without "*"'));
-  if (!isTtl(idleMs) || idleMs === null)
-    return refuse(ctx, invalid('"idle_ms" must be a whole number of milliseconds'));
-  if (typeof from !== 'string') return refuse(ctx, invalid('"from" must be the "next" of the previous answer'));
-  if (typeof finished !== 'boolean') return refuse(ctx, invalid('"finished" must be true or false'));
-  if (typeof isDry !== 'boolean') return refuse(ctx, invalid('"dry_run" must be true or false'));
-  const view =
-    requireRights(edge, ctx, [`write:${prefix}`]) ??
-    requireRights(edge, ctx, [`read:${prefix}`]) ??
-    (await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true }));
-  if (view instanceof HttpError) return refuse(ctx, view);
-  const isForIdle = fields.idle_ms !== undefined;
-  if (isForIdle && view.format < formatOfTimers)
-    return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
-  const idleSince = isForIdle ? Math.max(1, Math.floor(view.wallClock.now()) - idleMs) : 0;
+export const deleteStreams = route(api.deleteStreams, async ({ edge, ctx, body, write: options }) => {
+  const { prefix, idle_ms: idleMs, finished, from, dry_run: isDry } = body;
+  const view = orThrow(await viewAt(edge.node, { timeoutMs: options.timeoutMs, linearizable: true }));
+  if (idleMs !== undefined && view.format < formatOfTimers)
+    throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
+  const idleSince = idleMs === undefined ? 0 : Math.max(1, Math.floor(view.wallClock.now()) - idleMs);
   const range = { ...rangeBelow(prefix), low: from > prefix ? from : prefix };
   const choose = (stream: Stream): Deletion | null => deletionOf(view, stream, idleSince, finished);
   const { deletions, next } = await chosenIn(view, range, choose, isDry ? deleteLimits.examined : deleteLimits.deleted);
-  if (isDry) return sendJson(ctx, 200, { streams: deletions.length, next }, ['Lamport-Time', `${view.commit}`]);
-  const results = await Promise.all(deletions.map((head) => write(edge, [{ head, messages: [] }], call)));
+  if (isDry) {
+    setHeaders(ctx, { 'Lamport-Time': view.commit });
+    return { streams: deletions.length, next };
+  }
+  const results = await Promise.all(deletions.map((head) => write(edge, [{ head, messages: [] }], options)));
   const done = results.flatMap((result) =>
     result instanceof HttpError || result.head?.kind === 'refused' ? [] : result,
   );
   const error = results.find((result) => result instanceof HttpError);
   if (error) {
     const detail = `${error.detail}; ${done.length} of ${deletions.length} streams are known to be deleted`;
-    return refuse(ctx, new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
+    throw new HttpError(error.code, detail, undefined, { outcome: 'unknown' });
   }
-  const token = Math.max(view.commit, ...done.map((result) => result.token));
-  sendJson(ctx, 200, { streams: done.length, next }, ['Lamport-Time', `${token}`]);
-}
+  setHeaders(ctx, { 'Lamport-Time': Math.max(view.commit, ...done.map((result) => result.token)) });
+  return { streams: done.length, next };
+});
 
 type Deletion = Extract<StreamRequest, { kind: 'delete' }>;
 

@@ -11,7 +11,7 @@ import type { Part } from '../../actors/facade.ts';
 import { jsonType, refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { type Call, checkKey, type WriteOptions } from '../request/writes.ts';
+import { checkKey, type Write, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
 import { formatError, type Result, resultOf, type WriteNeeds } from './calls.ts';
 
@@ -25,7 +25,7 @@ export const mapParts = <T, U>(parts: Each<T>, map: (part: T, i: number) => U | 
 export function partsIn<T>(
   { access }: WriteNeeds,
   { req, parts }: Exchange,
-  call: Call,
+  call: Write,
   parse: (body: Buffer, key: string | undefined) => T | HttpError,
 ): Each<T> {
   if (!parts) return [parse(call.body, call.key)];

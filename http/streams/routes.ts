@@ -8,7 +8,7 @@ import { type AddRoute, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { optionCheck } from '../request/options.ts';
 import { nameOf, streamsPath } from './headers.ts';
-import { patchStream, postDelete, postTruncate } from './lifetime.ts';
+import { patchStream } from './lifetime.ts';
 import { listStreams } from './listing.ts';
 import { getStream } from './reads.ts';
 import { listSchedules } from './schedules.ts';
@@ -67,7 +67,5 @@ export function addStreamRoutes(add: AddRoute, edge: Edge): void {
   add('PUT', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, putStream));
   add('POST', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, postStream));
   add('PATCH', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, patchStream));
-  add('POST', '/v1/truncate', (ctx) => postTruncate(edge, ctx));
-  add('POST', '/v1/delete', (ctx) => postDelete(edge, ctx));
   add('DELETE', streamRoute, (ctx) => named<Context>(edge, ctx, ctx.path, deleteStream));
 }

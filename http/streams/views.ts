@@ -6,8 +6,9 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import type { ReadQuery } from '../api/common.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { consistencyOf, type Query, timeoutOf } from '../request/query.ts';
 import { failureOf, setHeaders } from './answers.ts';
@@ -32,6 +33,21 @@ export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<St
       return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
     await sleep(formatPollMs);
   }
+}
+
+/** Waits for the consistency that a read asks for. A session read also waits until this node has reached its offset. */
+export async function viewToRead(
+  node: NodeFacade,
+  ctx: Exchange,
+  { consistency, timeout: timeoutMs }: ReadQuery,
+  offset: Lamport = 0,
+): Promise<StreamsView> {
+  const linearizable = consistency === 'linearizable';
+  const token = orThrow(lamportTimeOf(node, ctx.req));
+  const lamportTime = Math.max(token ?? 0, linearizable ? 0 : offset);
+  const view = orThrow(await viewAt(node, { linearizable, lamportTime, timeoutMs }));
+  setHeaders(ctx, { 'Lamport-Time': nextToken(token, view.commit) });
+  return view;
 }
 
 /** Reads are linearizable unless the client asks for less. A session read waits until this node has reached its offset. */

@@ -36,7 +36,7 @@ function closed(value: unknown): unknown {
   const members = Object.entries(value).map(([name, member]) => [name, closed(member)]);
   return {
     ...Object.fromEntries(members),
-    ...('properties' in value && 'required' in value && { additionalProperties: false }),
+    ...('type' in value && 'properties' in value && 'required' in value && { additionalProperties: false }),
   };
 }
 
@@ -54,7 +54,10 @@ export class OpenApiValidator {
 
   constructor(document: OpenApi) {
     this.#document = document;
-    this.#ajv.addKeyword('components').addSchema({ components: closed(document.components) }, 'api');
+    this.#ajv
+      .addKeyword('x-maxBytes')
+      .addKeyword('components')
+      .addSchema({ components: closed(document.components) }, 'api');
   }
 
   /** Throws if the schema itself is invalid. */

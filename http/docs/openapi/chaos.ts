@@ -1,6 +1,6 @@
 /** Fault injection endpoints for tests. They exist only when chaos is enabled, and only for clients on the same machine. */
 import { faultMsByDefault, faultMsMax, faultMsMin } from '../../chaos.ts';
-import { fields, listOf, nodeId, type Schema } from './jsonSchema.ts';
+import { fields, listOf, nodeId, type Schema } from './legacySchema.ts';
 import { type Example, jsonAnswer, jsonBody, jsonContent, type Operation, refused } from './vocabulary.ts';
 
 const ms: Schema = { type: 'integer', minimum: faultMsMin, maximum: faultMsMax, default: faultMsByDefault };

@@ -1,6 +1,6 @@
 /** The operations that read and change the cluster's membership and settings. */
 import { maxVoters } from '../../../actors/protocol/membership/configuration.ts';
-import { fields } from './jsonSchema.ts';
+import { fields } from './legacySchema.ts';
 import { ifMatch } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { jsonAnswer, jsonBody, jsonContent, type Operation, refused } from './vocabulary.ts';

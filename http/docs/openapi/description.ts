@@ -1,6 +1,6 @@
 /** The operations that serve the API reference. */
 import { ofParameters } from './errorAnswers.ts';
-import { fields } from './jsonSchema.ts';
+import { fields } from './legacySchema.ts';
 import { ifNoneMatch, language } from './parameters.ts';
 import { type Answer, jsonAnswer, type Operation, refused } from './vocabulary.ts';
 

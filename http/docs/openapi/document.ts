@@ -5,7 +5,7 @@
  * (the messages on a WebSocket), `x-chaos`, and `x-codeSamples` (shell commands).
  */
 import { type ErrorCode, errors } from '../../answer/errors.ts';
-import { answerHeaders } from './answerHeaders.ts';
+import { answerHeaders } from '../../api/answerHeaders.ts';
 import { curlOf, streamCommandOf } from './commands.ts';
 import {
   allErrors,
@@ -17,9 +17,8 @@ import {
   ofNoCall,
   rightsOf,
 } from './errorAnswers.ts';
-import { ref, type Schema } from './jsonSchema.ts';
-import { operationsOf } from './operations.ts';
-import { schemas } from './schemas.ts';
+import { ref, type Schema } from './legacySchema.ts';
+import { operationsOf, schemasOf } from './operations.ts';
 import { type Answer, type Content, type Example, groups, json, type Operation, type Parameter } from './vocabulary.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -53,7 +52,7 @@ export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly b
       .map(([name, { en }]) => ({ name, description: en })),
     paths,
     components: {
-      schemas,
+      schemas: schemasOf(chaos),
       headers: answerHeaders,
       examples: Object.fromEntries(allErrors.map((code) => [code, { value: errorValue(code) }])),
       responses: Object.fromEntries(ofNoCall.map((code) => [code, errorAnswer([code])])),

@@ -1,9 +1,9 @@
 /** Error responses, derived from the table in ../../answer/errors.ts: which operation can return which codes, by status. */
 import { type ErrorCode, errors, HttpError } from '../../answer/errors.ts';
+import type { AnswerHeader } from '../../api/answerHeaders.ts';
 import { isOpen } from '../../auth/access.ts';
 import { type Right, rights, rightsFor } from '../../auth/rights.ts';
 import { refusesParameters } from '../../request/options.ts';
-import type { AnswerHeader } from './answerHeaders.ts';
 import type { Operation } from './vocabulary.ts';
 
 /** Errors from limits and header checks, which apply before routing. */
@@ -22,10 +22,16 @@ export const everyCall: readonly ErrorCode[] = [
 ];
 export const everyWrite: readonly ErrorCode[] = ['FOREIGN_ORIGIN'];
 /** Whether some configuration requires a token for this operation. With API_TOKEN_FOR=all, nearly every operation needs one. */
-export const mayNeedToken = ({ path, writes }: Pick<Operation, 'path' | 'writes'>): boolean =>
-  writes === true || !isOpen(path);
+export const mayNeedToken = (operation: Pick<Operation, 'path' | 'writes' | 'isOpen'>): boolean =>
+  operation.writes === true || !(operation.isOpen ?? isOpen(operation.path));
 /** Any one of these rights allows the operation. The list is empty if any token will do. */
-export function rightsOf({ method, path, right }: Pick<Operation, 'method' | 'path' | 'right'>): readonly Right[] {
+export function rightsOf({
+  method,
+  path,
+  right,
+  rights: declared,
+}: Pick<Operation, 'method' | 'path' | 'right' | 'rights'>): readonly Right[] {
+  if (declared) return declared;
   if (right) return [right];
   const enough = rightsFor(method, path);
   return enough === rights ? [] : enough;
@@ -68,7 +74,7 @@ export const ofNoCall: readonly ErrorCode[] = ['NOT_FOUND', 'METHOD_NOT_ALLOWED'
 
 /** Every code that this operation can return, by ascending status, without duplicates. */
 export function errorsOf(
-  operation: Pick<Operation, 'errors' | 'method' | 'path' | 'right' | 'writes'>,
+  operation: Pick<Operation, 'errors' | 'method' | 'path' | 'right' | 'rights' | 'writes' | 'isOpen'>,
 ): readonly ErrorCode[] {
   const { errors: own, writes } = operation;
   const codes = new Set([...own, ...everyCall, ...(writes ? everyWrite : [])]);

@@ -8,7 +8,7 @@ import { namePattern } from '../../auth/tokenFile.ts';
 import { lettersInWrite } from '../../groups/letters.ts';
 import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import { positionsInWrite } from '../../groups/restoration.ts';
-import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
+import { object, type Properties, ref, type Schema, whole } from './legacySchema.ts';
 import {
   duplicates,
   envelopeContent,

@@ -3,8 +3,8 @@
 import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
+import type { AnswerHeader } from '../../api/answerHeaders.ts';
 import { receiptText } from '../../groups/receipts.ts';
-import type { AnswerHeader } from './answerHeaders.ts';
 import { groupName } from './groupSchemas.ts';
 import { inPath, keyParameters, lamportTime, query, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';

@@ -5,7 +5,7 @@ import { groupLimits } from '../../../actors/protocol/groups/rows.ts';
 import { maxStreamsInWrite } from '../../../actors/protocol/streams/limits.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
 import { between, cutText, failures, flag } from './groupSchemas.ts';
-import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
+import { object, type Properties, ref, type Schema, whole } from './legacySchema.ts';
 import { envelopeContent, envelopePlace, listedRouting } from './streamSchemas.ts';
 
 const { maxWaitMs, leaseMessages } = groupLimits;

@@ -1,5 +1,5 @@
 /** The operation that reports a node's metrics. */
-import type { Schema } from './jsonSchema.ts';
+import type { Schema } from './legacySchema.ts';
 import { schema } from './schemas.ts';
 import { json, type Operation, refused, text } from './vocabulary.ts';
 

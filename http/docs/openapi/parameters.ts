@@ -1,7 +1,7 @@
 /** Request parameters and headers, each described once, with the same limits that the code enforces. */
 import { maxKeyBytes } from '../../../actors/protocol/dedup/keys.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../../request/query.ts';
-import type { Schema } from './jsonSchema.ts';
+import type { Schema } from './legacySchema.ts';
 import { languages, type Parameter } from './vocabulary.ts';
 
 const parameterIn =

@@ -8,8 +8,8 @@ import { defaultPriority } from '../../../actors/protocol/streams/rows.ts';
 import { maxAwaitedJobs } from '../../queues/outcomes.ts';
 import { maxKeepSeconds, maxKeepStreams } from '../../request/finish.ts';
 import { between, cutText, flag, limitCauses, limits, tunable } from './groupSchemas.ts';
-import { listOf, object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
 import { granted } from './leaseSchemas.ts';
+import { listOf, object, type Properties, ref, type Schema, whole } from './legacySchema.ts';
 import { priority, tenant, time, timeForms } from './streamSchemas.ts';
 
 const text = (description: string): Schema => ({ type: 'string', description });

@@ -1,6 +1,6 @@
 /** The operations that let a browser exchange an API token for a session cookie. */
 import { rights } from '../../auth/rights.ts';
-import { fields, type Schema } from './jsonSchema.ts';
+import { fields, type Schema } from './legacySchema.ts';
 import { jsonAnswer, type Operation } from './vocabulary.ts';
 
 const signedIn: Schema = { type: 'boolean', description: 'Whether this client is authenticated.' };

@@ -1,6 +1,6 @@
 /** The answer to `GET /cluster/space`. */
 import type { Removal } from '../../cluster/space/spaceView.ts';
-import { enumOf, fields, listOf, nodeId, object, type Schema, whole } from './jsonSchema.ts';
+import { enumOf, fields, listOf, nodeId, object, type Schema, whole } from './legacySchema.ts';
 
 const orNull = (schema: Schema): Schema => ({ anyOf: [schema, { type: 'null' }] });
 const flag = (description: string): Schema => ({ type: 'boolean', description });

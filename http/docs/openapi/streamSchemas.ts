@@ -4,7 +4,7 @@ import { maxStreamsInWrite, maxTextBytes, timerLimits } from '../../../actors/pr
 import { defaultPriority, maxTenantBytes, worstPriority } from '../../../actors/protocol/streams/rows.ts';
 import { scheduleLimits } from '../../../actors/protocol/streams/schedules.ts';
 import { maxKeepSeconds, maxKeepStreams } from '../../request/finish.ts';
-import { object, type Properties, ref, type Schema, whole } from './jsonSchema.ts';
+import { object, type Properties, ref, type Schema, whole } from './legacySchema.ts';
 
 const offsetForm = '\\d{16}_0{16}';
 /** An offset, or one of the given words. */
@@ -208,32 +208,6 @@ export const streamSchemas = {
       ...newRouting,
     },
   ),
-  Truncation: object('The messages to drop.', {
-    stream,
-    before: { ...offsetOr('now'), description: 'The message at this offset stays. `now` drops all.' },
-  }),
-  Deletion: object(
-    'The streams to delete.',
-    { prefix: { type: 'string', description: 'The text with which their names begin.' } },
-    {
-      idle_ms: whole(
-        'Spares the streams that were written to within this time, have timers, are paused, or are not yet handled by a group.',
-      ),
-      finished: {
-        type: 'boolean',
-        description: 'Deletes only the finished streams that wait for their cleanup, such as finished jobs.',
-      },
-      from: { type: 'string', description: 'The `next` of the previous response.' },
-      dry_run: { type: 'boolean', description: 'Only counts the streams.' },
-    },
-  ),
-  DeletionStep: object('What one call has done.', {
-    streams: whole('The number of streams that it deleted, or would delete.'),
-    next: {
-      anyOf: [{ type: 'string' }, { type: 'null' }],
-      description: 'The name at which to go on, or null at the end.',
-    },
-  }),
   Folder: object('The totals of the streams whose names begin with a common prefix.', {
     folder: { type: 'string', description: 'The prefix, which ends in `/`.' },
     streams: whole('The number of streams below it, at any depth.'),

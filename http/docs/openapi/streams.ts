@@ -2,12 +2,12 @@
 
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
+import type { AnswerHeader } from '../../api/answerHeaders.ts';
 import { maxTimeoutMs } from '../../request/query.ts';
 import { maxListedStreams } from '../../streams/listing.ts';
 import { maxListedTimers } from '../../streams/timers.ts';
-import type { AnswerHeader } from './answerHeaders.ts';
 import { ofReads, ofWrites } from './errorAnswers.ts';
-import type { Schema } from './jsonSchema.ts';
+import type { Schema } from './legacySchema.ts';
 import {
   consistency,
   header,
@@ -393,42 +393,6 @@ const change: Operation = {
   examples: [{ path: tea, body: jsonBody('{"keep":true,"ttl_seconds":86400}'), status: 204 }],
 };
 
-const truncate: Operation = {
-  ...writing,
-  id: 'truncateStream',
-  method: 'POST',
-  path: '/v1/truncate',
-  summary: { en: 'Drop the old messages of a stream', es: 'Descartar los mensajes antiguos de un flujo' },
-  description: 'Readers and groups see this as they see a trim. A fork or its source cannot be truncated.',
-  parameters: writeParameters,
-  body: jsonContent(schema('Truncation')),
-  answers: [done('The messages can no longer be read.')],
-  errors: [...bodyErrors, 'STREAM_GONE', 'STREAM_CONFLICT', 'ARCHIVE_UNAVAILABLE'],
-  examples: [{ path: '/v1/truncate', body: jsonBody('{"stream":"chat/tea","before":"now"}'), status: 204 }],
-};
-
-const removeMany: Operation = {
-  ...writing,
-  id: 'deleteStreams',
-  method: 'POST',
-  path: '/v1/delete',
-  summary: { en: 'Delete streams by prefix', es: 'Borrar flujos por prefijo' },
-  description:
-    'One call deletes about a thousand streams. Repeat it with `from` until `next` is null. It needs the right to read the prefix too.',
-  parameters: writeParameters,
-  body: jsonContent(schema('Deletion')),
-  answers: [jsonAnswer(200, 'This step is done.', schema('DeletionStep'), 'Lamport-Time')],
-  errors: bodyErrors.filter((code) => code !== 'STREAM_NOT_FOUND'),
-  examples: [
-    {
-      path: '/v1/delete',
-      body: jsonBody('{"prefix":"bank/","dry_run":true}'),
-      status: 200,
-      answer: { streams: 2, next: null },
-    },
-  ],
-};
-
 export const streamOperations: readonly Operation[] = [
   create,
   append,
@@ -438,7 +402,5 @@ export const streamOperations: readonly Operation[] = [
   listTimers,
   listSchedules,
   change,
-  truncate,
-  removeMany,
   remove,
 ];

@@ -7,15 +7,19 @@
  * - Every example is a request that can be sent to a node unchanged, in the order of the operations. The example response has
  *   the same fields as the real one. Only a receipt must be replaced by the one that the claim really returned.
  */
-import { type ErrorCode, errors } from '../../answer/errors.ts';
-import type { AnswerHeader } from './answerHeaders.ts';
-import type { Schema } from './jsonSchema.ts';
+import type { ErrorCode } from '../../answer/errors.ts';
+import type { AnswerHeader } from '../../api/answerHeaders.ts';
+import type { Topic as Group, Translations as Said, WebSocketTalk } from '../../api/call.ts';
+import type { Example } from '../../api/examples.ts';
+import type { Right } from '../../auth/rights.ts';
+import type { Schema } from './legacySchema.ts';
 
-export const languages = ['en', 'es'] as const;
-export type Language = (typeof languages)[number];
-export type Said = Readonly<Record<Language, string>>;
+export { type Language, languages, topics as groups } from '../../api/call.ts';
+export { refused, sentJson as jsonBody } from '../../api/examples.ts';
+export type { Example, Group, Said, WebSocketTalk };
 
 export interface Parameter {
+  readonly required?: boolean;
   readonly name: string;
   readonly in: 'query' | 'header' | 'path';
   readonly description: string;
@@ -36,40 +40,6 @@ export interface Answer {
   readonly content?: Readonly<Record<string, Content>>;
 }
 
-export interface RequestBody {
-  readonly type: string;
-  readonly text: string;
-}
-
-export interface Example {
-  /** The path, including the query string. */
-  readonly path: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: RequestBody;
-  /** Undefined if the node exits instead of responding. */
-  readonly status: number | undefined;
-  /** The value of a JSON response, or the text of any other. Error responses are generated from `code`. */
-  readonly answer?: unknown;
-  /** The media type of the response. Default: JSON. */
-  readonly type?: string;
-  readonly code?: ErrorCode;
-  readonly detail?: string;
-}
-
-/** The messages that are exchanged on an open WebSocket. */
-export interface WebSocketTalk {
-  readonly send: string;
-  readonly receive: string;
-  /** The schema of each line that the server sends. */
-  readonly lineSchema: Schema;
-  readonly closeCodes: Readonly<Record<number, string>>;
-  readonly example: {
-    readonly session: string;
-    readonly frames: readonly string[];
-    readonly line: unknown;
-  };
-}
-
 export interface Operation {
   /** A unique id, also used as the anchor on the page. */
   readonly id: string;
@@ -83,6 +53,9 @@ export interface Operation {
   readonly writes?: boolean;
   /** The right that the route checks for each stream. Other routes get theirs from `rightsFor`. */
   readonly right?: 'read' | 'write';
+  /** Set for a declared call. */
+  readonly rights?: readonly Right[];
+  readonly isOpen?: boolean;
   readonly summary: Said;
   readonly description: string;
   readonly parameters?: readonly Parameter[];
@@ -95,20 +68,6 @@ export interface Operation {
   readonly examples: readonly Example[];
   readonly webSocket?: WebSocketTalk;
 }
-
-/** The groups of operations, in display order. */
-export const groups = {
-  write: { en: 'Write', es: 'Escribir' },
-  read: { en: 'Read', es: 'Leer' },
-  streams: { en: 'Named streams', es: 'Flujos con nombre' },
-  groups: { en: 'Consumer groups', es: 'Grupos de consumidores' },
-  queues: { en: 'Job queues', es: 'Colas de trabajos' },
-  node: { en: 'Node', es: 'Nodo' },
-  metrics: { en: 'Metrics', es: 'Métricas' },
-  description: { en: 'API reference', es: 'Referencia de la API' },
-  chaos: { en: 'Chaos', es: 'Caos' },
-} as const satisfies Readonly<Record<string, Said>>;
-export type Group = keyof typeof groups;
 
 export const json = 'application/json';
 export const ndjson = 'application/x-ndjson';
@@ -135,18 +94,3 @@ export const linesAnswer = (description: string, itemSchema: Schema): Answer => 
   headers: ['Lamport-Time'],
   content: { [ndjson]: { schema: { type: 'string' }, itemSchema } },
 });
-
-/** An example of a request that fails. */
-export const refused = (
-  path: string,
-  code: ErrorCode,
-  detail: string,
-  request?: Pick<Example, 'headers' | 'body'>,
-): Example => ({
-  path,
-  ...request,
-  status: errors[code].status,
-  code,
-  detail,
-});
-export const jsonBody = (text: string): RequestBody => ({ type: json, text });

@@ -2,7 +2,7 @@
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import { maxBatchBodyBytes } from '../../request/writes.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
-import { fields } from './jsonSchema.ts';
+import { fields } from './legacySchema.ts';
 import {
   format,
   from,

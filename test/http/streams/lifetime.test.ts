@@ -99,7 +99,7 @@ test('bad input is refused with its cause, and changes nothing', async ([node]) 
     [post(node, 'truncate', { stream: 'none', before: 'now' }), /^404/],
     ...['', 'safe*', 5].map((prefix) => [post(node, 'delete', { prefix }), /^400 "prefix"/] as const),
     ...['1d', null].map((idle_ms) => [post(node, 'delete', { prefix: 's', idle_ms }), /^400 "idle_ms"/] as const),
-    [post(node, 'delete', { prefix: 's', dryRun: true }), /^400 .* no other fields/],
+    [post(node, 'delete', { prefix: 's', dryRun: true }), /^400 .* unknown field "dryRun"/],
   ] as const) {
     const { status, json } = await answer;
     assert.match(`${status} ${json.detail}`, error);

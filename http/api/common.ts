@@ -1,0 +1,67 @@
+/** The fields that calls of several topics share. Pure. */
+import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import { maxTenantBytes, worstPriority } from '../../actors/protocol/streams/rows.ts';
+import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
+import { Fault } from './faults.ts';
+import type { Field, ValuesOf } from './fields.ts';
+import * as field from './fields.ts';
+
+// -------------------------------------------------------------------------------------------------------- queries
+
+const timeLimit = field.integer('How long the request may wait, in milliseconds.', 1, maxTimeoutMs);
+export const timeout = field.optional(timeLimit, defaultTimeoutMs);
+
+/** The timeout of a call that waits for news. It may be 0. */
+export const waitTimeout = field.optional(
+  field.integer('How long to wait, in milliseconds.', 0, maxTimeoutMs),
+  defaultTimeoutMs,
+);
+
+export const consistency = field.oneOf(
+  '`session` returns at least everything up to your `Lamport-Time`. `linearizable` returns everything that was ' +
+    'acknowledged to any client before the request began.',
+  ['session', 'linearizable'],
+);
+
+/** The query of a read of streams, groups or queues. */
+export const readQuery = { timeout, consistency: field.optional(consistency, 'linearizable') };
+export type ReadQuery = ValuesOf<typeof readQuery>;
+
+/** The query of a write to them. Its default is long, because a single 503 ends an idempotent producer of the stream protocol. */
+export const writeQuery = { timeout: field.optional(timeLimit, maxTimeoutMs) };
+
+export const lineLimit = (maximum: number, byDefault = maximum): field.Optional<number, number> =>
+  field.optional(field.integer('The most lines to return.', 1, maximum), byDefault);
+
+// -------------------------------------------------------------------------------------------------------- streams
+
+/** The name of a stream in a body or a query. */
+export const streamName = (description: string): Field<string, string> =>
+  field.converted(field.text(description, { maxBytes: maxTextBytes, accepted: 'the name of a stream' }), (name) => {
+    const error = nameError(name);
+    if (error) throw new Fault(`is invalid: ${error}`);
+    return name;
+  });
+
+/** An offset from an earlier response, or one of these words. */
+export function offset<const Word extends string = never>(
+  description: string,
+  ...words: readonly Word[]
+): Field<number | Word, string> {
+  const limits = {
+    maxBytes: 33,
+    pattern: new RegExp(`^(${['\\d{16}_0{16}', ...words].join('|')})$`),
+    accepted: [...words.map((word) => `"${word}"`), 'an offset from an earlier response'].join(' or '),
+  };
+  return field.parsedText(description, limits, (text) => words.find((word) => word === text) ?? parseOffset(text));
+}
+
+export const tenant = (description: string): Field<string, string> =>
+  field.text(description, {
+    maxBytes: maxTenantBytes,
+    pattern: /^[^\p{Cc}\p{Cs}]+$/u,
+    accepted: `a string of 1 to ${maxTenantBytes} bytes, without control characters`,
+  });
+
+export const priority = (description: string): Field<number, number> => field.integer(description, 1, worstPriority);

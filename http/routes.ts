@@ -1,0 +1,25 @@
+/** The handlers of all calls. Every route that one of these files exports is served. */
+import { calls } from './api/calls.ts';
+import { Route } from './routing/route.ts';
+import * as streamLifetime from './streams/lifetime.ts';
+
+const files: readonly object[] = [
+  // Plain messages.
+  // Named streams.
+  streamLifetime,
+  // Consumer groups.
+  // Job queues.
+  // The node.
+];
+
+const exported = files.flatMap((file) => Object.values(file)).filter((value) => value instanceof Route);
+
+for (const { call } of exported)
+  if (!calls.includes(call)) throw new Error(`the call ${call.id} has a route, but is not listed in api/calls.ts`);
+
+/** One route for each call, in the order of the calls. */
+export const routes: readonly Route[] = calls.map((call) => {
+  const [route, second] = exported.filter((each) => each.call === call);
+  if (!route || second) throw new Error(`the call ${call.id} needs exactly one route in the files of routes.ts`);
+  return route;
+});

@@ -1,0 +1,113 @@
+/**
+ * Runs one call by its declaration, whether it came through Koa, past Koa or over a socket. Every call is checked in this order:
+ *
+ *   plain rights > options > path > rights to the path > state of the node > query > headers > body > rights to the input > handler
+ *
+ * So a caller who lacks a right that follows from the path cannot make the node read a body.
+ */
+import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import { type Call, writesToLog } from '../api/call.ts';
+import { maxBodyBytes } from '../api/content.ts';
+import { parseParameters } from '../api/parse.ts';
+import { writeAuditLog } from '../auth/auditLog.ts';
+import { requireNeeds, requireRights } from '../auth/routeRights.ts';
+import type { Edge } from '../edge.ts';
+import { readBody } from '../request/body.ts';
+import { parametersOf, parseQuery } from '../request/query.ts';
+import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
+import { optionCheck } from './options.ts';
+import { answered, JsonText, type Route, WithStatus } from './route.ts';
+
+/** The parameters of a path, as a router has found them. */
+export type PathTexts = Readonly<Record<string, string | undefined>>;
+/** Answers the call. It rejects only for a bug. */
+export type Dispatch = (edge: Edge, ctx: Exchange, texts: PathTexts) => Promise<void>;
+
+type Values = Readonly<Record<string, unknown>>;
+const none: Values = {};
+const noBytes = Buffer.alloc(0);
+
+export function dispatcherOf({ call, handle }: Route): Dispatch {
+  const plainRights = typeof call.rights === 'string' ? [] : call.rights;
+  const isAudited = call.effect === 'control' && plainRights.includes('admin');
+  const checkOptions = optionCheck(call);
+  const queryIn = queryParserOf(call);
+  // A write that takes no body still reads it, so that it is not carried out before the request is complete.
+  const readsBody = call.body ? call.body.parse !== undefined : writesToLog(call);
+  return async (edge, ctx, texts) => {
+    let options: WriteOptions | undefined;
+    try {
+      if (call.rights !== 'none') orThrow(requireRights(edge, ctx, plainRights));
+      checkOptions(ctx.req);
+      const params = call.params ? parseParameters(call.params, { get: (name) => texts[name] }) : none;
+      if (call.needs && edge.access.isNeeded) requireNeeds(edge, ctx, call.needs(params));
+      if (writesToLog(call)) requireWritable(edge, call);
+      const query = queryIn(ctx.req.url ?? '');
+      if (writesToLog(call)) options = writeOptionsOf(edge.node, ctx, query.timeout as number);
+      const bytes = readsBody ? await bytesOf(edge, ctx, call) : noBytes;
+      if (bytes === undefined) return abandon(ctx);
+      const body = bodyIn(call, bytes);
+      if (call.needsForInput && edge.access.isNeeded)
+        requireNeeds(edge, ctx, call.needsForInput({ params, query, body }));
+      const write = options && writeOf(options, bytes);
+      sendResult(ctx, call, await handle({ edge, ctx, params, query, body, write } as never));
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      const isHarmless =
+        call.effect === 'read' || call.isRepeatable || error.isRepeatable || options?.key !== undefined;
+      refuse(ctx, error, isHarmless || error.outcome === 'not_done');
+    } finally {
+      if (isAudited) writeAuditLog(edge, ctx);
+    }
+  };
+}
+
+function queryParserOf({ query: fields, ignoresOtherParameters }: Call): (url: string) => Values {
+  if (!fields) return () => none;
+  const names = Object.keys(fields);
+  const parse = (url: string): Values =>
+    parseParameters(fields, orThrow(ignoresOtherParameters ? parseQuery(url) : parametersOf(url, names)));
+  // Most hot calls have no query.
+  const defaults = Object.values(fields).every(({ isOptional }) => isOptional) ? parse('') : undefined;
+  return (url) => (defaults && !url.includes('?') ? defaults : parse(url));
+}
+
+function requireWritable({ node }: Edge, { effect }: Call): void {
+  const busy = node.writeRefusal();
+  if (busy && !(effect === 'change' && busy.code === 'DISK_FULL')) throw refusalOf(busy);
+}
+
+/** Gives undefined if the client has disconnected. */
+function bytesOf({ limits, bodyRoom }: Edge, ctx: Exchange, call: Call): Buffer | Promise<Buffer | undefined> {
+  const maxBytes = call.body?.maxBytes ?? maxBodyBytes;
+  if (!ctx.whole)
+    return readBody(ctx.req, ctx.res, { maxBytes, stallMs: limits.stallMs, room: bodyRoom }).then(
+      orThrow<Buffer | undefined>,
+    );
+  if (ctx.whole.length > maxBytes)
+    throw new HttpError('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes`);
+  return ctx.whole;
+}
+
+function bodyIn({ method, body }: Call, bytes: Buffer): unknown {
+  if (method === 'DELETE' && bytes.length > 0) throw invalid('DELETE takes no body, so nothing was deleted');
+  return body?.parse?.(bytes);
+}
+
+const writeOf = ({ timeoutMs, lamportTime, key, keySince }: WriteOptions, body: Buffer): Write => ({
+  timeoutMs,
+  lamportTime,
+  key,
+  keySince,
+  body,
+});
+
+function sendResult(ctx: Exchange, { answers }: Call, result: unknown): void {
+  if (result === answered) return abandon(ctx);
+  if (result === undefined) return sendNothing(ctx);
+  const status = result instanceof WithStatus ? result.status : answers.find(({ form }) => form === 'json')?.status;
+  const value: unknown = result instanceof WithStatus ? result.value : result;
+  send(ctx, status ?? 200, jsonType, `${value instanceof JsonText ? value.text : JSON.stringify(value)}\n`);
+}

@@ -1,0 +1,45 @@
+/**
+ * Refuses the headers and parameters of ours that a call would drop, because their sender relies on them. Pure.
+ *
+ * A plain GET is not checked for headers: the official Durable Streams client repeats those of its PUT on every later request.
+ */
+import type { IncomingMessage } from 'node:http';
+import { HttpError } from '../answer/errors.ts';
+import type { Call } from '../api/call.ts';
+import { calls } from '../api/calls.ts';
+import { keyHeaders } from '../api/headers.ts';
+import { nameIn } from '../request/query.ts';
+
+const headersOf = ({ isKeyed, headers = [] }: Call): readonly string[] =>
+  [...(isKeyed ? keyHeaders : []), ...headers].map(({ name }) => name);
+
+/** The headers that change what some write does. */
+const options = [
+  ...new Set([
+    ...calls.flatMap(headersOf).filter((name) => /^(?:Stream|Producer)-/.test(name)),
+    ...['Stream-Keep', 'Stream-TTL', 'Stream-Expires-At', 'Stream-Forked-From', 'Stream-Fork-Offset'],
+    ...['Stream-Fork-Sub-Offset', 'Stream-Expected-Offset', 'Stream-Seq', 'Producer-Id', 'Producer-Epoch'],
+    ...['Producer-Seq', 'Stream-Closed'],
+    ...keyHeaders.map(({ name }) => name),
+  ]),
+];
+
+/** Matches a URL that has one of these parameters, and captures its name. */
+const patternOf = (parameters: readonly string[]): RegExp =>
+  new RegExp(`[?&](?=${parameters.map((each) => (each.includes('=') ? each : `${each}=`)).join('|')})([^=]+)`);
+
+/** Returns the check for one call, which throws an `HttpError`. */
+export function optionCheck(call: Call): (req: IncomingMessage) => void {
+  const { method, path, refusedParameters, hintForRefused: hint = 'Remove it. /docs lists what is supported.' } = call;
+  const honoured = method === 'GET' && call.effect === 'read' ? options : headersOf(call);
+  const headers = options.filter((name) => !honoured.includes(name)).map((name) => [name, name.toLowerCase()] as const);
+  const takesNoParameters = call.query !== undefined && Object.keys(call.query).length === 0;
+  const parameters = takesNoParameters ? /\?&*([^=&]+)/ : refusedParameters && patternOf(refusedParameters);
+  const why = `is not supported by ${method} ${path}, so nothing was done`;
+  return (req) => {
+    const header = headers.find(([, lower]) => req.headers[lower] !== undefined);
+    if (header) throw new HttpError('HEADER_INVALID', `${header[0]} ${why}`, { hint });
+    const parameter = parameters?.exec(req.url ?? '')?.[1];
+    if (parameter) throw new HttpError('UNKNOWN_PARAMETER', `${nameIn(parameter)} ${why}`, { hint });
+  };
+}
