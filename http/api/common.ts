@@ -3,6 +3,7 @@ import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
 import { maxTenantBytes, worstPriority } from '../../actors/protocol/streams/rows.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
+import { aTime, parseTime, timeForm } from '../request/times.ts';
 import { Fault } from './faults.ts';
 import type { Field, ValuesOf } from './fields.ts';
 import * as field from './fields.ts';
@@ -33,6 +34,14 @@ export const writeQuery = { timeout: field.optional(timeLimit, maxTimeoutMs) };
 
 export const lineLimit = (maximum: number, byDefault = maximum): field.Optional<number, number> =>
   field.optional(field.integer('The most lines to return.', 1, maximum), byDefault);
+
+// ---------------------------------------------------------------------------------------------------------- times
+
+export const timeNotation = 'It is in RFC 3339 notation, or in a shorter form such as `2030-01-31 09:00+0530`.';
+
+/** A time in a body. The handler gets milliseconds since 1970. */
+export const wallTime = (description: string): Field<number, string> =>
+  field.parsedText(`${description} ${timeNotation}`, { maxBytes: 35, pattern: timeForm, accepted: aTime }, parseTime);
 
 // -------------------------------------------------------------------------------------------------------- streams
 

@@ -72,6 +72,13 @@ export const integer = (description: string, minimum = 0, maximum = Number.MAX_S
     parseInteger,
   );
 
+export const number = (description: string, minimum: number, maximum: number): Field<number, number> =>
+  scalar(
+    described(description, { type: 'number', minimum, maximum }),
+    `a number from ${minimum} to ${maximum}`,
+    (value) => typeof value === 'number' && value >= minimum && value <= maximum,
+  );
+
 export const oneOf = <const Word extends string>(description: string, words: readonly Word[]): Field<Word, Word> =>
   scalar(
     described(description, { type: 'string', enum: words }),

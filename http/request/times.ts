@@ -1,6 +1,6 @@
 /** The text form of a wall time. Pure. */
 
-const timeForm = /^(\d{4}-\d\d-\d\d)([Tt ])(\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)?(?:([Zz])|([+-]\d\d):?(\d\d))$/;
+export const timeForm = /^(\d{4}-\d\d-\d\d)([Tt ])(\d\d:\d\d)(:\d\d(?:\.\d{1,9})?)?(?:([Zz])|([+-]\d\d):?(\d\d))$/;
 export const aTime = 'a time from 1970 on with its zone, such as 2030-01-31T09:00:00Z';
 
 /**

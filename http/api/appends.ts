@@ -1,0 +1,167 @@
+/**
+ * Appends to several streams, as `POST /v1/append` and the acknowledgements of a group carry them. Pure.
+ *
+ * These calls are hot, so ../request/appends.ts parses them by hand. A test checks that it accepts the same as these fields.
+ */
+import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import { finishGraceMs } from '../../actors/protocol/streams/finish.ts';
+import { maxStreamsInWrite, maxTextBytes, streamLimits, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { defaultPriority, maxTenantBytes } from '../../actors/protocol/streams/rows.ts';
+import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+import { offset, priority, streamName, tenant } from './common.ts';
+import { maxBodyBytes } from './content.ts';
+import { shownOffset } from './envelopes.ts';
+import { Fault } from './faults.ts';
+import * as field from './fields.ts';
+import type { Schema } from './jsonSchema.ts';
+import { atMostOne, type Rule } from './rules.ts';
+import * as shape from './shapes.ts';
+import { newTimer, timerText } from './timers.ts';
+
+export const maxKeepSeconds = timerLimits.delayMs / 1000;
+export const maxKeepStreams = streamLimits.streams;
+
+export const finishLimits = shape.named(
+  'FinishLimits',
+  field.object(
+    `When a finished stream is deleted. Without a limit it stays. It always stays for ${finishGraceMs / 1000} seconds, and while it ` +
+      'has a timer, a pause or a waiting replay. A later message ends the limits.',
+    {
+      keep_seconds: field.optional(field.integer('Deletes it this long after its last write.', 0, maxKeepSeconds)),
+      keep_streams: field.optional(
+        field.integer(
+          'Deletes it once this many streams of its folder, with the same `keep_streams`, have finished after it.',
+          0,
+          maxKeepStreams,
+        ),
+      ),
+    },
+  ),
+);
+
+export const newRouting = {
+  tenant: field.optional(
+    tenant(
+      `Whose stream this is, in up to ${maxTenantBytes} bytes. In each group, tenants take turns. Once a stream has a tenant, another one is refused with \`STREAM_CONFLICT\`. It needs log format 7.`,
+    ),
+  ),
+  priority: field.optional(
+    priority(
+      `Groups serve the streams with priority 1 first. A new stream has ${defaultPriority}. It needs log format 7.`,
+    ),
+  ),
+};
+
+const uniqueKey = field.object(
+  'For an append that adds a job: drops it while another job of its queue with this key has yet to start. The rest of the write goes ahead. It needs log format 8.',
+  {
+    key: field.text("The key, which the job's message must also have as `unique`.", {
+      maxBytes: maxTextBytes,
+      pattern: /^\P{Cs}+$/u,
+    }),
+    replace: field.optional(field.flag('Cancels the other job instead, and adds this one.'), false),
+  },
+);
+
+const encodedBytes = field.parsedText('', { maxBytes: maxBodyBytes, accepted: 'bytes in padded base64' }, (text) => {
+  const bytes = Buffer.from(text, 'base64');
+  return bytes.toString('base64') === text ? bytes : undefined;
+});
+
+/** One place in a write is taken by the append itself. */
+const messageLimits = { maxItems: maxMessagesInWrite - 1 };
+
+const sizeOf = (value: unknown): number =>
+  value instanceof Map ? value.size : Array.isArray(value) ? value.length : 0;
+const having = (name: string, schema: Schema = {}): Schema => ({ required: [name], properties: { [name]: schema } });
+const withTimers = having('timers', { type: 'object', not: { maxProperties: 0 } });
+const withMessages = (name: string): Schema => having(name, { type: 'array', minItems: 1 });
+
+const doesSomething: Rule<'values' | 'base64' | 'timers' | 'finish'> = {
+  names: ['values', 'base64', 'timers', 'finish'],
+  schemaFor: () => ({
+    description: 'It needs a message, a timer or `finish`.',
+    anyOf: [withMessages('values'), withMessages('base64'), withTimers, having('finish')],
+  }),
+  check({ values, base64, timers, finish }) {
+    if (sizeOf(values) + sizeOf(base64) + sizeOf(timers) === 0 && !finish)
+      throw new Fault('needs a message, a timer or "finish"');
+  },
+};
+
+const timersNeedJson: Rule<'base64' | 'timers'> = {
+  names: ['base64', 'timers'],
+  schemaFor: () => ({
+    description: 'Only a JSON stream can have timers.',
+    not: { allOf: [having('base64'), withTimers] },
+  }),
+  check({ base64, timers }) {
+    if (base64 && sizeOf(timers) > 0) throw new Fault('cannot have timers, because only a JSON stream can');
+  },
+};
+
+export const streamAppend = shape.named(
+  'StreamAppend',
+  field.object(
+    'Messages for one stream, as either `values` or `base64`, and changes to its timers. With `timers` or `finish`, it needs no messages.',
+    {
+      stream: streamName('The name of the stream.'),
+      values: field.optional(
+        field.list('The messages for a JSON stream.', field.json('', { maxBytes: maxBodyBytes }), messageLimits),
+      ),
+      base64: field.optional(field.list('The messages for any other stream.', encodedBytes, messageLimits)),
+      expected: field.optional(offset('The tail that the stream must have. `-1` means no message yet.', '-1')),
+      keep: field.optional(
+        field.flag('Makes its messages outlive retention. This is refused if some are gone already.'),
+        false,
+      ),
+      ttl_seconds: field.nullish(field.integer('The time to live, if this append creates the stream.')),
+      timers: field.optional(
+        field.record(
+          `The timers to set, by name; null cancels one. A name has 1 to ${maxTextBytes} bytes, and no control characters. A write changes at most ${timerLimits.inWrite} timers, and sets at most ${scheduleLimits.cronsInWrite} with \`cron\`.`,
+          field.nullable(newTimer),
+          { maxBytes: maxBodyBytes },
+        ),
+      ),
+      expected_timers: field.optional(
+        field.list(
+          'The timers that must be pending. Otherwise the answer is `TIMER_NOT_PENDING`. It needs log format 7.',
+          timerText(''),
+          { minItems: 1, maxItems: timerLimits.inWrite },
+        ),
+      ),
+      finish: field.optional(
+        shape.about(
+          'Finishes the stream: every consumer group passes all its messages, including these, and its leases end. It needs log format 7.',
+          finishLimits,
+        ),
+      ),
+      unique: field.optional(uniqueKey),
+      ...newRouting,
+    },
+    atMostOne('values', 'base64'),
+    doesSomething,
+    timersNeedJson,
+  ),
+);
+
+/** The `appends` of a write. */
+export const appendList = (description: string, minItems = 0) =>
+  field.list(description, streamAppend, { minItems, maxItems: maxStreamsInWrite });
+
+/** The members of the answer to a write with appends. */
+export const appendOutcome = {
+  offsets: shape.list('The new tail of each stream, in the order of the request.', shownOffset('')),
+  not_kept: shape.optional(
+    shape.list(
+      'The streams that already existed without the `keep` that was asked for. Retention can remove their messages.',
+      shape.text(''),
+    ),
+  ),
+  duplicates: shape.optional(
+    shape.record(
+      'For each job that was dropped because of its `unique` key, its stream and that of the job which has the key.',
+      shape.text(''),
+    ),
+  ),
+};

@@ -1,0 +1,66 @@
+/** Timers and schedules: how an append sets them, and the calls that list them. Pure. */
+import { oneLine } from '../../actors/protocol/formats/json.ts';
+import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
+import { wallTime } from './common.ts';
+import { maxBodyBytes } from './content.ts';
+import { envelopePlace } from './envelopes.ts';
+import type { Field } from './fields.ts';
+import * as field from './fields.ts';
+import { atLeastOne, atMostOne, excludes, needs } from './rules.ts';
+import * as shape from './shapes.ts';
+
+/** The name of a timer, a cron pattern or a time zone. */
+export const timerText = (description: string): Field<string, string> =>
+  field.text(description, {
+    maxBytes: maxTextBytes,
+    pattern: /^[^\p{Cc}\p{Cs}]+$/u,
+    accepted: `a string of 1 to ${maxTextBytes} bytes, without control characters`,
+  });
+
+const schedule = {
+  cron: field.optional(timerText('The pattern of a schedule, with five fields, or six if the first is the seconds.')),
+  time_zone: field.optional(timerText('The time zone of `cron`, such as `Europe/Berlin`. The default is UTC.')),
+  every_ms: field.optional(
+    field.integer('The interval of a schedule.', scheduleLimits.minEveryMs, timerLimits.delayMs),
+  ),
+};
+
+const storedValue = field.json('', { maxBytes: timerLimits.valueBytes });
+const timerValue = field.converted(
+  field.json(`The message, of at most ${timerLimits.valueBytes} bytes without its line breaks and indentation.`, {
+    maxBytes: maxBodyBytes,
+  }),
+  (json) => storedValue.fromJson(oneLine(json)),
+);
+
+export const newTimer = shape.named(
+  'NewTimer',
+  field.object(
+    'A message to append later: once with `at` or `after_ms`, or on a schedule with `cron` or `every_ms`. Setting the same schedule ' +
+      'again keeps its next time. Schedules need log format 7.',
+    {
+      value: timerValue,
+      at: field.optional(wallTime('When it is due, or when a schedule first runs.')),
+      after_ms: field.optional(field.number('How long after this write it is due.', 0, timerLimits.delayMs)),
+      ...schedule,
+    },
+    atLeastOne('at', 'after_ms', 'cron', 'every_ms'),
+    excludes('after_ms', 'at', 'cron', 'every_ms'),
+    atMostOne('cron', 'every_ms'),
+    needs('time_zone', 'cron'),
+  ),
+);
+
+export const listedTimer = shape.named(
+  'Timer',
+  shape.object('A pending timer.', {
+    stream: envelopePlace.stream,
+    timer: shape.text('The name of the timer.'),
+    at: shape.time('When it is due.'),
+    value: shape.anyValue('The message that it will append.'),
+    ...schedule,
+    last_at: shape.optional(shape.time('The planned time of the last run, if the schedule has had one.')),
+  }),
+);
+export type ListedTimer = shape.TypeOf<typeof listedTimer>;
