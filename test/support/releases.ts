@@ -11,9 +11,12 @@ export const keptReleases: readonly string[] = readdirSync(folder)
   .map((name) => name.slice(0, -'.mjs'.length))
   .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 
-/** The release that the benchmarks compare the current build with. */
-export const lastRelease = '0.10.0';
-export const lastReleaseCommit = 'c5cc2f80';
+/** The newest kept release. */
+export const lastRelease = keptReleases.at(-1) as string;
+
+/** The release that the benchmarks' targets and the published figures (docs/speed.md) compare the current build with. */
+export const baselineRelease = '0.10.0';
+export const baselineReleaseCommit = 'c5cc2f80';
 
 /** Stands for the current build as separate modules, which a preloaded script can patch and a profile can tell apart. */
 export const unbundled = 'unbundled';

@@ -9,7 +9,7 @@ import {
   type RealNode,
   until,
 } from '../../test/support/realCluster.ts';
-import { lastRelease } from '../../test/support/releases.ts';
+import { baselineRelease } from '../../test/support/releases.ts';
 import { said } from './machine.ts';
 import { conditional, toStreams } from './streams/ways.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
@@ -215,4 +215,7 @@ export const ours = {
 /** This log as a cluster of one, for scenarios that measure a node's own disk or memory. */
 export const oneNode: System = { ...ours, start: (folder) => startOurs(folder, { nodes: 1 }) };
 
-export const lastReleaseNodes: System = { ...ours, start: (folder) => startOurs(folder, { release: lastRelease }) };
+export const baselineReleaseNodes: System = {
+  ...ours,
+  start: (folder) => startOurs(folder, { release: baselineRelease }),
+};

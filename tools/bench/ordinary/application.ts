@@ -1,7 +1,7 @@
 /** The process that adds jobs, runs them and awaits their results. It uses each library with its default settings. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '../../../client/node.ts';
-import { lastRelease, libraryOf } from '../../../test/support/releases.ts';
+import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
 
@@ -49,7 +49,7 @@ async function onBull(): Promise<Add> {
 
 const roles = {
   ours: async () => onOurLog((await import('../../../client/node.ts')).connect(urls)),
-  [lastRelease]: async () => onOurLog((await libraryOf(lastRelease)).connect(urls)),
+  [baselineRelease]: async () => onOurLog((await libraryOf(baselineRelease)).connect(urls)),
   openLog: async () =>
     onOurLog(await (await import('../../../server/index.ts')).openLog({ dir: servers[0].more!.dir! })),
   bullmq: onBull,

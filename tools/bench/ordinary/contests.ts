@@ -4,12 +4,12 @@
  *
  * If IMAGE_NODE names another executable of Node.js, every run is also made with that one.
  */
-import { lastRelease } from '../../../test/support/releases.ts';
+import { baselineRelease } from '../../../test/support/releases.ts';
 import { median, rowMaker } from '../book.ts';
 import { type Application, forkApplication } from '../children.ts';
 import { type Cluster, type Comparison, judgeRatio, recordWithRatios } from '../comparison/compare.ts';
 import { said } from '../machine.ts';
-import { lastReleaseNodes, type OwnRunning, ours } from '../ours.ts';
+import { baselineReleaseNodes, type OwnRunning, ours } from '../ours.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { type Bench, inTurns, pause, settleDisk, settleMs } from '../stage.ts';
 import type { System } from '../systems.ts';
@@ -115,21 +115,21 @@ async function atOrdinaryRate(bench: Bench, clusters: readonly Cluster[]): Promi
     const cpu = save('cpu', 'CPU time for a job, all processes', 'cpuMs');
     save('add', 'time for add, p50', 'addMs');
     const result = save('result', 'time to the result, p50', 'resultMs');
-    for (const row of [cpu, result]) judgeRatio(bench, row, [ours.name, lastRelease], { most: 0.85 });
+    for (const row of [cpu, result]) judgeRatio(bench, row, [ours.name, baselineRelease], { most: 0.85 });
     judgeRatio(bench, result, ['openLog', 'bullmq'], { most: 1.5 });
   }
 }
 
 const systems: Readonly<Record<Role, System>> = {
   ours,
-  [lastRelease]: lastReleaseNodes,
+  [baselineRelease]: baselineReleaseNodes,
   openLog: embedded,
   bullmq: loneRedis,
 };
 
 export const ordinary: Comparison = {
   name: scenario,
-  words: '25 jobs a second after a fresh start: three nodes, the last release, openLog and BullMQ; also on IMAGE_NODE',
+  words: `25 jobs a second after a fresh start: three nodes, ${baselineRelease}, openLog and BullMQ; also on IMAGE_NODE`,
   isLong: true,
   sides: (wanted) =>
     Object.entries(systems)

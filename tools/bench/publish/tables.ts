@@ -1,6 +1,6 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { lastRelease } from '../../../test/support/releases.ts';
+import { baselineRelease, lastRelease } from '../../../test/support/releases.ts';
 import type { Machine } from '../machine.ts';
 import { onBadDays, withManyJobs } from './badDayTables.ts';
 import {
@@ -179,11 +179,11 @@ function ordinary(sheet: Sheet): string {
     ...others.map((major) => ({ major, prefix: `ordinary node ${major}` })),
   ];
   return table(
-    ['', 'three nodes', `three nodes of ${lastRelease}`, '`openLog`', 'BullMQ'],
+    ['', 'three nodes', `three nodes of ${baselineRelease}`, '`openLog`', 'BullMQ'],
     nodes.flatMap(({ major, prefix }) =>
       ordinaryRows.map(({ row, words }) => [
         `Node ${major}: ${words}`,
-        ...['ours', lastRelease, 'openLog', 'bullmq'].map((side) =>
+        ...['ours', baselineRelease, 'openLog', 'bullmq'].map((side) =>
           sheet.figure('ordinary', row.replace('ordinary', prefix), 'ms', side),
         ),
       ]),
@@ -265,11 +265,11 @@ function releaseTimes(sheet: Sheet): string {
     ...Object.fromEntries(regions.map((region) => [`a write from ${region}`, `${scenario} write ${region}`])),
   };
   return table(
-    ['', 'this log', lastRelease, `this log ÷ ${lastRelease}`],
+    ['', 'this log', baselineRelease, `this log ÷ ${baselineRelease}`],
     Object.entries(rows).map(([words, row]) => [
       words,
-      ...['ours', lastRelease].map((side) => sheet.figure(scenario, row, 'ms', side)),
-      sheet.figure(scenario, `${row} ratio`, '', lastRelease),
+      ...['ours', baselineRelease].map((side) => sheet.figure(scenario, row, 'ms', side)),
+      sheet.figure(scenario, `${row} ratio`, '', baselineRelease),
     ]),
   );
 }
@@ -298,9 +298,9 @@ function workflows(sheet: Sheet): string {
       ...['ours-1-node', 'dbos'].map((system) => sheet.figure(scenario, row, unit, system)),
     ]),
   );
-  const sides = ['ours', lastRelease, 'restate', 'restate-http'];
+  const sides = ['ours', baselineRelease, 'restate', 'restate-http'];
   const replicated = table(
-    ['each side', 'this log', lastRelease, 'Restate, official client', 'Restate, `node:http`'],
+    ['each side', 'this log', baselineRelease, 'Restate, official client', 'Restate, `node:http`'],
     workflowRows.map(({ words, scenario, row, unit }) => [
       words,
       ...sides.map((side) => sheet.figure(scenario, row, unit, side)),

@@ -1,7 +1,7 @@
 /** A write from each simulated region, with the nodes and the library of each version. The leader is in the US, as in a deployment. */
 import { connect, type Log } from '../../../client/node.ts';
 import { regions } from '../../../scripts/wan/regions.ts';
-import { lastRelease, libraryOf } from '../../../test/support/releases.ts';
+import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
 import { median, rowMaker } from '../book.ts';
 import { type Contest, recordWithRatios } from '../comparison/compare.ts';
 import type { OwnRunning } from '../ours.ts';
@@ -27,7 +27,11 @@ export const regionWrites: Contest = {
     const row = rowMaker(bench.scenario, `${bench.scenario} `);
     const sides = [
       { name: 'ours', connect, system: clusterLedFrom('us') },
-      { name: lastRelease, connect: (await libraryOf(lastRelease)).connect, system: clusterLedFrom('us', lastRelease) },
+      {
+        name: baselineRelease,
+        connect: (await libraryOf(baselineRelease)).connect,
+        system: clusterLedFrom('us', baselineRelease),
+      },
     ];
     const started: OwnRunning[] = [];
     try {

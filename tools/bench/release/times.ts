@@ -1,10 +1,10 @@
-/** The times that a user waits for, beside those of the last release. None of them may get worse. */
+/** The times that a user waits for, beside those of the baseline release. None of them may get worse. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { lastRelease } from '../../../test/support/releases.ts';
+import { baselineRelease } from '../../../test/support/releases.ts';
 import { type Comparison, judging } from '../comparison/compare.ts';
 import { delivery } from '../comparison/contests.ts';
 import { failoverGap } from '../comparison/costs.ts';
-import { lastReleaseNodes, ours } from '../ours.ts';
+import { baselineReleaseNodes, ours } from '../ours.ts';
 import { importTime } from './importTime.ts';
 import { regionWrites } from './regionWrites.ts';
 
@@ -17,12 +17,11 @@ const judgedRows = [
 
 export const releaseTimes: Comparison = {
   name: scenario,
-  words:
-    'importing the client, delivery at a follower, the failover gap and a write from each region, beside the last release',
+  words: `importing the client, delivery at a follower, the failover gap and a write from each region, beside ${baselineRelease}`,
   isLong: true,
   sides: () => [
     { name: ours.name, system: ours, way: 'socket' },
-    { name: lastRelease, system: lastReleaseNodes, way: 'socket' },
+    { name: baselineRelease, system: baselineReleaseNodes, way: 'socket' },
   ],
   contests: () => [
     importTime,
@@ -30,6 +29,6 @@ export const releaseTimes: Comparison = {
     failoverGap,
     regionWrites,
     // A difference of less than a tenth is noise.
-    judging(judgedRows, [ours.name, lastRelease], { most: 1.1 }),
+    judging(judgedRows, [ours.name, baselineRelease], { most: 1.1 }),
   ],
 };

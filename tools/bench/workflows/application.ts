@@ -10,7 +10,7 @@ import type { WorkflowContext } from '@restatedev/restate-sdk';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { connect } from '../../../client/node.ts';
 import { workflows } from '../../../client/xstate.ts';
-import { lastRelease, libraryOf } from '../../../test/support/releases.ts';
+import { baselineRelease, libraryOf } from '../../../test/support/releases.ts';
 import { inParallel } from '../shop/shop.ts';
 import type { Endpoint } from '../systems.ts';
 
@@ -137,7 +137,7 @@ function waiting(): RunWorkflow {
 
 const roles = {
   ours: onOurLog,
-  lastRelease: async () => onOurLog(await libraryOf(lastRelease)),
+  baselineRelease: async () => onOurLog(await libraryOf(baselineRelease)),
   restate: onRestate,
   restateOverHttp: onRestateOverHttp,
   dbos: onDbos,

@@ -3,11 +3,11 @@
  * wait for a timer.
  */
 import { until } from '../../../test/support/realCluster.ts';
-import { lastRelease } from '../../../test/support/releases.ts';
+import { baselineRelease } from '../../../test/support/releases.ts';
 import { median, rowMaker } from '../book.ts';
 import { type Application, forkApplication } from '../children.ts';
 import { type Cluster, type Comparison, judgeRatio, record, recordWithRatios } from '../comparison/compare.ts';
-import { lastReleaseNodes, oneNode, ours } from '../ours.ts';
+import { baselineReleaseNodes, oneNode, ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
 import { postgres } from '../peers/postgres.ts';
 import { restate } from '../peers/restate.ts';
@@ -29,7 +29,7 @@ const startApplication = (role: Role, server: Endpoint): Application<Request, nu
 
 /** The application of each column that does not use the current library. */
 const roles: Readonly<Record<string, Role>> = {
-  [lastRelease]: 'lastRelease',
+  [baselineRelease]: 'baselineRelease',
   restate: 'restate',
   'restate-http': 'restateOverHttp',
   dbos: 'dbos',
@@ -164,14 +164,13 @@ async function waitingInstances({ wanted, book }: Bench, clusters: readonly Clus
 
 export const workflows: Comparison = {
   name: scenario,
-  words:
-    'a workflow of three tasks on an aged log, beside the last release, Restate and DBOS; also what 100,000 waiting instances cost a worker',
+  words: `a workflow of three tasks on an aged log, beside ${baselineRelease}, Restate and DBOS; also what 100,000 waiting instances cost a worker`,
   isLong: true,
   // `--systems` has no name for DBOS. It runs, with a single node beside it, if any rival but Restate is selected.
   sides: ({ systems }) =>
     [
       { name: ours.name, system: ours, prepare: age },
-      { name: lastRelease, system: lastReleaseNodes, prepare: age },
+      { name: baselineRelease, system: baselineReleaseNodes, prepare: age },
       ...(systems.includes(restate.name) ? [{ name: restate.name, system: restate }] : []),
       ...(systems.some((name) => name !== ours.name && name !== restate.name)
         ? [
