@@ -8,12 +8,13 @@ import { isSummary } from '../support/crashDisk.ts';
 import { hearsAll, statusSays, succeeds, urlsOf } from '../support/operator.ts';
 import { longTimeouts, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
+import { endsOf } from '../support/seeds.ts';
 
 const Releases = suite('earlier releases');
 
 const summaries = ({ dataDir }: RealNode): string[] => readdirSync(dataDir).filter(isSummary);
 
-for (const release of keptReleases) {
+for (const release of endsOf(keptReleases)) {
   Releases(`${release} and this release take turns on a data directory that ${release} created`, async () => {
     await withCluster({ nodes: 1, env: { SEGMENT_MB: '16' } }, async (cluster) => {
       const node = cluster.node(1);

@@ -14,7 +14,7 @@ import { isDone } from '../history/facts.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
 import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
-import { isSoak } from '../support/seeds.ts';
+import { endsOf, isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import {
   agreedFormat,
@@ -37,6 +37,7 @@ const Upgrade = suite('a rolling upgrade');
 /** The oldest release whose library has workflows. */
 const firstWithWorkflows = '0.9.0';
 const hasWorkflows = (release: string): boolean => (newestFormatOf[release] as number) >= 6;
+const hasNewestFormat = (release: string): boolean => newestFormatOf[release] === newestFormat;
 const hasQueues = (release: string): boolean => (newestFormatOf[release] as number) >= 7;
 
 /** How often each library must do each kind of work in a mixture of releases. Only the soak dwells in each. */
@@ -142,6 +143,24 @@ async function upgradesFormat(
   await cluster.ready();
 }
 
+/** The release has the newest format already, so an upgrade changes nothing, and a node can still go back. */
+async function keepsFormat(
+  cluster: RealCluster,
+  clients: Clients,
+  release: string,
+  application: Application,
+): Promise<void> {
+  const { code, err } = await application.across(() => upgrade(cluster));
+  assert.is(code, 0, err);
+  const first = cluster.node(1);
+  assert.is(await cluster.violations(1), 0);
+  await first.kill();
+  first.release = release;
+  await application.breaks.start(first);
+  await cluster.ready();
+  await clients.served(20);
+}
+
 async function refusesFolder(node: RealNode, release: string): Promise<void> {
   assert.match(await failedStart(node, release), /written by a newer version of this program/);
 }
@@ -181,8 +200,8 @@ const withApplication = (
     await use(cluster, application, backlog).finally(() => Promise.all([application.close(), backlog?.close()]));
   });
 
-for (const release of keptReleases) {
-  // Each pass restarts all nodes with a release, or with this build. Only the soak rolls back to the older releases.
+for (const release of endsOf(keptReleases)) {
+  // Each pass restarts all nodes with a release, or with this build. Only the soak rolls back to the oldest release.
   const rollsBack = isSoak || release === keptReleases.at(-1);
   const passes = rollsBack ? [undefined, release, undefined] : [undefined];
   Upgrade(
@@ -229,14 +248,15 @@ for (const release of keptReleases) {
         }
         const first = cluster.node(1);
         assert.is(await agreedFormat(first), newestFormatOf[release]);
-        await upgradesFormat(cluster, clients, release, application);
+        const isUpgraded = !hasNewestFormat(release);
+        await (isUpgraded ? upgradesFormat : keepsFormat)(cluster, clients, release, application);
         await Promise.all([
           servesStreams(cluster, 'chat'),
           clients.served(20),
           application.served(workPerMixture),
           backlog?.finish(),
         ]);
-        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + 3);
+        await allIsWell(cluster, await clients.stop(), 3 * (1 + passes.length) + (isUpgraded ? 3 : 1));
         await succeeds(cluster.nodes, ['backup', backup]);
         assert.ok(
           readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
@@ -244,7 +264,7 @@ for (const release of keptReleases) {
         );
 
         await first.kill();
-        await refusesFolder(first, release);
+        if (isUpgraded) await refusesFolder(first, release);
       });
     },
   );

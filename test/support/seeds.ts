@@ -15,6 +15,10 @@ export const isSoak = depth === 'full';
 export const someOf = <Case>(cases: readonly Case[]): readonly Case[] =>
   isFull ? cases : cases.filter((_, i) => i === 0 || (i === cases.length - 1 && i >= 3));
 
+/** All cases in the soak, and otherwise the first and the last, such as the oldest and the newest release. */
+export const endsOf = <Case>(cases: readonly Case[]): readonly Case[] =>
+  isSoak ? cases : cases.filter((_, i) => i === 0 || i === cases.length - 1);
+
 /** Seeds from 1 to `count` in the soak, and otherwise only the first. */
 export const seeds = (count: number): readonly number[] => Array.from({ length: isSoak ? count : 1 }, (_, i) => i + 1);
 

@@ -36,11 +36,14 @@ export abstract class Backlog {
   protected readonly log: Log<string>;
   protected readonly names: string[] = [];
   protected readonly running: string[] = [];
+  /** The newest log format of the old release. */
+  protected readonly oldFormat: number;
   readonly #library: Library;
   readonly #gate = aGate();
   readonly #failed = new Set<string>();
 
-  constructor(library: Library, urls: string[]) {
+  constructor(library: Library, oldFormat: number, urls: string[]) {
+    this.oldFormat = oldFormat;
     this.#library = library;
     this.oldLog = library.connect(urls, { notice: () => {} });
     this.log = connect(urls);
@@ -212,9 +215,11 @@ class QueueBacklog extends Backlog {
 
   async finish(): Promise<void> {
     const queue = this.#queue;
-    // The old release keeps no record of a schedule's run, so those that it has completed are not counted.
-    const known = this.names.filter((name) => !isRun(name) || stateByFate[fateOf(name)] !== 'done');
-    const counts = { delayed: 3, waiting: 10, running: 4, retrying: 4, done: 6, dead: 4, cancelled: 3 };
+    // Log format 7 keeps no record of a schedule's run, so the two that were completed in it are not counted.
+    const recordsRuns = this.oldFormat >= 8;
+    const known = this.names.filter((name) => recordsRuns || !isRun(name) || stateByFate[fateOf(name)] !== 'done');
+    const done = recordsRuns ? 8 : 6;
+    const counts = { delayed: 3, waiting: 10, running: 4, retrying: 4, done, dead: 4, cancelled: 3 };
     assert.equal(await queue.counts(), counts);
     assert.equal(
       (await all(queue.jobs())).map(({ value, status }) => `${value} ${status.state}`).sort(),
@@ -283,5 +288,5 @@ class QueueBacklog extends Backlog {
 export async function backlogOf(release: string, urls: string[]): Promise<Backlog | undefined> {
   const format = newestFormatOf[release] as number;
   if (format < 6) return undefined;
-  return new (format === 6 ? GroupBacklog : QueueBacklog)(await libraryOf(release), urls);
+  return new (format === 6 ? GroupBacklog : QueueBacklog)(await libraryOf(release), format, urls);
 }

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { endAllOnSignals } from '../../../scripts/test/run.ts';
 import { cores, saveResult, say, seconds } from '../../../scripts/test/testRun.ts';
 import { tierOf } from '../../../scripts/test/tiers.ts';
+import { endsOf } from '../../support/seeds.ts';
 import { exceptions } from './exceptions.ts';
 import { pathOf, runManualProgram } from './manual.ts';
 import { type Plan, plans, releases } from './plan.ts';
@@ -60,7 +61,7 @@ const modules = join(folder, 'node_modules');
 Programs.before(() => installPackages(modules));
 Programs.after(() => rmSync(folder, { recursive: true, force: true }));
 
-for (const plan of plans()) {
+for (const plan of endsOf(plans())) {
   Programs(`of ${plan.release} compile and run, except as listed in exceptions.ts`, async () => {
     const project = join(folder, plan.release);
     writeProject(project, modules, plan.files);

@@ -4,15 +4,15 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isSoak } from '../../support/seeds.ts';
+import { endsOf, isSoak } from '../../support/seeds.ts';
 import { copyWith } from '../bugs/mutant.ts';
-import { bugsInCi, libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
+import { libraryBugs, maxSeeds, optionsFor } from './bugs/table.ts';
 import { runLibrary } from './run.ts';
 
 const Bugs = suite('seeded bugs: the library');
 const folder = 'test/simulation/library/bugs';
 
-for (const bug of isSoak ? libraryBugs : bugsInCi)
+for (const bug of endsOf(libraryBugs))
   Bugs(`${bug.name}: the simulation finds it (${bug.breaks})`, async () => {
     const replacements = new Map([[`${bug.replaces}.js`, `${folder}/${bug.file}.js`]]);
     const { script, remove } = copyWith(replacements, `${folder}/hunt.js`);

@@ -39,7 +39,8 @@ const plainQueue: Plan['queue'] = {
 };
 const calm = { faults: [], hasQueue: true };
 
-export const bugsInCi: readonly LibraryBug[] = [
+/** CI tries the first and the last of these, and the soak tries all. */
+export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a timeout closes the shared socket',
     file: 'timeoutClosesSocket',
@@ -199,11 +200,6 @@ export const bugsInCi: readonly LibraryBug[] = [
     plan: { ...calm, queue: plainQueue },
     settings: {},
   },
-];
-
-/** The soak also searches for these further lies about jobs. */
-export const libraryBugs: readonly LibraryBug[] = [
-  ...bugsInCi,
   {
     name: 'a job behind another is said to wait for a worker',
     file: 'wrongReason',
