@@ -7,13 +7,14 @@ import type { AddRoute, Method } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { postAction, postCancelJob } from './actions.ts';
 import { getActivity } from './activity.ts';
+import { postPause, putQueue } from './controls.ts';
 import { getQueue, listQueues } from './counts.ts';
 import { countJobs, listJobs } from './listing.ts';
 import { postOutcomes } from './outcomes.ts';
 import { queueNameRule } from './settings.ts';
 import { getJob } from './status.ts';
 import { claimJob, completeJob, failJob, renewJob } from './workers.ts';
-import { postJob, postPause, putQueue } from './writes.ts';
+import { postJob } from './writes.ts';
 
 type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
 
