@@ -17,6 +17,7 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
   [/127\.0\.0\.1:\d+/g, 'ADDRESS'],
   [/\b[\da-z]{8}-[\da-f]{16}\b/g, 'JOB_ID'],
   [/\b[\da-f]{16}-\d+\b/g, 'LOG_ID'],
+  [/2030-02-(?:0[5-9]|10)T[\d:.]+Z/g, 'END_OF_BACK_OFF'], // The ten days of scenes.ts, less a random part.
   [/("disk":)"\w+"/g, '$1"DISK"'],
   [/("cursor":)"[\w-]{20,}"/g, '$1"CURSOR"'],
   [/("(?:log_bytes|free_bytes|missing)":)\d+/g, '$1FIGURE'],

@@ -6,7 +6,8 @@
 export interface Correction {
   /** Why the released answer was wrong. */
   readonly reason: string;
-  readonly operations: readonly string[];
+  /** Default: all. */
+  readonly operations?: readonly string[];
   /** Matches the labels of the cases, as a failure prints them. */
   readonly label: RegExp;
   /**
@@ -16,4 +17,11 @@ export interface Correction {
   readonly is: RegExp;
 }
 
-export const corrections: readonly Correction[] = [];
+export const corrections: readonly Correction[] = [
+  {
+    reason:
+      'The hint for a foreign host names ALLOWED_HOSTS, which allows a name without also allowing its pages to write.',
+    label: /"Host":"other.test"/,
+    is: /^421 FOREIGN_HOST/,
+  },
+];

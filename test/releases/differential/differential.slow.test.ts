@@ -26,9 +26,11 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const neededCorrections = new Set<Correction>();
 
+const hasBeenTried = ({ operations }: Correction): boolean => operations?.every(isChosen) ?? !chosenIds;
+
 function isCorrected({ operation, label, is }: Difference): boolean {
   const correction = corrections.find(
-    (each) => each.operations.includes(operation) && each.label.test(label) && each.is.test(is),
+    (each) => (each.operations?.includes(operation) ?? true) && each.label.test(label) && each.is.test(is),
   );
   if (correction) neededCorrections.add(correction);
   return correction !== undefined;
@@ -74,7 +76,7 @@ Differential('answers the same if writes need a token', () => compare('writes', 
 Differential('answers the same if all calls need a token', () => compare('all', casesWithTokens));
 
 Differential('needs every entry of corrections.ts', () => {
-  const unneeded = corrections.filter((each) => each.operations.every(isChosen) && !neededCorrections.has(each));
+  const unneeded = corrections.filter((each) => hasBeenTried(each) && !neededCorrections.has(each));
   assert.equal(
     unneeded.map(({ reason }) => reason),
     [],

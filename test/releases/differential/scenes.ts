@@ -25,8 +25,9 @@ const streamListings = [streamListing, '/v1/stream/chat/*', '/v1/timers/chat/tea
 const groupListings = [streamListing, '/v1/groups', '/v1/groups/audit', '/v1/groups/audit/dead'];
 const queueListings = [streamListing, '/v1/groups', '/v1/stream/jobs/mails/*', '/v1/queues/mails/jobs'];
 
+const tenDays = 864_000_000;
 /** No lease runs out during a test. Back-offs and timers never end, because the wall clock stands still. */
-const patient = { lease_ms: 600_000, backoff_ms: 600_000, tries: 3 };
+const patient = { lease_ms: 600_000, backoff_ms: tenDays, max_backoff_ms: tenDays, tries: 3 };
 
 const timers = { once: { value: 1, after_ms: 3_600_000 }, daily: { value: 2, cron: '0 9 * * *' } };
 const streams: readonly Step[] = [
