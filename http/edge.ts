@@ -6,8 +6,8 @@ import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
+import type { HealthNeeds } from './cluster/problems.ts';
 import type { AdmissionControl } from './connections/admissionControl.ts';
-import type { Validity } from './connections/certificate.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
 import type { ClaimQueue } from './groups/claimQueue.ts';
@@ -25,7 +25,7 @@ import type { CallSocket } from './socket/callSocket.ts';
 import type { LiveReaders } from './streams/liveReaders.ts';
 import type { Touches } from './streams/touches.ts';
 
-export interface Edge {
+export interface Edge extends HealthNeeds {
   readonly node: NodeFacade;
   readonly log: LogLines;
   readonly limits: HttpLimits;
@@ -65,13 +65,4 @@ export interface Edge {
   readonly inspector: Inspector | undefined;
   /** The directory of the built dashboard. By default it is next to the compiled sources. */
   readonly dashboardFolder: string | undefined;
-  openConnections(): number;
-  /** The validity of the HTTPS certificate in use; null without HTTPS. */
-  certificateValidity(): Validity | null;
-  /** The credentials whose files could not be reloaded, so that an earlier version is still in use. */
-  refusedCredentials(): readonly Credential[];
-  /** Peers whose handshake recently failed because their cluster secret differs from ours. */
-  wrongSecretWith(): readonly number[];
 }
-
-export type Credential = 'tokens' | 'certificate';

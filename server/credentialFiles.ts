@@ -2,8 +2,9 @@
 import type { LogLines } from '../actors/ports.ts';
 import type { NamedToken } from '../http/auth/access.ts';
 import { tokensIn } from '../http/auth/tokenFile.ts';
-import { type Certificate, describeValidity, isValidAt, validityOf } from '../http/connections/certificate.ts';
-import type { Credential } from '../http/edge.ts';
+import type { Credential } from '../http/cluster/problems.ts';
+import { describeValidity, isValidAt } from '../http/cluster/validity.ts';
+import { type Certificate, validityOf } from '../http/connections/certificate.ts';
 import type { HttpServer } from '../http/server.ts';
 import { isLoopback } from './config/reader.ts';
 import type { Config } from './config.ts';

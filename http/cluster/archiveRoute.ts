@@ -1,36 +1,9 @@
-/** `GET /cluster/archive`: how far the archive is behind. Only the leader knows, so other nodes take it from the leader's view. */
+/** `GET /cluster/archive`: how far the archive is behind. */
 import type { Context } from 'koa';
-import type { NodeFacade } from '../../actors/facade.ts';
-import type { ArchiveProgress } from '../../actors/status.ts';
 import { sendJson } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
-import { type ArchiveProgressView, roundedLag } from './clusterView.ts';
-
-/** A peer sends its first view after 100 ms, and then at least once a second. */
-const viewTimeoutMs = 1500;
+import { archiveProgressOf } from './archiveProgress.ts';
 
 export async function getArchiveProgress({ node }: Pick<Edge, 'node'>, ctx: Context): Promise<void> {
-  const { nodeId, leaderId, archive } = node.status();
-  const progress = leaderId === null ? null : leaderId === nodeId ? archive : await progressAt(node, leaderId);
-  const view: ArchiveProgressView = {
-    lag_seconds: roundedLag(progress),
-    error: progress?.error?.message ?? null,
-  };
-  sendJson(ctx, 200, view);
-}
-
-/** Resolves to null if that node has no `ARCHIVE_URL`, or does not answer in time. */
-function progressAt(node: NodeFacade, leaderId: number): Promise<ArchiveProgress | null> {
-  return new Promise((resolve) => {
-    const finish = (progress: ArchiveProgress | null): void => {
-      clearTimeout(timer);
-      watching.end();
-      resolve(progress);
-    };
-    const timer = setTimeout(finish, viewTimeoutMs, null);
-    const watching = node.watch({ trace: false, actors: false, oneOf: 1 }, (views) => {
-      const seen = views.find(({ view, ageMs }) => view.node === leaderId && ageMs < viewTimeoutMs);
-      if (seen) finish(seen.view.status.archive ?? null);
-    });
-  });
+  sendJson(ctx, 200, await archiveProgressOf(node));
 }

@@ -4,23 +4,34 @@
  * To detect a new problem, add a function to `kinds`. That list is ordered by severity, because an unhealthy node uses the
  * first problem's hint as its top-level hint.
  */
+
+import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
-import { describeValidity, expiresSoon, isValidAt } from '../connections/certificate.ts';
-import type { Credential, Edge } from '../edge.ts';
 import { archiveProblem } from './archiveProblems.ts';
 import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
 import { limitUses } from './limitUse.ts';
 import { spaceAdviceOf } from './space/advice.ts';
+import { spaceFactsOf } from './space/facts.ts';
 import type { MayRead } from './space/keptPrefixes.ts';
 import { fullDisks, type Situation, spaceWarnings } from './space/problems.ts';
-import { spaceFactsOf } from './space/route.ts';
+import { describeValidity, expiresSoon, isValidAt, type Validity } from './validity.ts';
 
-export type HealthNeeds = Pick<
-  Edge,
-  'node' | 'access' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity' | 'refusedCredentials'
->;
+export type Credential = 'tokens' | 'certificate';
+
+/** The node, and what only the server around it knows. */
+export interface HealthNeeds {
+  readonly node: NodeFacade;
+  readonly limits: { readonly maxConnections: number };
+  openConnections(): number;
+  /** The validity of the HTTPS certificate in use; null without HTTPS. */
+  certificateValidity(): Validity | null;
+  /** The credentials whose files could not be reloaded, so that an earlier version is still in use. */
+  refusedCredentials(): readonly Credential[];
+  /** Peers whose handshake recently failed because their cluster secret differs from ours. */
+  wrongSecretWith(): readonly number[];
+}
 
 export const problemCodes = [
   'TWO_PROCESSES',
@@ -63,7 +74,7 @@ export interface HealthProblem {
 }
 type Kind = (
   status: NodeStatus,
-  edge: HealthNeeds,
+  needs: HealthNeeds,
   mayRead: boolean,
 ) => HealthProblem | readonly HealthProblem[] | null;
 
@@ -103,15 +114,15 @@ const leftBehind: Kind = (status) => {
 };
 
 /** The cluster view with refused voters counted as up. They are running, and another problem explains what they need. */
-function viewWithRefused(status: NodeStatus, edge: HealthNeeds): ClusterView {
-  const view = viewOf(edge.node.cluster());
-  const running = [...withOtherSecret(status, edge), ...refusedFor(status, 'release')];
+function viewWithRefused(status: NodeStatus, needs: HealthNeeds): ClusterView {
+  const view = viewOf(needs.node.cluster());
+  const running = [...withOtherSecret(status, needs), ...refusedFor(status, 'release')];
   return { ...view, nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)) };
 }
 
-const noMajority: Kind = (status, edge) => {
+const noMajority: Kind = (status, needs) => {
   if (status.leaderId !== null || status.identityTrouble === 'TWO_PROCESSES' || isLeftBehind(status)) return null;
-  const view = viewWithRefused(status, edge);
+  const view = viewWithRefused(status, needs);
   const nodes = absentVoters(view);
   if (nodes.length === 0 || hasMajority(view)) return null;
   return { code: 'NO_MAJORITY', nodes, hint: adviceForAbsent(view) };
@@ -119,9 +130,9 @@ const noMajority: Kind = (status, edge) => {
 
 /** How long a node that has just started waits for its peers to connect before it reports them as down. */
 const connectingSeconds = 10;
-const voterDown: Kind = (status, edge) => {
+const voterDown: Kind = (status, needs) => {
   if (status.uptimeSeconds < connectingSeconds || status.identityTrouble !== null || isLeftBehind(status)) return null;
-  const view = viewWithRefused(status, edge);
+  const view = viewWithRefused(status, needs);
   const nodes = absentVoters(view);
   if (nodes.length === 0 || !hasMajority(view)) return null;
   const steps = stepsFor(view).some(({ kind }) => kind === 'replace') ? ` ${commandsFor(status.nodeId, view)}` : '';
@@ -196,8 +207,8 @@ function withOtherSecret({ peers }: NodeStatus, { wrongSecretWith }: HealthNeeds
   const unlinked = new Set(peers.filter(({ link }) => link !== 'up').map(({ id }) => id));
   return wrongSecretWith().filter((id) => unlinked.has(id));
 }
-const wrongSecret: Kind = (status, edge) => {
-  const nodes = withOtherSecret(status, edge);
+const wrongSecret: Kind = (status, needs) => {
+  const nodes = withOtherSecret(status, needs);
   const hint = `This node and ${named(nodes)} have different values of CLUSTER_SECRET. Give every node the same one, and restart the ones you changed.`;
   return nodes.length === 0 ? null : { code: 'WRONG_SECRET', nodes, hint };
 };
@@ -283,10 +294,10 @@ const kinds = (space: Situation): readonly Kind[] => [
 /** /health needs no token. `mayRead` says whether the caller may read the log, and `mayName` which streams it may hear of. */
 export function problemsOf(
   status: NodeStatus,
-  edge: HealthNeeds,
+  needs: HealthNeeds,
   mayRead: boolean,
   mayName: MayRead = () => mayRead,
 ): readonly HealthProblem[] {
-  const advice = spaceAdviceOf(spaceFactsOf(status, edge.node, mayName));
-  return kinds({ status, cluster: edge.node.cluster(), advice }).flatMap((kind) => kind(status, edge, mayRead) ?? []);
+  const advice = spaceAdviceOf(spaceFactsOf(status, needs.node, mayName));
+  return kinds({ status, cluster: needs.node.cluster(), advice }).flatMap((kind) => kind(status, needs, mayRead) ?? []);
 }

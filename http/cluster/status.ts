@@ -2,12 +2,13 @@
 import type { Context } from 'koa';
 import type { NodeStatus } from '../../actors/status.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
+import type { Edge } from '../edge.ts';
 import { rescueView, roundedLag } from './clusterView.ts';
 import { type HealthNeeds, type HealthProblem, problemsOf } from './problems.ts';
 import { readableBy } from './space/route.ts';
 
 /** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */
-export function getHealth(edge: HealthNeeds, ctx: Context): void {
+export function getHealth(edge: HealthNeeds & Pick<Edge, 'access'>, ctx: Context): void {
   const status = edge.node.status();
   const { nodeId, leaderId, identityTrouble, role } = status;
   const { access } = edge;
@@ -47,19 +48,19 @@ function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[])
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;
 
 /** The check for load balancers: 200 while this node can serve committed messages, with or without a leader. */
-export function getLive({ node }: Pick<HealthNeeds, 'node'>, ctx: Context): void {
+export function getLive({ node }: Pick<Edge, 'node'>, ctx: Context): void {
   const { serving, nodeId } = node.status();
   if (serving) sendJson(ctx, 200, { status: 'live', node_id: nodeId });
   else sendJson(ctx, 503, { status: 'unhealthy', reason: 'starting', node_id: nodeId });
 }
 
-export const getLeader = ({ node }: Pick<HealthNeeds, 'node'>, ctx: Context): void =>
+export const getLeader = ({ node }: Pick<Edge, 'node'>, ctx: Context): void =>
   send(ctx, 200, jsonType, `${node.status().leaderId}\n`);
 
-export function getState({ node }: Pick<HealthNeeds, 'node'>, ctx: Context): void {
+export function getState({ node }: Pick<Edge, 'node'>, ctx: Context): void {
   const { nodeId, leaderId } = node.status();
   send(ctx, 200, textType, `${nodeId} ${leaderId ?? 'none'}\n`);
 }
 
-export const getLamportTime = ({ node }: Pick<HealthNeeds, 'node'>, ctx: Context): void =>
+export const getLamportTime = ({ node }: Pick<Edge, 'node'>, ctx: Context): void =>
   sendJson(ctx, 200, { time: node.status().lamportTime });

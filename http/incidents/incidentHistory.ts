@@ -11,7 +11,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { pauseMs } from '../metrics/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
 import { delayIn, usualIn } from './delays.ts';
 import { EventList } from './eventList.ts';
@@ -49,6 +48,8 @@ export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences' | 'delays
 
 /** Events, absences and delays are also reported this far outside the requested period: twice the longest lull in an outage. */
 export const contextMs = 80_000;
+/** An event loop lag above this is a pause of the process, not an ordinary delay. */
+const pauseMs = 100;
 /** How often an idle node writes a liveness marker to the file. */
 const livenessMarkerMs = 10_000;
 const maxFlushMs = 200;

@@ -11,8 +11,6 @@ const everyMs = 20;
 const readRounds = 4;
 /** Above this lag, the time that requests spent unread in their sockets counts towards their latency. */
 const unreadMs = 20;
-/** A lag above this is a pause of the process, not an ordinary delay. */
-export const pauseMs = 100;
 
 export class EventLoop {
   readonly lag = new Durations();

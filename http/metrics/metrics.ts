@@ -7,7 +7,7 @@ import { HttpError } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import { roundedLag } from '../cluster/clusterView.ts';
 import { isLeader } from '../cluster/status.ts';
-import type { Validity } from '../connections/certificate.ts';
+import type { Validity } from '../cluster/validity.ts';
 import type { Edge } from '../edge.ts';
 import { negotiate } from '../request/accept.ts';
 import { processFamilies } from './processMetrics.ts';

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { changesIn } from '../../http/incidents/changes.ts';
+import { investigate } from '../../http/incidents/investigate.ts';
 import type { Span } from '../../http/incidents/leaderTerms.ts';
-import { investigate } from '../../http/incidents/route.ts';
 import type { Cause, Incident, Judgement, Outage } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';

@@ -7,8 +7,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { investigate } from '../../http/incidents/investigate.ts';
 import { byHarm } from '../../http/incidents/outages.ts';
-import { investigate } from '../../http/incidents/route.ts';
 import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
 import { RecordedCluster } from '../support/recordedCluster.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
