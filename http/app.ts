@@ -6,6 +6,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import Router from '@koa/router';
 import Koa, { type Context } from 'koa';
+import type { ClientWaits } from '../diagnosis/incidents/clientWaits.ts';
+import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { refuse } from './answer/answer.ts';
 import { HttpError } from './answer/errors.ts';
 import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './answer/exchange.ts';
@@ -23,8 +25,6 @@ import { getHealth, getLamportTime, getLeader, getLive, getState } from './clust
 import { Docs } from './docs/page.ts';
 import type { Edge } from './edge.ts';
 import { addGroupRoutes } from './groups/routes.ts';
-import type { ClientWaits } from './incidents/clientWaits.ts';
-import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import { getIncidents } from './incidents/route.ts';
 import { dashboard } from './live/dashboard.ts';
 import { openInspect } from './live/inspectRoute.ts';

@@ -2,17 +2,17 @@
 
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
+import type { HealthNeeds } from '../diagnosis/cluster/problems.ts';
+import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
-import type { HealthNeeds } from './cluster/problems.ts';
 import type { AdmissionControl } from './connections/admissionControl.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
 import type { ClaimQueue } from './groups/claimQueue.ts';
 import type { GroupMonitor } from './groups/monitor.ts';
-import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import type { HttpLimits } from './limits.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';

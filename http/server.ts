@@ -15,6 +15,7 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
+import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { LimitedReads } from './answer/limitedReads.ts';
@@ -34,7 +35,6 @@ import { version } from './docs/openapi/document.ts';
 import type { Edge } from './edge.ts';
 import { ClaimQueue } from './groups/claimQueue.ts';
 import { GroupMonitor } from './groups/monitor.ts';
-import { IncidentHistory } from './incidents/incidentHistory.ts';
 import { defaultLimits, type HttpLimits } from './limits.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';

@@ -9,8 +9,8 @@ import { readFileSync, renameSync } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogLines } from '../actors/ports.ts';
-import { isHistoryOf } from '../http/incidents/historyFormat.ts';
-import type { HistoryFile } from '../http/incidents/incidentHistory.ts';
+import { isHistoryOf } from '../diagnosis/incidents/historyFormat.ts';
+import type { HistoryFile } from '../diagnosis/incidents/incidentHistory.ts';
 import { messageOf } from './messageOf.ts';
 
 /** The name of the incident history in the data directory. */

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { maxNodeId, type NodeId } from '../../actors/protocol/epoch.ts';
 import { type Before, lastIdAt } from '../../actors/restore/points.ts';
 import { type Restored, restore } from '../../actors/restore/restore.ts';
-import { sizeOf } from '../../http/cluster/space/size.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { parseTime } from '../../http/request/times.ts';
 import { Reader } from '../../server/config/reader.ts';
 import { faultLines } from '../../server/config.ts';

@@ -2,8 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { formatOfArchives } from '../../actors/protocol/archive/state.ts';
 import type { ArchiveChange } from '../../actors/protocol/membership/changes.ts';
-import { named } from '../../http/cluster/clusterAdvice.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, clusterNow, confirmState, type Seen, unchanged } from '../shared/clusterCalls.ts';

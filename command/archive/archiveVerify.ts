@@ -2,7 +2,7 @@
 import { justAfter } from '../../actors/restore/points.ts';
 import { timelinesIn } from '../../actors/restore/timelines.ts';
 import { verify } from '../../actors/restore/verify.ts';
-import { sizeOf } from '../../http/cluster/space/size.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { Arguments, reportFaults } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
 import type { Command } from '../shared/command.ts';

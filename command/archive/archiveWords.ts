@@ -2,7 +2,7 @@
 import type { Boundary } from '../../actors/protocol/archive/object.ts';
 import { type Before, hasIds, lastIdAt } from '../../actors/restore/points.ts';
 import { hasCaughtUp, type Outline } from '../../actors/restore/timelines.ts';
-import { sizeOf } from '../../http/cluster/space/size.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { aligned } from '../shared/table.ts';
 
 export const timeOf = (seconds: number): string => new Date(Math.round(seconds * 1000)).toISOString();

@@ -6,7 +6,7 @@
  */
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { connect, type Log, LogError, type ReadOptions } from '../../client/node.ts';
-import { sizeOf } from '../../http/cluster/space/size.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from '../shared/clientCommand.ts';
 import { clusterSeenBy } from '../shared/clusterCalls.ts';

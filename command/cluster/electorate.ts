@@ -7,9 +7,9 @@
 import { isNodeId } from '../../actors/protocol/epoch.ts';
 import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
-import { listed } from '../../http/cluster/clusterAdvice.ts';
-import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
-import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
+import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { formatOfChanges } from '../../diagnosis/cluster/clusterSteps.ts';
+import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { called } from '../shared/called.ts';
 
 /** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */

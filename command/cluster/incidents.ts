@@ -1,9 +1,9 @@
 /** `distributed-log incidents`: what happened, and why. */
-import { judge } from '../../http/incidents/judge.ts';
-import { byHarm } from '../../http/incidents/outages.ts';
+import { judge } from '../../diagnosis/incidents/judge.ts';
+import { byHarm } from '../../diagnosis/incidents/outages.ts';
+import type { IncidentsView, NodePast } from '../../diagnosis/incidents/view.ts';
+import { causeWords, duration, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
-import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
-import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

@@ -1,7 +1,7 @@
 /** `distributed-log keep`: sets the retention limits. */
-import { formatOfLimits, keepLess, reasonFor } from '../../http/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
-import { keepCommand } from '../../http/cluster/space/sizeLimit.ts';
+import { formatOfLimits, keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import { keepCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from '../shared/clusterCalls.ts';

@@ -1,11 +1,11 @@
 /** Shows a node's advice about disk space, and waits until full disks have room again. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { named } from '../../http/cluster/clusterAdvice.ts';
-import { hasMajority } from '../../http/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
-import { sizeOf } from '../../http/cluster/space/size.ts';
-import type { SpaceView } from '../../http/cluster/space/spaceView.ts';
-import { english, keptLines, type Line, roomLines } from '../../http/cluster/space/words.ts';
+import { named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { hasMajority } from '../../diagnosis/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
+import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
+import { english, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { clusterNow, type Seen } from '../shared/clusterCalls.ts';

@@ -1,6 +1,6 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
-import type { ArchiveProgressView, ArchiveView, RescueView } from '../../http/cluster/clusterView.ts';
-import { deletedLines, keptLines } from '../../http/cluster/space/words.ts';
+import type { ArchiveProgressView, ArchiveView, RescueView } from '../../diagnosis/cluster/clusterView.ts';
+import { deletedLines, keptLines } from '../../diagnosis/cluster/space/words.ts';
 import { stalledGroups } from '../groups/groups.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { clusterSeenBy, type Seen } from '../shared/clusterCalls.ts';

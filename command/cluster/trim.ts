@@ -1,7 +1,7 @@
 /** `distributed-log trim ID`: deletes the messages before an id. */
-import { formatOfLimits } from '../../http/cluster/clusterSteps.ts';
-import type { LimitStep, SpaceView } from '../../http/cluster/space/spaceView.ts';
-import { english, limitLines } from '../../http/cluster/space/words.ts';
+import { formatOfLimits } from '../../diagnosis/cluster/clusterSteps.ts';
+import type { LimitStep, SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
+import { english, limitLines } from '../../diagnosis/cluster/space/words.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import {
   changeCluster,

@@ -1,5 +1,5 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
-import { listed } from '../../http/cluster/clusterAdvice.ts';
+import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, unchanged } from '../shared/clusterCalls.ts';
 import { confirm } from '../shared/question.ts';

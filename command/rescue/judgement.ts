@@ -8,7 +8,7 @@
 import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import type { Configuration, Voter } from '../../actors/protocol/membership/configuration.ts';
-import { listed } from '../../http/cluster/clusterAdvice.ts';
+import { listed } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { Answer } from './voters.ts';
 
 export interface Survivor {

@@ -1,8 +1,8 @@
 /** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
-import { leaderTooOld, named } from '../../http/cluster/clusterAdvice.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import { leaderTooOld, named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { callNode, type Failure, lacksRoute } from './nodeCall.ts';

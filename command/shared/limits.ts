@@ -1,5 +1,5 @@
 /** Formats retention limits. */
-import type { ArchiveView, ClusterView } from '../../http/cluster/clusterView.ts';
+import type { ArchiveView, ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 
 export type Limits = ClusterView['keep'];
 

@@ -1,7 +1,7 @@
 /** Asks each node for its `/health`, and turns the answers into advice for the operator. */
-import { absentVoters, adviceForAbsent, named } from '../../http/cluster/clusterAdvice.ts';
-import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import { absentVoters, adviceForAbsent, named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { called } from './called.ts';
 import { ExitError } from './exitError.ts';
 import { callNode } from './nodeCall.ts';

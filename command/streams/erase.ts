@@ -6,7 +6,7 @@
 
 import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
 import { readStream, tooOld } from '../../client/raw.ts';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';

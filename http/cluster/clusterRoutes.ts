@@ -7,6 +7,8 @@ import type { Context } from 'koa';
 import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
 import { changeIn } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
+import { leaderTooOld } from '../../diagnosis/cluster/clusterAdvice.ts';
+import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
 import { abandon, refuse, sendJson } from '../answer/answer.ts';
 import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
@@ -14,8 +16,6 @@ import type { Edge } from '../edge.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
 import { objectIn } from '../request/objectBody.ts';
 import { parseInteger } from '../request/query.ts';
-import { leaderTooOld } from './clusterAdvice.ts';
-import { viewOf } from './clusterView.ts';
 
 type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'limits' | 'bodyRoom'>;
 

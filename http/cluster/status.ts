@@ -1,10 +1,10 @@
 /** The routes that report the node's own status: health, leader, state and Lamport time. */
 import type { Context } from 'koa';
 import type { NodeStatus } from '../../actors/status.ts';
+import { rescueView, roundedLag } from '../../diagnosis/cluster/clusterView.ts';
+import { type HealthNeeds, type HealthProblem, problemsOf } from '../../diagnosis/cluster/problems.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
-import { rescueView, roundedLag } from './clusterView.ts';
-import { type HealthNeeds, type HealthProblem, problemsOf } from './problems.ts';
 import { readableBy } from './space/route.ts';
 
 /** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */

@@ -1,7 +1,7 @@
 /** The certificate that a node shows to its clients: whether it can be used, and for how long. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { Validity } from '../cluster/validity.ts';
+import type { Validity } from '../../diagnosis/cluster/validity.ts';
 
 /** Both are PEM. `cert` holds the node's own certificate, followed by any intermediate ones. */
 export interface Certificate {

@@ -8,7 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions } f
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Validity } from '../cluster/validity.ts';
+import type { Validity } from '../../diagnosis/cluster/validity.ts';
 import { type Certificate, validityOf } from './certificate.ts';
 
 export class Listener {

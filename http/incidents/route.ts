@@ -1,10 +1,10 @@
 /** `GET /incidents`: what happened to the cluster in a given period and why, as far as the reachable nodes know. */
 import type { Context } from 'koa';
+import { incidentsIn } from '../../diagnosis/incidents/investigate.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
-import { incidentsIn } from './investigate.ts';
 import { spanIn } from './span.ts';
 
 type Needs = Pick<Edge, 'node' | 'incidentHistory'>;

@@ -1,8 +1,9 @@
 /** Parses the requested period: `since=3h`, or the timestamps `from` and `to`. Pure. */
+
+import type { Span } from '../../diagnosis/incidents/leaderTerms.ts';
 import { type HttpError, invalid } from '../answer/errors.ts';
 import type { Query } from '../request/query.ts';
 import { normalizeTime, restoreZonePlus } from '../request/times.ts';
-import type { Span } from './leaderTerms.ts';
 
 const units: Readonly<Record<string, number>> = { s: 1000, min: 60_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 export const spanAccepted = 'a number with s, min, h or d, such as 90s, 15min, 3h or 7d';

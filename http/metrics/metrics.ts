@@ -2,12 +2,12 @@
 import type { Context } from 'koa';
 import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
+import { roundedLag } from '../../diagnosis/cluster/clusterView.ts';
+import type { Validity } from '../../diagnosis/cluster/validity.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
-import { roundedLag } from '../cluster/clusterView.ts';
 import { isLeader } from '../cluster/status.ts';
-import type { Validity } from '../cluster/validity.ts';
 import type { Edge } from '../edge.ts';
 import { negotiate } from '../request/accept.ts';
 import { processFamilies } from './processMetrics.ts';

@@ -2,7 +2,7 @@
 
 import type { MetricsReading, StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import { type LimitUse, limitUses } from '../cluster/limitUse.ts';
+import { type LimitUse, limitUses } from '../../diagnosis/cluster/limitUse.ts';
 import { openCountOf } from '../groups/letters.ts';
 import { limitCauseOf, rateUseOf } from '../groups/limitStatus.ts';
 import type { GroupMonitor } from '../groups/monitor.ts';

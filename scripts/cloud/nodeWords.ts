@@ -11,7 +11,7 @@
  *
  *   said the data disk /dev/disk/by-id/google-data is not attached
  */
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { asObject } from './step.ts';
 import { jsonOf } from './world.ts';
 

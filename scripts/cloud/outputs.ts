@@ -1,5 +1,5 @@
 /** Formats the output of `deploy` and `status`: addresses, nodes, metrics and commands. Pure. */
-import { reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import { reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import { commitLatencies, type RoundTrips } from '../wan/commitLatency.ts';
 import type { Machine } from './discover.ts';
 import { archiveUrlOf, names } from './layout.ts';

@@ -5,7 +5,7 @@
  * requests to a node for a while after draining starts, and does not retry failed writes.
  */
 
-import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
+import type { ClusterView, MemberView } from '../../diagnosis/cluster/clusterView.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
 import { digest, FakeCloudWorld, failure, fine, missing } from './cloudWorld.ts';

@@ -16,7 +16,7 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { isImageName } from '../../actors/store/image/imageFile.ts';
 import { connect } from '../../client/node.ts';
-import { entriesIn } from '../../http/incidents/historyFormat.ts';
+import { entriesIn } from '../../diagnosis/incidents/historyFormat.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import {
   longTimeouts,

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView } from '../../http/cluster/clusterView.ts';
+import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { Cable } from '../../scripts/wan/cable.ts';
 import { type Ran, runProcess as run } from '../command/running.ts';
 import { BucketView } from '../support/bucketView.ts';

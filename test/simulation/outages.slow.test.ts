@@ -7,9 +7,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { investigate } from '../../http/incidents/investigate.ts';
-import { byHarm } from '../../http/incidents/outages.ts';
-import { causeWords, duration, factsOf, sentence } from '../../http/incidents/words.ts';
+import { investigate } from '../../diagnosis/incidents/investigate.ts';
+import { byHarm } from '../../diagnosis/incidents/outages.ts';
+import { causeWords, duration, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { RecordedCluster } from '../support/recordedCluster.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { SimulatedPage } from '../support/simulatedPage.ts';

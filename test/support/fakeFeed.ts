@@ -17,8 +17,8 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import type { LinkView, MessageView, MetricsView, NodeView, StatusView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
-import type { SpaceAdvice } from '../../http/cluster/space/spaceView.ts';
-import type { IncidentsView } from '../../http/incidents/view.ts';
+import type { SpaceAdvice } from '../../diagnosis/cluster/space/spaceView.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import { packedMessages } from '../../http/live/packedMessages.ts';
 import { packed } from '../../http/live/packedTrace.ts';
 import {

@@ -3,9 +3,9 @@
  * and has leadership transferred back to it. Later its link to 8001 is slow, and finally one write is slow for an unknown reason.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import { outagesIn } from '../../http/incidents/outages.ts';
-import { atOnce } from '../../http/incidents/steps.ts';
-import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../http/incidents/view.ts';
+import { outagesIn } from '../../diagnosis/incidents/outages.ts';
+import { atOnce } from '../../diagnosis/incidents/steps.ts';
+import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../diagnosis/incidents/view.ts';
 
 export const threeOClock = Date.UTC(2026, 11, 20, 3);
 const at = (seconds: number): number => threeOClock + Math.round(seconds * 1000);

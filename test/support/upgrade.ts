@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { IncidentsView } from '../../http/incidents/view.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
 import { isDone } from '../history/facts.ts';
 import type { Append, Event, Read } from '../history/history.ts';
 import { LiveClient } from './liveClient.ts';

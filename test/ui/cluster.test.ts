@@ -1,7 +1,7 @@
 /** The Cluster page's calculations. The next step that it suggests is tested in test/command/cluster/electorate.test.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reasonFor, type Step } from '../../http/cluster/clusterSteps.ts';
+import { reasonFor, type Step } from '../../diagnosis/cluster/clusterSteps.ts';
 import { copiedShare, cutOffIn } from '../../ui/membership/parts.ts';
 import { clusterWords } from '../../ui/membership/words.ts';
 import { aCluster } from '../support/fakeFeed.ts';

@@ -1,7 +1,7 @@
 /** The Incidents page without a browser: its URL, its drawings and text, and opening saved files. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { causeWords, factsOf, sentence } from '../../http/incidents/words.ts';
+import { causeWords, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { linkTo, longestMs, nameOfOutage, placeIn, textOf } from '../../ui/incidents/address.ts';
 import { answerFor, nameOf, selectionIn } from '../../ui/incidents/answer.ts';
 import {

@@ -9,7 +9,7 @@
  *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Outage } from '../../http/incidents/view.ts';
+import type { Outage } from '../../diagnosis/incidents/view.ts';
 
 export const minuteMs = 60_000;
 /** Nodes keep their history for this long. */

@@ -1,7 +1,7 @@
 /** Explains the moment that the user selected: a peak in a chart, or an incident. Pure. */
-import { explain } from '../../http/incidents/judge.ts';
-import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../http/incidents/view.ts';
-import type { Calls } from '../../http/incidents/waits.ts';
+import { explain } from '../../diagnosis/incidents/judge.ts';
+import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../diagnosis/incidents/view.ts';
+import type { Calls } from '../../diagnosis/incidents/waits.ts';
 import { type Chosen, nameOfOutage } from './address.ts';
 import { isCall } from './drawing.ts';
 

@@ -1,9 +1,9 @@
 /** One card for each outage, worst first, and the list of administrative changes. Only the selected card is unfolded. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import { byHarm } from '../../http/incidents/outages.ts';
-import type { Incident, IncidentsView, Outage } from '../../http/incidents/view.ts';
-import { factsOf, sentence } from '../../http/incidents/words.ts';
+import { byHarm } from '../../diagnosis/incidents/outages.ts';
+import type { Incident, IncidentsView, Outage } from '../../diagnosis/incidents/view.ts';
+import { factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { format } from '../preferences.ts';
 import { nameOfOutage } from './address.ts';
 import { nameOf } from './answer.ts';

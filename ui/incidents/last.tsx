@@ -1,6 +1,6 @@
 /** One line for the overview: the most recent outages that matter, with links to their cards. */
-import type { IncidentsView } from '../../http/incidents/view.ts';
-import { factsOf } from '../../http/incidents/words.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import { factsOf } from '../../diagnosis/incidents/words.ts';
 import { isLive } from '../live.ts';
 import { usePolled } from '../usePolled.ts';
 import { linkTo } from './address.ts';

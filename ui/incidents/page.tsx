@@ -2,8 +2,8 @@
  * The incidents page: why was the cluster slow, or without a leader, at three o'clock? Shows all nodes' history on one timeline.
  */
 import { useSignal } from '@preact/signals';
-import type { IncidentsView } from '../../http/incidents/view.ts';
-import { factsOf, sentence } from '../../http/incidents/words.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import { factsOf, sentence } from '../../diagnosis/incidents/words.ts';
 import { useSubscription } from '../live.ts';
 import { format } from '../preferences.ts';
 import { Cards } from './cards.tsx';

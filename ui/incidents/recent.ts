@@ -1,6 +1,6 @@
 /** Keeps the outages of the last hour up to date. After the first request, it asks only about what can still change. Pure. */
-import { byHarm, isNodeLoss } from '../../http/incidents/outages.ts';
-import type { IncidentsView, Outage } from '../../http/incidents/view.ts';
+import { byHarm, isNodeLoss } from '../../diagnosis/incidents/outages.ts';
+import type { IncidentsView, Outage } from '../../diagnosis/incidents/view.ts';
 
 export interface Recent {
   /** Sorted by their start. */

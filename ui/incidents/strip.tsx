@@ -3,8 +3,8 @@
  *
  * A click selects the highest peak nearby. For the keyboard it is a slider, whose arrow keys step from one column to the next.
  */
-import type { NodePast, Slice } from '../../http/incidents/view.ts';
-import type { Calls } from '../../http/incidents/waits.ts';
+import type { NodePast, Slice } from '../../diagnosis/incidents/view.ts';
+import type { Calls } from '../../diagnosis/incidents/waits.ts';
 import { format } from '../preferences.ts';
 import { columnsOf, heightOf, levelsOf, pathOf, peakAt, type Span, shareOf, untoldOf } from './drawing.ts';
 import { choose, shownPlace } from './past.ts';

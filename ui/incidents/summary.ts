@@ -1,6 +1,6 @@
 /** The headline of an outage, for its card, the chart and the overview. */
-import type { Outage } from '../../http/incidents/view.ts';
-import { causeWords } from '../../http/incidents/words.ts';
+import type { Outage } from '../../diagnosis/incidents/view.ts';
+import { causeWords } from '../../diagnosis/incidents/words.ts';
 import { words } from './texts.ts';
 
 export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,7 +1,7 @@
 /** The timeline: client latencies, and below them the cluster's incidents. */
 
-import type { IncidentsView } from '../../http/incidents/view.ts';
-import { sentence } from '../../http/incidents/words.ts';
+import type { IncidentsView } from '../../diagnosis/incidents/view.ts';
+import { sentence } from '../../diagnosis/incidents/words.ts';
 import { nameOfOutage } from './address.ts';
 import { nameOf } from './answer.ts';
 import {

@@ -1,7 +1,7 @@
-/** The texts of the incidents page. The English sentences about incidents come from http/incidents/words.ts. Pure. */
+/** The texts of the incidents page. The English sentences about incidents come from diagnosis/incidents/words.ts. Pure. */
 
-import type { Incident } from '../../http/incidents/view.ts';
-import { duration, english, limitsOf, listOf, partsOf, period, type Words } from '../../http/incidents/words.ts';
+import type { Incident } from '../../diagnosis/incidents/view.ts';
+import { duration, english, limitsOf, listOf, partsOf, period, type Words } from '../../diagnosis/incidents/words.ts';
 import { formats } from '../format.ts';
 import { dictionary } from '../words.ts';
 

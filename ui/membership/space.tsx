@@ -1,6 +1,6 @@
 /** The serving node's advice about disk space. It shows nothing while there is nothing to do. */
-import type { SpaceView } from '../../http/cluster/space/spaceView.ts';
-import { deletedLines, keptLines, type Line, roomLines } from '../../http/cluster/space/words.ts';
+import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
+import { deletedLines, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
 import { call } from '../api.ts';
 import { isLive, members, state } from '../live.ts';
 import { wordsOf } from '../preferences.ts';

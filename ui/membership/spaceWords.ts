@@ -1,6 +1,6 @@
 /** The texts of the advice about disk space. Pure. */
-import { sizeOf } from '../../http/cluster/space/size.ts';
-import { english, megabytesOf } from '../../http/cluster/space/words.ts';
+import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
+import { english, megabytesOf } from '../../diagnosis/cluster/space/words.ts';
 import { dictionary } from '../words.ts';
 
 const size = (bytes: number): string => sizeOf(bytes).replace('.', ',');

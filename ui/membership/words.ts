@@ -1,5 +1,5 @@
 /** The texts of the cluster page. Pure. */
-import { english } from '../../http/cluster/clusterSteps.ts';
+import { english } from '../../diagnosis/cluster/clusterSteps.ts';
 import { dictionary } from '../words.ts';
 
 export const clusterWords = dictionary(

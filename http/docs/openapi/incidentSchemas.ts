@@ -1,5 +1,12 @@
-/** The response schemas of `GET /incidents`. The types are documented in more detail in http/incidents/view.ts. */
-import { type Absence, type Cause, eventKinds, type Incident, type NodePast, whys } from '../../incidents/view.ts';
+/** The response schemas of `GET /incidents`. The types are documented in more detail in diagnosis/incidents/view.ts. */
+import {
+  type Absence,
+  type Cause,
+  eventKinds,
+  type Incident,
+  type NodePast,
+  whys,
+} from '../../../diagnosis/incidents/view.ts';
 import { enumOf, listOf, nodeId, object, type Properties, ref, type Schema } from './legacySchema.ts';
 
 const heard = enumOf<NodePast['heard']>({ itself: true, answered: true, unreachable: true, too_old: true });

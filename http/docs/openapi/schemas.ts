@@ -3,8 +3,8 @@
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import { maxVoters, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import type { ClusterNode, NodeStatus, Role } from '../../../actors/status.ts';
+import { problemCodes } from '../../../diagnosis/cluster/problems.ts';
 import { type ErrorCode, errors } from '../../answer/errors.ts';
-import { problemCodes } from '../../cluster/problems.ts';
 import type { Relation } from '../../messages/reads.ts';
 import { maxMessageBytes } from '../../messages/requests.ts';
 import { groupSchemas } from './groupSchemas.ts';

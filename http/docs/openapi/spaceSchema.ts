@@ -1,5 +1,5 @@
 /** The answer to `GET /cluster/space`. */
-import type { Removal } from '../../cluster/space/spaceView.ts';
+import type { Removal } from '../../../diagnosis/cluster/space/spaceView.ts';
 import { enumOf, fields, listOf, nodeId, object, type Schema, whole } from './legacySchema.ts';
 
 const orNull = (schema: Schema): Schema => ({ anyOf: [schema, { type: 'null' }] });

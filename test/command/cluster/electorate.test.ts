@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { faultOfVoters, idsIn, planOf } from '../../../command/cluster/electorate.ts';
-import { keepLess, stepsFor } from '../../../http/cluster/clusterSteps.ts';
-import type { ClusterView, MemberView } from '../../../http/cluster/clusterView.ts';
+import { keepLess, stepsFor } from '../../../diagnosis/cluster/clusterSteps.ts';
+import type { ClusterView, MemberView } from '../../../diagnosis/cluster/clusterView.ts';
 
 /** Builds a view from entries such as `8001 votes`, `8003 votes down` and `8003 copies`. Each gets its own disk. */
 function clusterOf(words: string, more: Partial<ClusterView> = {}): ClusterView {

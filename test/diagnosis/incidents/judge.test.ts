@@ -1,13 +1,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { leaderlessCause } from '../../../http/incidents/causes.ts';
-import { explain, judge } from '../../../http/incidents/judge.ts';
-import { votersAt } from '../../../http/incidents/leaderTerms.ts';
-import { byHarm } from '../../../http/incidents/outages.ts';
-import { linkFailures } from '../../../http/incidents/reach.ts';
-import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.ts';
-import { causeWords, duration, factsOf, sentence } from '../../../http/incidents/words.ts';
+import { leaderlessCause } from '../../../diagnosis/incidents/causes.ts';
+import { explain, judge } from '../../../diagnosis/incidents/judge.ts';
+import { votersAt } from '../../../diagnosis/incidents/leaderTerms.ts';
+import { byHarm } from '../../../diagnosis/incidents/outages.ts';
+import { linkFailures } from '../../../diagnosis/incidents/reach.ts';
+import type { Absence, NodePast, PastEvent } from '../../../diagnosis/incidents/view.ts';
+import { causeWords, duration, factsOf, sentence } from '../../../diagnosis/incidents/words.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
 
 const Judge = suite('incidents: analysis');

@@ -1,9 +1,9 @@
 /** The advice about disk space, for real streams on disks whose sizes are made up. */
 import * as assert from 'uvu/assert';
 import { minRetainedBytesOf } from '../../../actors/protocol/membership/changes.ts';
+import { estimateDeletedBytes } from '../../../diagnosis/cluster/space/deletedBytes.ts';
+import type { SpaceView } from '../../../diagnosis/cluster/space/spaceView.ts';
 import { makeToken, tokensIn } from '../../../http/auth/tokenFile.ts';
-import { estimateDeletedBytes } from '../../../http/cluster/space/deletedBytes.ts';
-import type { SpaceView } from '../../../http/cluster/space/spaceView.ts';
 import { asJson, type HttpWorld, httpSuite } from '../../support/httpWorld.ts';
 import { slow } from '../../support/seeds.ts';
 
