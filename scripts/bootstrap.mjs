@@ -64,6 +64,7 @@ const sourceFolders = [
   'actors',
   'transport',
   'storage',
+  'diagnosis',
   'http',
   'client',
   'ui',

@@ -1,7 +1,7 @@
 /**
  * Enforces the architecture by reading the sources: which layer may import which, and which globals actors must not use.
  *
- *   protocol <- actors <- transport, storage, http <- server <- command <- scripts
+ *   protocol <- actors <- transport, storage, diagnosis <- http <- server <- command <- scripts
  *
  * The last three also use the client, but like all code outside `client/` and `test/`, only through the modules in `library`.
  *
@@ -45,16 +45,16 @@ const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors
 const shown = [
   'http/auth/rights.ts',
   ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
-  ...['http/live/protocol.ts', 'http/incidents/view.ts'],
+  ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
-  ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
-  ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `http/cluster/space/${name}.ts`),
+  ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
+  ...['size', 'sizeLimit', 'spaceView', 'words'].map((name) => `diagnosis/cluster/space/${name}.ts`),
   ...['judge', 'leaderTerms', 'causes', 'steps', 'waits', 'problems', 'changes', 'outages', 'reach', 'words'].map(
-    (name) => `http/incidents/${name}.ts`,
+    (name) => `diagnosis/incidents/${name}.ts`,
   ),
 ];
 /** The branches of the actor tree. They communicate by events, so each imports only itself and what all of them share. */
@@ -64,7 +64,7 @@ const branches = ['ingress', 'reads', 'election', 'membership', 'replication', '
 const belowBranches = [...edge, 'actors/runtime/', 'xstate-pinned', 'node:buffer', 'node:zlib'];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
-const belowServer = ['actors/', 'transport/', 'storage/', 'http/', 'client/', 'node:'];
+const belowServer = ['actors/', 'transport/', 'storage/', 'diagnosis/', 'http/', 'client/', 'node:'];
 const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
@@ -81,15 +81,16 @@ const rules: readonly Rule[] = [
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
   { of: 'storage/archive/s3.ts', may: ['storage/archive/', 'aws4fetch'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
+  { of: 'diagnosis/', may: ['diagnosis/', ...edge, 'node:timers/promises', 'node:zlib'] },
   // The declarations do no I/O and know no handler, so that the clients can take their types from them.
   {
     of: 'http/api/',
     may: [
-      ...['http/api/', 'http/answer/errors.ts', 'http/auth/covers.ts', 'http/auth/rights.ts', ...edge],
+      ...['http/api/', 'http/answer/errors.ts', 'http/auth/covers.ts', 'http/auth/rights.ts', 'diagnosis/', ...edge],
       ...['json', 'offsets', 'query', 'times'].map((name) => `http/request/${name}.ts`),
     ],
   },
-  { of: 'http/', may: ['http/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
+  { of: 'http/', may: ['http/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/runtime/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/node.ts', may: ['client/', 'node:os'] },
@@ -109,7 +110,7 @@ const rules: readonly Rule[] = [
   // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
   { of: 'scripts/experiment/', may: [...fromOutside, 'http/live/protocol.ts', 'node:', 'ws'] },
-  { of: 'testing/', may: ['testing/', 'client/', 'server/', 'actors/', 'transport/', 'storage/', 'http/', 'node:'] },
+  { of: 'testing/', may: ['testing/', 'server/', ...belowServer] },
   { of: 'scripts/test/', may: ['scripts/test/', 'server/program/arguments.ts', 'node:', 'uvu/run'] },
   { of: 'scripts/build/', may: ['scripts/build/', 'node:', 'esbuild'] },
   { of: 'scripts/example/', may: [...fromOutside, 'node:', 'esbuild'] },
@@ -169,7 +170,7 @@ function importsThatRun(file: string, source: string): string[] {
   const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
   return importsOf(code)
     .map((name) => resolved(file, name))
-    .filter((name) => /^(?:actors|http)\//.test(name) && !atBothEnds.includes(name))
+    .filter((name) => /^(?:actors|diagnosis|http)\//.test(name) && !atBothEnds.includes(name))
     .map((name) => `${file} must import only types of ${name}`);
 }
 
@@ -230,6 +231,7 @@ const folders = [
   'actors',
   'transport',
   'storage',
+  'diagnosis',
   'http',
   'client',
   'ui',
@@ -301,6 +303,7 @@ Arrows('that break the layering are reported with both file names', () => {
     ['actors/ports.ts', "export * from './election/election.ts';", ['actors/election/election.ts']],
     ['http/server.ts', "import type { N } from '../actors/node.ts';", ['actors/node.ts']],
     ['http/server.ts', "import type { NodeFacade } from '../actors/facade.ts';", []],
+    ['diagnosis/cluster/problems.ts', "import type { Edge } from '../../http/edge.ts';", ['http/edge.ts']],
     ['http/routes/deep.ts', "const s = await import('../../storage/fileDisk.ts');", ['storage/fileDisk.ts']],
     ['client/messages/reader.ts', "import { x } from '../../http/messages/json.ts';", ['http/messages/json.ts']],
     ['client/state/replica.ts', "import { transition } from 'xstate';", ['xstate']],

@@ -5,7 +5,7 @@
  *          <---- settle ----         <---------- RECALLED ----------
  *
  * - It must not slow down replication, so each part is requested separately and only one per peer is in flight.
- * - The caller (http/incidents/) defines the content. Here it is just a bounded number of bytes.
+ * - The caller (diagnosis/incidents/) defines the content. Here it is just a bounded number of bytes.
  */
 import type { PastOfPeer } from '../facade.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';

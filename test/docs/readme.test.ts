@@ -139,7 +139,7 @@ const anchorsOf = (text: string): Set<string> =>
     ),
   );
 
-const folders = 'actors|transport|storage|http|scripts|test|docs';
+const folders = 'actors|transport|storage|diagnosis|http|scripts|test|docs';
 
 Pages('name only files and folders that exist', () => {
   const named = new RegExp(`(?<![\\w/.-])(?:${folders})/(?:[\\w.-]+/)*(?:[\\w-]+(?:\\.[\\w]+)+)?(?![\\w*<])`, 'g');
@@ -202,7 +202,9 @@ function sources(folder: string): string[] {
     return entry.name.endsWith('.ts') ? [path.split(sep).join('/')] : [];
   });
 }
-const code = ['actors', 'transport', 'storage', 'http', 'server', 'command', 'scripts', 'client'].flatMap(sources);
+const code = ['actors', 'transport', 'storage', 'diagnosis', 'http', 'server', 'command', 'scripts', 'client'].flatMap(
+  sources,
+);
 const howItWorks = textOf('docs/how-it-works.md');
 /** A rule's row: `| R10a | what | where |`. */
 const ruleRows = protocolPages

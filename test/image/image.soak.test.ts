@@ -138,6 +138,7 @@ run('holds what a node needs in production, and nothing else', async () => {
     'actors',
     'client',
     'command',
+    'diagnosis',
     'http',
     'scripts',
     'server',
