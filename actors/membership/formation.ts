@@ -52,6 +52,8 @@ export interface FormationInput {
   readonly about: About;
   readonly priority: number;
   readonly memoryLost: boolean;
+  /** Whether PEERS lists another node. */
+  readonly hasPeers: boolean;
   readonly clock: Pick<Clock, 'now'>;
   readonly random: RandomSource;
   readonly log: LogLines;
@@ -200,6 +202,13 @@ const isLostEverywhere = ({
     const hello = handshakes.get(id)?.hello;
     return id === nodeId || (hello?.memoryLost === true && hello.incarnation === disk);
   });
+
+/**
+ * Whether no other node is known, so that no HELLO can be expected. A lost log has forgotten the voters that were added later, but
+ * PEERS or a promise to another node may still tell of them.
+ */
+const isAlone = ({ hasPeers, identity: { promisedTo, incarnation } }: FormationContext): boolean =>
+  !hasPeers && (promisedTo ?? incarnation) === incarnation;
 
 const secondReason = 'another process was already running as this node';
 const problemMessages: Readonly<Record<IdentityProblem, string>> = {
@@ -410,7 +419,12 @@ export const formation = setup({
       },
     },
     bound: {
-      entry: 'announceBound',
+      entry: [
+        'announceBound',
+        enqueueActions(({ context, enqueue }) => {
+          if (isAlone(context)) enqueue('clearDamageIfLostEverywhere');
+        }),
+      ],
       on: {
         'hello.received': {
           actions: [

@@ -180,7 +180,7 @@ const damaged: Kind = (status) => {
   const [cause, lastResort] = memoryLost
     ? [
         'This node keeps its log in memory, and lost it in a restart.',
-        'If a majority has lost the log, stop all nodes, then start them again: they will create an empty log.',
+        'If a majority has lost the log, stop all nodes, then start them again: they will create an empty log. If the voters have ever changed, empty the data folders first.',
       ]
     : [
         'The log on this disk is damaged; keep a copy of the folder.',

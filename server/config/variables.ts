@@ -187,7 +187,8 @@ export const variables: readonly Variable[] = [
     name: 'MEMORY',
     accepted: flag,
     byDefault: 'off',
-    meaning: 'keeps the log in memory only; it is lost if a majority of the nodes stops',
+    meaning:
+      'keeps the log in memory only; it is lost if a majority of the nodes stops, and begins empty once all have restarted',
   },
   {
     name: 'ARCHIVE_URL',

@@ -156,4 +156,15 @@ Runbook('says how to start again when a majority has lost a log that was kept in
   });
 });
 
+Runbook('needs no step when a single node that keeps its log in memory restarts', async () => {
+  await withRunningInProcess({ nodes: 1, env: { MEMORY: '1' } }, async (cluster) => {
+    for (const text of ['first', 'second', 'third']) {
+      assert.is((await cluster.node(1).post(text)).json.id, 1);
+      await cluster.kill(1);
+      cluster.start();
+      await cluster.ready();
+    }
+  });
+});
+
 Runbook.run();

@@ -94,6 +94,7 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
     about: { release: '1', address: '' },
     priority: 0,
     memoryLost: false,
+    hasPeers: true,
     clock: { now: () => 0 },
     random,
     log: aLog(),
@@ -263,6 +264,17 @@ Forming('an in-memory log restarts from scratch only if all nodes have lost it (
   refused.hello(2, lost);
   refused.hello(3, { ...lost, incarnation: 'another' });
   assert.is(clears(refused), 0);
+});
+
+Forming('a sole founder that lost its in-memory log starts from scratch, unless it knows of other nodes', () => {
+  const sole = { ...bound(1), roster: new Map([[1, 'disk 1']]), promisedTo: 'disk 1', damaged: true };
+  const clears = (identity: Identity, more: Partial<FormationInput> = {}): number =>
+    aFormation(identity, { memoryLost: true, hasPeers: false, ...more }).ear.named('writer', 'damage.clear').length;
+  assert.is(clears(sole), 1);
+  assert.is(clears(sole, { hasPeers: true }), 0);
+  assert.is(clears({ ...sole, promisedTo: 'disk 2' }), 0);
+  assert.is(clears({ ...sole, roster }), 0);
+  assert.is(clears(sole, { memoryLost: false }), 0);
 });
 
 Forming('a node that lost its in-memory log says so until it may vote and knows a leader', () => {
