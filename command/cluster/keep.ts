@@ -1,5 +1,5 @@
 /** `distributed-log keep`: sets the retention limits. */
-import { formatOfLimits, keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
+import { formatOfRetention, keepLess, reasonFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { keepCommand } from '../../diagnosis/cluster/space/sizeLimit.ts';
 import { called } from '../shared/called.ts';
@@ -40,7 +40,7 @@ On full disks, it waits until writes are accepted again. If the limits do not ac
       if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
         await confirmState(seen, change, context);
       else {
-        checkReleases(view, formatOfLimits);
+        checkReleases(view, formatOfRetention);
         context.warn(`${[wordsOf(limits, view), ...removedLimits(view.keep, limits)].join('\n')}\n`);
         const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, context.target)));
         if (step !== null) context.warn(`${reasonFor(step)}: ${called} ${step.command}\n`);

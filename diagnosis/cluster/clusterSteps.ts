@@ -11,7 +11,7 @@ import { advisedLimitOf, advisedShare, keepCommand, voterDisksOf } from './space
 /** The first log format that supports membership changes. */
 export const formatOfChanges = 2;
 /** The first log format that supports trimming and retention. */
-export const formatOfLimits = 3;
+export const formatOfRetention = 3;
 
 export type Step = { /** The arguments to `distributed-log`. */ readonly command: string } & (
   | { readonly kind: 'upgrade' | 'upgradeFirst'; readonly format: number }
@@ -37,7 +37,7 @@ export function stepsFor(view: ClusterView): readonly Step[] {
   if (is_changing || !hasMajority(view)) return [];
   const replacement = replacementIn(voters, nodes);
   const upgrade = { command: 'upgrade', format: format.known } as const;
-  const less = format.agreed < formatOfLimits ? null : keepLess(view, view.keep);
+  const less = format.agreed < formatOfRetention ? null : keepLess(view, view.keep);
   const limits = less === null ? [] : [less];
   if (replacement !== null)
     return [
