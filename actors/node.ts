@@ -5,26 +5,26 @@
  *
  * While leaving, the node transfers its leadership, waits for pending writes, and archives the last of them. The actor tree is:
  *
- *   node            statechart   startup and shutdown
- *   |- store        statechart   log recovery, and whether the disk has space
- *   |  `- writer    service      writes batches and promises to disk, with group commit
- *   |- clock        service      the Lamport clock
- *   |- formation    statechart   bootstraps the cluster and checks handshakes
- *   |- doubles      service      handles two processes that run as the same node
- *   |- election     statechart   leader election
- *   |- replicator   statechart   the pipeline's current role
- *   |- pipeline     service      log replication: batches, acknowledgements, the commit index
- *   |- gateway      statechart   admission control: whether writes are accepted
- *   |- ingress      service      client writes
- *   |- sessions     service      client reads
- *   |- council      service      admin requests, such as membership changes
- *   |- autoVote     statechart   asks for this node's vote, with AUTO_VOTE=1
- *   |- directory    service      the addresses of other nodes
- *   |- archive      service      uploads to an object store and reads from it, with ARCHIVE_URL
- *   |- metrics      service      counters and latencies
- *   |- observer     service      live views of this node and its peers, for the dashboard
- *   |- link:<peer>  statechart   the lifecycle of the connection to one peer
- *   `- wire:<peer>  service      encodes and decodes that connection's frames
+ *   node            statechart  node.ts                      startup and shutdown
+ *   |- store        statechart  store/store.ts               log recovery, and whether the disk has space
+ *   |  `- writer    service     store/writer.ts              writes batches and promises to disk, with group commit
+ *   |- clock        service     clock.ts                     the Lamport clock
+ *   |- formation    statechart  membership/formation.ts      bootstraps the cluster and checks handshakes
+ *   |- doubles      service     peers/duplicateNodes.ts      handles two processes that run as the same node
+ *   |- election     statechart  election/election.ts         leader election
+ *   |- replicator   statechart  replication/replicator.ts    the pipeline's current role
+ *   |- pipeline     service     replication/pipeline.ts      log replication: batches, acknowledgements, the commit index
+ *   |- gateway      statechart  ingress/gateway.ts           admission control: whether writes are accepted
+ *   |- ingress      service     ingress/ingress.ts           client writes
+ *   |- sessions     service     reads/reads.ts               client reads
+ *   |- council      service     membership/adminRequests.ts  admin requests, such as membership changes
+ *   |- autoVote     statechart  membership/autoVote.ts       asks for this node's vote, with AUTO_VOTE=1
+ *   |- directory    service     peers/directory.ts           the addresses of other nodes
+ *   |- archive      service     archive/archive.ts           uploads to an object store and reads from it, with ARCHIVE_URL
+ *   |- metrics      service     observer/metrics.ts          counters and latencies
+ *   |- observer     service     observer/observer.ts         live views of the nodes, for the dashboard
+ *   |- link:<peer>  statechart  peers/link.ts                the lifecycle of the connection to one peer
+ *   `- wire:<peer>  service     peers/wire.ts                encodes and decodes that connection's frames
  *
  * A statechart is an XState machine, used where states decide which events make sense. A service is a plain class that runs as
  * an actor (system.ts), which makes an event far cheaper. A client write passes only through services.
