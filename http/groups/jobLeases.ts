@@ -4,7 +4,7 @@ import { isError, type RequestError, type StreamsFacade } from '../../actors/fac
 import { objectIn } from '../../actors/protocol/formats/json.ts';
 import type { LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
 import type { Position } from '../../actors/protocol/groups/rows.ts';
-import { noCleanup } from '../../actors/protocol/jobs/keeper.ts';
+import { noCleanup } from '../../actors/protocol/jobs/lifecycle.ts';
 import { routingOf } from '../../actors/protocol/jobs/lines.ts';
 import { isWake, textOf } from '../../actors/protocol/jobs/messages.ts';
 import { folderOf, streamOf } from '../../actors/protocol/jobs/names.ts';

@@ -12,8 +12,8 @@ import type { RefusalReason } from '../streams/operations.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { type Consequence, logWithConsequences } from './consequences.ts';
 import { inDueOrder } from './dueOrder.ts';
-import { Keeper } from './keeper.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
+import { JobLifecycle } from './lifecycle.ts';
 import type { JobState } from './marks.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
 import type { ActionRequest } from './requests.ts';
@@ -59,19 +59,19 @@ export function planAction(
     return request.action === 'cancel' || record.job.state !== 'delayed' || timerOf(table, record) !== undefined;
   });
   const carryOut: Consequence = (journal) => {
-    const keeper = new Keeper(journal, group);
+    const lifecycle = new JobLifecycle(journal, group);
     if (request.action === 'retry')
       runNow(
-        keeper,
+        lifecycle,
         ids.map((id) => table.get(id) as JobRow),
       );
-    else for (const id of ids) keeper.cancel(table.get(id) as JobRow);
+    else for (const id of ids) lifecycle.cancel(table.get(id) as JobRow);
     letters.carryOut(journal);
   };
   return { count: ids.length + letters.count, carryOut };
 }
 
-function runNow({ journal, table, group }: Keeper, records: readonly JobRow[]): void {
+function runNow({ journal, table, group }: JobLifecycle, records: readonly JobRow[]): void {
   for (const record of records.filter(({ job }) => job.state === 'retrying')) {
     const position = withoutBackoff(positionOf(group, record), journal.moment.now);
     logWithConsequences(journal, [{ head: { kind: 'position', position }, messages: [] }]);
@@ -117,13 +117,13 @@ function planLetters(
   const missing = replays.filter(({ record }) => !record).length;
   if (missing > 0 && table.size + missing > limits.streams) return 'tooManyStreams';
   const carryOut: Consequence = (journal) => {
-    const keeper = new Keeper(journal, group);
-    journal.log({ ...discard, taken: replays.flatMap((each) => replay(keeper, each)) });
+    const lifecycle = new JobLifecycle(journal, group);
+    journal.log({ ...discard, taken: replays.flatMap((each) => replay(lifecycle, each)) });
   };
   return { count: replays.length, carryOut };
 }
 
-function replay(keeper: Keeper, { letter, record, dead }: Replay): TakenLetter[] {
-  const own = record ?? recreateRecord(keeper, dead as DeadJob);
-  return own ? [reopen(keeper, own, dead?.line ?? null, letter)] : [];
+function replay(lifecycle: JobLifecycle, { letter, record, dead }: Replay): TakenLetter[] {
+  const own = record ?? recreateRecord(lifecycle, dead as DeadJob);
+  return own ? [reopen(lifecycle, own, dead?.line ?? null, letter)] : [];
 }

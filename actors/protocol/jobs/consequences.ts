@@ -18,7 +18,7 @@ import type { StreamRow } from '../streams/rows.ts';
 import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { adoptLimits, drainCompanion, groupChanged, sweepAgain } from './declaring.ts';
-import { Keeper } from './keeper.ts';
+import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
 import { isOpen, type OutcomeState, withOutcome } from './marks.ts';
@@ -107,20 +107,21 @@ function ofAppend(
   }
   const folder = folderOf(head.name);
   if (isLine(folder)) return ofAppendToLine(table, group, head, messages, at);
-  if (folder === 'progress') return (journal) => noteSideStream(new Keeper(journal, group), head.name, 'hasProgress');
+  if (folder === 'progress')
+    return (journal) => noteSideStream(new JobLifecycle(journal, group), head.name, 'hasProgress');
   const before = asOpenJob(table.get(head.id));
   if (!before) return undefined;
   return (journal) => {
-    const keeper = new Keeper(journal, group);
-    if (!head.job || isOpen(head.job)) return keeper.restate(head.id);
-    keeper.ended(before, head.job.state as OutcomeState, messages.at(-1));
+    const lifecycle = new JobLifecycle(journal, group);
+    if (!head.job || isOpen(head.job)) return lifecycle.restate(head.id);
+    lifecycle.ended(before, head.job.state as OutcomeState, messages.at(-1));
     if (request?.kind === 'ack' && head.finish) adoptLimits(journal, group, head.finish);
   };
 }
 
-export function noteSideStream(keeper: Keeper, name: string, flag: 'hasProgress' | 'hasAttempts'): void {
-  const record = asJob(keeper.table.named(siblingOf(name)));
-  if (record && !record.job[flag]) keeper.mark(record, { ...record.job, [flag]: true });
+export function noteSideStream(lifecycle: JobLifecycle, name: string, flag: 'hasProgress' | 'hasAttempts'): void {
+  const record = asJob(lifecycle.table.named(siblingOf(name)));
+  if (record && !record.job[flag]) lifecycle.mark(record, { ...record.job, [flag]: true });
 }
 
 function ofAppendToLine(
@@ -134,29 +135,29 @@ function ofAppendToLine(
   // A finish passes the job whose turn it is. If that is a replay, it also passes the one that waits behind it.
   const passed = head.finish ? [jobAt(table, position), jobAt(table, { ...position, letter: null })] : [];
   return (journal) => {
-    const keeper = new Keeper(journal, group);
+    const lifecycle = new JobLifecycle(journal, group);
     const line = table.get(head.id) as StreamRow;
     const appended = messagesIn(line, [{ ...head, at, messages }], at, Infinity);
     if (folderOf(head.name) === 'sequences') {
       for (const copy of appended) {
-        const record = jobOfCopy(keeper, copy.value);
-        if (record && !record.job.copy) linkCopy(keeper, record, copy);
+        const record = jobOfCopy(lifecycle, copy.value);
+        if (record && !record.job.copy) linkCopy(lifecycle, record, copy);
       }
-      for (const { name } of head.timers) linkTimer(keeper, line, name);
-    } else if (head.finish) endRuns(keeper, passed, messages.at(-1));
-    else if (appended[0]) startRun(keeper, appended[0]);
-    if (passed[0] && !passed[0].job.letter) keeper.restate(passed[0].id);
-    keeper.advance(head.id);
+      for (const { name } of head.timers) linkTimer(lifecycle, line, name);
+    } else if (head.finish) endRuns(lifecycle, passed, messages.at(-1));
+    else if (appended[0]) startRun(lifecycle, appended[0]);
+    if (passed[0] && !passed[0].job.letter) lifecycle.restate(passed[0].id);
+    lifecycle.advance(head.id);
   };
 }
 
 /** A worker of 0.10.0 writes the outcome of a run only into its schedule's line. */
-function endRuns(keeper: Keeper, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
+function endRuns(lifecycle: JobLifecycle, passed: readonly (JobRow | undefined)[], outcome: Buffer | undefined): void {
   const state = outcome && outcomeStateOf(outcome);
   for (const [i, run] of passed.entries()) {
-    const record = run && asOpenJob(keeper.table.get(run.id));
-    if (record && i === 0 && state) keeper.end(record, state, repeatable(outcome));
-    else if (record) keeper.cancel(record);
+    const record = run && asOpenJob(lifecycle.table.get(run.id));
+    if (record && i === 0 && state) lifecycle.end(record, state, repeatable(outcome));
+    else if (record) lifecycle.cancel(record);
   }
 }
 
@@ -175,31 +176,37 @@ function ofPosition(write: Write, { position, finished }: PositionOperation): Co
   const isInLine = stream !== undefined && !stream.job && isLine(folderOf(stream.name));
   const hasPassed = finished !== undefined || position.count > before.count;
   return (journal) => {
-    const keeper = new Keeper(journal, group);
-    if (record && position.lease && !before.lease) noteWait(keeper, record, position);
-    if (record && before.lease && !position.lease) noteTry(keeper, write, record, before, hasPassed);
-    if (record && hasPassed) endPassedJob(keeper, write, record, before);
+    const lifecycle = new JobLifecycle(journal, group);
+    if (record && position.lease && !before.lease) noteWait(lifecycle, record, position);
+    if (record && before.lease && !position.lease) noteTry(lifecycle, write, record, before, hasPassed);
+    if (record && hasPassed) endPassedJob(lifecycle, write, record, before);
     if (!isInLine) return;
-    if (record) keeper.restate(record.id);
-    keeper.advance(position.stream);
+    if (record) lifecycle.restate(record.id);
+    lifecycle.advance(position.stream);
   };
 }
 
-function noteWait({ stats }: Keeper, record: JobRow, { lease, letter, error, failures, place }: Position): void {
+function noteWait({ stats }: JobLifecycle, record: JobRow, { lease, letter, error, failures, place }: Position): void {
   const isFirst = !letter && error === null && failures + place === 0;
   if (isFirst && lease?.startedAt) stats.waiting.add(lease.startedAt - record.time);
 }
 
 /** A lease has ended. That was a try unless it was given back, or no worker has had it. */
-function noteTry(keeper: Keeper, { request }: Write, record: JobRow, before: Position, hasPassed: boolean): void {
+function noteTry(
+  lifecycle: JobLifecycle,
+  { request }: Write,
+  record: JobRow,
+  before: Position,
+  hasPassed: boolean,
+): void {
   const lease = before.lease as Lease;
   if (lease.isRevoked || before.isDead) return;
   const thrown = thrownBy(request);
-  const { now } = keeper.journal.moment;
-  if (lease.startedAt && (thrown || hasPassed)) keeper.stats.running.add(now - lease.startedAt);
+  const { now } = lifecycle.journal.moment;
+  if (lease.startedAt && (thrown || hasPassed)) lifecycle.stats.running.add(now - lease.startedAt);
   if (!thrown) return;
-  keeper.stats.outcomes.failed++;
-  keeper.addAttempts(record.id, [failedAttempt(lease, now, thrown)]);
+  lifecycle.stats.outcomes.failed++;
+  lifecycle.addAttempts(record.id, [failedAttempt(lease, now, thrown)]);
 }
 
 /** The leader ends a lease by itself only when that has run out. */
@@ -210,16 +217,16 @@ function thrownBy(request: StreamRequest | undefined): string | undefined {
 }
 
 /** The queue has passed a job. If the write has not ended that, it has made it a dead letter, or has only acknowledged it. */
-function endPassedJob(keeper: Keeper, { table, steps }: Write, { id }: JobRow, before: Position): void {
-  const { group } = keeper;
+function endPassedJob(lifecycle: JobLifecycle, { table, steps }: Write, { id }: JobRow, before: Position): void {
+  const { group } = lifecycle;
   const record = asOpenJob(table.get(id));
   if (!record || group.positionIn(id).count < record.count) return;
-  if (timerOf(table, record)) return keeper.restate(id);
+  if (timerOf(table, record)) return lifecycle.restate(id);
   const name = deadLettersOf(group.row.name);
   if (steps.some(({ head, messages }) => head.kind === 'append' && head.name === name && messages.length > 0)) {
     const { tail, count } = table.named(name) as StreamRow;
     const letter = { offset: tail, count };
-    return keeper.end(
+    return lifecycle.end(
       record,
       'dead',
       deadOutcome(hasUsedAllTries(group.row, before) ? before : lostMessage, letter),
@@ -227,8 +234,8 @@ function endPassedJob(keeper: Keeper, { table, steps }: Write, { id }: JobRow, b
     );
   }
   // Its worker may still append a result, so the record gets no message.
-  keeper.mark(record, withOutcome(record.job, 'done'));
-  keeper.ended(record, 'done');
+  lifecycle.mark(record, withOutcome(record.job, 'done'));
+  lifecycle.ended(record, 'done');
 }
 
 // ------------------------------------------------------------------------------------------------------ deletions
@@ -251,7 +258,7 @@ function ofTruncation(table: StreamTable, row: StreamRow | undefined, cut: Point
   if (cut.count <= group.positionIn(row.id).count) return undefined;
   if (isLine(folderOf(row.name))) return (journal) => sweepAgain(journal, group);
   const record = asOpenJob(row);
-  return record && cut.count === row.count ? (journal) => new Keeper(journal, group).cancel(record) : undefined;
+  return record && cut.count === row.count ? (journal) => new JobLifecycle(journal, group).cancel(record) : undefined;
 }
 
 function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | undefined {
@@ -263,7 +270,7 @@ function ofDeletedRecord(table: StreamTable, record: JobRow): Consequence | unde
       if (side && !side.isDeleted) journal.log(deletionOf(table, side, journal.moment.now));
     }
     const group = queueOf(table, name);
-    if (group && isOpen(job)) new Keeper(journal, group).ended(record);
+    if (group && isOpen(job)) new JobLifecycle(journal, group).ended(record);
   };
 }
 
@@ -272,7 +279,7 @@ function ofLostLetters(table: StreamTable, row: StreamRow | undefined, cut: Poin
   const group = row && ownerOfLetters(table, row.name);
   if (!group || group.letters.replaying === 0 || (cut && cut.count <= group.letters.passed.count)) return undefined;
   return (journal) => {
-    if (cut) new Keeper(journal, group).takeLetters([], row.id, cut);
+    if (cut) new JobLifecycle(journal, group).takeLetters([], row.id, cut);
     sweepAgain(journal, group);
   };
 }

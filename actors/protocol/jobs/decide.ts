@@ -14,7 +14,7 @@ import type { StreamTable } from '../streams/table.ts';
 import { planAction } from './actions.ts';
 import type { Consequence } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
-import { Keeper } from './keeper.ts';
+import { JobLifecycle } from './lifecycle.ts';
 import { markAppends } from './marking.ts';
 import { doneOutcome, outcomeStateOf, textOf } from './messages.ts';
 import { folderOf, isLine } from './names.ts';
@@ -101,6 +101,6 @@ function releasing(group: Group, position: Position, request: ReceiptRequest): C
     const stream = journal.table.get(position.stream) as StreamRow;
     const released = { kind: 'position', position: { ...position, lease: null, place: 0 } } as const;
     journal.log(charged(group, stream, position, released, 1, journal.moment, request));
-    if (isLine(folderOf(stream.name))) new Keeper(journal, group).advance(stream.id);
+    if (isLine(folderOf(stream.name))) new JobLifecycle(journal, group).advance(stream.id);
   };
 }

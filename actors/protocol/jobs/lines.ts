@@ -3,8 +3,8 @@ import { objectIn } from '../formats/json.ts';
 import { timeText } from '../streams/envelopes.ts';
 import type { StreamMessage } from '../streams/reading.ts';
 import { hasRouting, type Routing, type StreamRow } from '../streams/rows.ts';
-import { type Keeper, noCleanup } from './keeper.ts';
 import { recordNameOf } from './letters.ts';
+import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 import { withState } from './marks.ts';
 import { digestOf, outcomeStateOf, textOf, withMembers } from './messages.ts';
 import { keyOf, prefixOf, streamOf } from './names.ts';
@@ -14,38 +14,43 @@ export const routingOf = ({ tenant, priority }: Routing): { readonly routing?: R
   hasRouting({ tenant, priority }) ? { routing: { tenant, priority } } : {};
 
 /** The open job with this record, if it is delivered from a line and is not being replayed. */
-function jobOfLine({ table }: Keeper, name: string): JobRow | undefined {
+function jobOfLine({ table }: JobLifecycle, name: string): JobRow | undefined {
   const record = asOpenJob(table.named(name));
   return record?.job.line === undefined || record.job.letter ? undefined : record;
 }
 
-export function jobOfCopy(keeper: Keeper, copy: Buffer): JobRow | undefined {
+export function jobOfCopy(lifecycle: JobLifecycle, copy: Buffer): JobRow | undefined {
   const id = textOf(objectIn(copy).id);
-  return id === undefined ? undefined : jobOfLine(keeper, streamOf(keeper.group.row.name, id));
+  return id === undefined ? undefined : jobOfLine(lifecycle, streamOf(lifecycle.group.row.name, id));
 }
-export const jobOfTimer = (keeper: Keeper, name: string): JobRow | undefined =>
-  jobOfLine(keeper, prefixOf(keeper.group.row.name) + name);
+export const jobOfTimer = (lifecycle: JobLifecycle, name: string): JobRow | undefined =>
+  jobOfLine(lifecycle, prefixOf(lifecycle.group.row.name) + name);
 
-export function linkCopy(keeper: Keeper, record: JobRow, { row, offset, count }: StreamMessage): void {
-  const mark = { ...withState(record.job, 'waiting', keeper.journal.moment.at), line: row.id, copy: { offset, count } };
+export function linkCopy(lifecycle: JobLifecycle, record: JobRow, { row, offset, count }: StreamMessage): void {
+  const mark = {
+    ...withState(record.job, 'waiting', lifecycle.journal.moment.at),
+    line: row.id,
+    copy: { offset, count },
+  };
   // An append sets the row's time, from which the job's wait is measured.
-  if (record.job.state !== 'delayed' || !keeper.append(record.name, {}, [], mark)) keeper.mark(record, mark);
+  if (record.job.state !== 'delayed' || !lifecycle.append(record.name, {}, [], mark)) lifecycle.mark(record, mark);
 }
 
 /** Call this when a timer of a sequence has been set or removed. */
-export function linkTimer(keeper: Keeper, line: StreamRow, name: string): void {
-  const record = jobOfTimer(keeper, name);
+export function linkTimer(lifecycle: JobLifecycle, line: StreamRow, name: string): void {
+  const record = jobOfTimer(lifecycle, name);
   if (!record || record.job.copy) return;
-  if (keeper.table.timers.get(line.id, name)) keeper.mark(record, { ...record.job, state: 'delayed', line: line.id });
-  else keeper.restate(record.id);
+  if (lifecycle.table.timers.get(line.id, name))
+    lifecycle.mark(record, { ...record.job, state: 'delayed', line: line.id });
+  else lifecycle.restate(record.id);
 }
 
 /**
  * A schedule's message becomes a job unless an earlier run is unfinished. But a run that keeps failing must not block a schedule that
  * has been corrected since, so a run with another value takes its place.
  */
-export function startRun(keeper: Keeper, { row, offset, count, time, due, value }: StreamMessage): void {
-  const { table, group } = keeper;
+export function startRun(lifecycle: JobLifecycle, { row, offset, count, time, due, value }: StreamMessage): void {
+  const { table, group } = lifecycle;
   if (outcomeStateOf(value) || group.letters.countWaitingIn(row.id) > 0) return;
   const position = group.positionIn(row.id);
   const unfinished = jobAt(table, position);
@@ -61,12 +66,12 @@ export function startRun(keeper: Keeper, { row, offset, count, time, due, value 
     added_at: `"${timeText(time)}"`,
   });
   const mark = { state: 'waiting', line: row.id, copy: { offset, count }, digest } as const;
-  keeper.append(freeNameOf(keeper, [usual]), { finish: noCleanup, ...routingOf(row.settings) }, [message], mark);
-  if (unfinished) keeper.cancel(unfinished);
+  lifecycle.append(freeNameOf(lifecycle, [usual]), { finish: noCleanup, ...routingOf(row.settings) }, [message], mark);
+  if (unfinished) lifecycle.cancel(unfinished);
 }
 
 /** The first of these names that no stream has, or else a new one. */
-export function freeNameOf({ table, group, journal }: Keeper, names: readonly string[]): string {
+export function freeNameOf({ table, group, journal }: JobLifecycle, names: readonly string[]): string {
   let name = names.find((each) => !table.named(each));
   for (let number = journal.moment.at; name === undefined || table.named(name); number++)
     name = streamOf(group.row.name, `~${number}`);

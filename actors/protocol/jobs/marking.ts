@@ -8,7 +8,7 @@ import type { AppendOperation, Operation } from '../streams/operations.ts';
 import type { StreamRow } from '../streams/rows.ts';
 import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
-import { cleanUpAtOnce, noCleanup } from './keeper.ts';
+import { cleanUpAtOnce, noCleanup } from './lifecycle.ts';
 import { isOpen, type JobMark, plainMark, unknownLine, withOutcome, withState } from './marks.ts';
 import { isWake, outcomeStateOf, textOf } from './messages.ts';
 import { folderOf, ownTimer, siblingOf } from './names.ts';

@@ -9,8 +9,8 @@ import type { StreamId } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Task } from '../task.ts';
 import { companionIn } from './declaring.ts';
-import type { Keeper } from './keeper.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
+import type { JobLifecycle } from './lifecycle.ts';
 import { isOpen, type QueueSettings, withOutcome } from './marks.ts';
 import { contentsOf, deadOutcome, isWake, textOf } from './messages.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
@@ -50,23 +50,23 @@ export function* matchLetter(
 }
 
 /** Returns false if the letter must be moved, but a worker has it now. */
-export function adoptLetter(keeper: Keeper, match: LetterMatch): boolean {
-  const { table, group } = keeper;
+export function adoptLetter(lifecycle: JobLifecycle, match: LetterMatch): boolean {
+  const { table, group } = lifecycle;
   const { stream, letter, dead } = match;
   if ((table.get(stream)?.cut.count ?? Infinity) >= letter.count) return true;
   const linked = recordOfLetter(table, dead, letter);
   const records = match.records.flatMap((id) => asJob(table.get(id)) ?? []);
-  const record = linked ?? records.find((each) => couldHaveDied(keeper, each, letter));
+  const record = linked ?? records.find((each) => couldHaveDied(lifecycle, each, letter));
   const isReplaying = group.letters.isReplaying(letter);
   const isUnrecorded = recordedIn(table, group.row.name, stream).count < letter.count;
   if (group.letters.isFinished(letter.count) && !isOpen(record?.job)) return true;
   const isOlder = group.row.queue?.phase !== 'restored';
   // The job was cancelled while its last try failed, or while it was being replayed.
   if (!record && (isOlder || isReplaying || isUnrecorded) && records.some(({ job }) => job.state === 'cancelled')) {
-    keeper.takeLetters([{ ...letter, waitsIn: noStream }], stream);
+    lifecycle.takeLetters([{ ...letter, waitsIn: noStream }], stream);
     return true;
   }
-  if (isReplaying) return isOpen(linked?.job) || adoptReplay(keeper, record, match);
+  if (isReplaying) return isOpen(linked?.job) || adoptReplay(lifecycle, record, match);
   if (!record || linked) return true;
   const mark = withOutcome(record.job, 'dead', letter);
   const outcome = deadOutcome(
@@ -74,13 +74,13 @@ export function adoptLetter(keeper: Keeper, match: LetterMatch): boolean {
     letter,
   );
   const finish = (group.row.queue as QueueSettings).keep;
-  const isAppended = (isOpen(record.job) || isUnrecorded) && keeper.append(record.name, { finish }, [outcome], mark);
-  if (!isAppended) keeper.mark(record, mark);
+  const isAppended = (isOpen(record.job) || isUnrecorded) && lifecycle.append(record.name, { finish }, [outcome], mark);
+  if (!isAppended) lifecycle.mark(record, mark);
   return true;
 }
 
 /** Whether the job is dead and has no later letter, or is open although its queue has passed it. */
-function couldHaveDied({ table, group }: Keeper, record: JobRow, letter: Point): boolean {
+function couldHaveDied({ table, group }: JobLifecycle, record: JobRow, letter: Point): boolean {
   const { job } = record;
   if (!isOpen(job)) return job.state === 'dead' && (job.letter?.offset ?? 0) < letter.offset;
   if (job.letter || timerOf(table, record) || group.positionIn(record.id).count < record.count) return false;
@@ -88,19 +88,19 @@ function couldHaveDied({ table, group }: Keeper, record: JobRow, letter: Point):
 }
 
 /** Before log format 8, a letter could wait without a record, in the record of a newer job, or in the stream of dead letters. */
-function adoptReplay(keeper: Keeper, known: JobRow | undefined, { letter, dead }: LetterMatch): boolean {
-  const { table, group } = keeper;
+function adoptReplay(lifecycle: JobLifecycle, known: JobRow | undefined, { letter, dead }: LetterMatch): boolean {
+  const { table, group } = lifecycle;
   const position = group.positionIn(group.letters.taken.get(letter.count)?.waitsIn ?? noStream);
   const hasItsTurn = position.letter?.offset === letter.offset;
   const isInPlace = known && position.stream === (dead.line ? table.named(dead.line)?.id : known.id);
   if (hasItsTurn && position.lease && !isInPlace) return false;
-  const record = known ?? recreateRecord(keeper, dead);
+  const record = known ?? recreateRecord(lifecycle, dead);
   if (!record) return true;
-  const taken = reopen(keeper, record, dead.line, letter);
+  const taken = reopen(lifecycle, record, dead.line, letter);
   if (taken.waitsIn !== position.stream) {
-    keeper.takeLetters([taken]);
-    if (hasItsTurn) keeper.reset(position);
+    lifecycle.takeLetters([taken]);
+    if (hasItsTurn) lifecycle.reset(position);
   }
-  keeper.restate(record.id);
+  lifecycle.restate(record.id);
   return true;
 }

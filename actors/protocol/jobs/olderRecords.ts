@@ -4,7 +4,7 @@ import type { ChorePorts } from '../streams/journal.ts';
 import { maxTextBytes } from '../streams/limits.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import type { Task } from '../task.ts';
-import type { Keeper } from './keeper.ts';
+import type { JobLifecycle } from './lifecycle.ts';
 import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from './messages.ts';
 import { siblingOf, streamOf } from './names.ts';
@@ -50,7 +50,7 @@ export function* findingsOf(
   return { line: streamOf(queue, sequence ?? '', 'sequences'), unique };
 }
 
-export function markFor({ table, group }: Keeper, row: StreamRow, found: Findings): JobMark {
+export function markFor({ table, group }: JobLifecycle, row: StreamRow, found: Findings): JobMark {
   if (found.outcome) return plainMark(found.outcome);
   const { digest, unique } = found;
   const lineRow = found.line === undefined ? undefined : table.named(found.line);

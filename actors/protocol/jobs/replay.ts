@@ -2,8 +2,8 @@
 import type { TakenLetter } from '../groups/letters.ts';
 import type { Point } from '../groups/rows.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
-import { type Keeper, noCleanup } from './keeper.ts';
 import { type DeadJob, recreatedMessageOf } from './letters.ts';
+import { type JobLifecycle, noCleanup } from './lifecycle.ts';
 import { freeNameOf, routingOf } from './lines.ts';
 import { plainMark } from './marks.ts';
 import { folderOf, keyOf } from './names.ts';
@@ -31,24 +31,29 @@ export function asListed(table: Table, dead: DeadJob, record: JobRow | undefined
   return { ...dead, id: keyOf(name), routing: { tenant, priority } };
 }
 
-export function recreateRecord(keeper: Keeper, dead: DeadJob): JobRow | undefined {
-  const name = freeNameOf(keeper, [dead.record, dead.spareRecord]);
+export function recreateRecord(lifecycle: JobLifecycle, dead: DeadJob): JobRow | undefined {
+  const name = freeNameOf(lifecycle, [dead.record, dead.spareRecord]);
   const fields = { finish: noCleanup, ...routingOf(dead.routing) };
-  const row = keeper.append(name, fields, [recreatedMessageOf(dead, name)], plainMark('dead'));
+  const row = lifecycle.append(name, fields, [recreatedMessageOf(dead, name)], plainMark('dead'));
   if (row && dead.attempts.length > 0)
-    keeper.addAttempts(
+    lifecycle.addAttempts(
       row.id,
       dead.attempts.map((attempt) => Buffer.from(attempt)),
     );
-  return asJob(keeper.table.named(name));
+  return asJob(lifecycle.table.named(name));
 }
 
 /** Returns where the letter is to wait. The caller logs that. */
-export function reopen(keeper: Keeper, record: JobRow, lineName: string | null, { offset, count }: Point): TakenLetter {
-  const line = lineName === null ? undefined : lineFor(keeper, lineName, record);
-  const since = keeper.journal.moment.at;
+export function reopen(
+  lifecycle: JobLifecycle,
+  record: JobRow,
+  lineName: string | null,
+  { offset, count }: Point,
+): TakenLetter {
+  const line = lineName === null ? undefined : lineFor(lifecycle, lineName, record);
+  const since = lifecycle.journal.moment.at;
   const { oldAttempts, hasProgress, hasAttempts } = record.job;
-  keeper.mark(record, {
+  lifecycle.mark(record, {
     state: 'waiting',
     since,
     line,
@@ -61,8 +66,8 @@ export function reopen(keeper: Keeper, record: JobRow, lineName: string | null, 
 }
 
 /** Returns undefined if the name belongs to a deleted stream that still has forks. No other job can be in that line. */
-function lineFor(keeper: Keeper, name: string, { settings }: StreamRow): StreamId | undefined {
+function lineFor(lifecycle: JobLifecycle, name: string, { settings }: StreamRow): StreamId | undefined {
   const ttlSeconds = folderOf(name) === 'schedules' ? scheduleTtlSeconds : null;
-  const line = keeper.table.named(name) ?? keeper.append(name, { ttlSeconds, ...routingOf(settings) }, []);
+  const line = lifecycle.table.named(name) ?? lifecycle.append(name, { ttlSeconds, ...routingOf(settings) }, []);
   return line?.isDeleted ? undefined : line?.id;
 }

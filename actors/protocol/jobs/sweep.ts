@@ -22,7 +22,7 @@ import { all, run, type Task } from '../task.ts';
 import { logWithConsequences, noteSideStream } from './consequences.ts';
 import { readsAtOnce } from './deaths.ts';
 import { beginPhase } from './declaring.ts';
-import { Keeper } from './keeper.ts';
+import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, jobOfTimer, linkCopy, linkTimer, startRun } from './lines.ts';
 import { unknownLine } from './marks.ts';
 import { type Folder, folderOf, prefixOf, siblingOf } from './names.ts';
@@ -62,7 +62,7 @@ export class Sweep {
   *#link(): Task {
     yield* this.#pages(undefined, (rows) => this.#markRecords(rows.filter(({ name }) => !folderOf(name))));
     for (const folder of ['progress', 'attempts'] as const)
-      yield* this.#pages(folder, (rows) => this.#each(rows, (keeper, row) => this.#adoptSideStream(keeper, row)));
+      yield* this.#pages(folder, (rows) => this.#each(rows, (lifecycle, row) => this.#adoptSideStream(lifecycle, row)));
     yield* this.#pages('sequences', (rows) => this.#linkSequences(rows));
     yield* this.#pages('schedules', (rows) => this.#linkRuns(rows));
     // A replay that dies before the first round has reached its letter leaves a new one.
@@ -75,28 +75,31 @@ export class Sweep {
     yield* this.#pages(undefined, (rows) => {
       const removed = rows.filter((row) => hasLostItsCopy(committed, row));
       if (removed.length === 0) return pause(0);
-      return this.#each(removed, (keeper, row) => hasLostItsCopy(keeper.table, row) && keeper.cancel(row as JobRow));
+      return this.#each(
+        removed,
+        (lifecycle, row) => hasLostItsCopy(lifecycle.table, row) && lifecycle.cancel(row as JobRow),
+      );
     });
     for (const folder of ['sequences', 'schedules'] as const)
       yield* this.#pages(folder, (rows) => this.#each(rows, advanceLine));
     yield* this.#write(({ journal, group }) => beginPhase(journal, group, 'active'));
   }
 
-  *#write(write: (keeper: Keeper) => void): Task {
+  *#write(write: (lifecycle: JobLifecycle) => void): Task {
     yield* this.#ports.write((journal) => {
       const group = journal.table.groups.get(this.#row.id);
       this.#isOutdated ||= group?.row.queue?.since !== this.#row.queue?.since;
-      if (group && !this.#isOutdated) write(new Keeper(journal, group));
+      if (group && !this.#isOutdated) write(new JobLifecycle(journal, group));
     });
     yield* this.#ports.pause(0);
   }
 
   /** Calls `change` with the newest row of each stream that still exists. */
-  #each(rows: readonly StreamRow[], change: (keeper: Keeper, row: StreamRow, i: number) => void): Task {
-    return this.#write((keeper) => {
+  #each(rows: readonly StreamRow[], change: (lifecycle: JobLifecycle, row: StreamRow, i: number) => void): Task {
+    return this.#write((lifecycle) => {
       for (const [i, { id }] of rows.entries()) {
-        const row = keeper.table.get(id);
-        if (row && !row.isDeleted) change(keeper, row, i);
+        const row = lifecycle.table.get(id);
+        if (row && !row.isDeleted) change(lifecycle, row, i);
       }
     });
   }
@@ -125,25 +128,25 @@ export class Sweep {
       findingsOf(this.#ports, this.#row.name, id, this.#isRestored),
     );
     const changed: StreamRow[] = [];
-    yield* this.#each(rows, (keeper, row, i) => {
+    yield* this.#each(rows, (lifecycle, row, i) => {
       const found = findings[i];
-      if (row.job) keeper.restate(row.id);
+      if (row.job) lifecycle.restate(row.id);
       else if (found?.line !== undefined && row.tail !== rows[i]?.tail) changed.push(row);
-      else if (found) keeper.mark(row, markFor(keeper, row, found));
-      condemnIfSpent(keeper, row.id);
+      else if (found) lifecycle.mark(row, markFor(lifecycle, row, found));
+      condemnIfSpent(lifecycle, row.id);
     });
     // A timer has fired since the read, and its message decides where the job runs.
     if (changed.length > 0) yield* this.#markRecords(changed);
   }
 
-  #adoptSideStream(keeper: Keeper, row: StreamRow): void {
-    const { table, journal } = keeper;
+  #adoptSideStream(lifecycle: JobLifecycle, row: StreamRow): void {
+    const { table, journal } = lifecycle;
     const record = table.named(siblingOf(row.name));
     const flag = folderOf(row.name) === 'progress' ? 'hasProgress' : 'hasAttempts';
     // The job may come from an earlier restore, so its mark overrules the offsets.
     if (record?.job?.[flag]) return;
     // An earlier job may have had the same id.
-    if (record && (this.#isRestored || row.tail > record.first)) noteSideStream(keeper, row.name, flag);
+    if (record && (this.#isRestored || row.tail > record.first)) noteSideStream(lifecycle, row.name, flag);
     else if (finishOf(row)) journal.log(deletionOf(table, row, journal.moment.now));
   }
 
@@ -176,16 +179,16 @@ export class Sweep {
 
   /** The id of a cancelled job may have been used again, so only the last copy in the job's own sequence counts. */
   #linkCopies(copies: readonly StreamMessage[]): Task {
-    return this.#write((keeper) => {
-      const { table, group } = keeper;
+    return this.#write((lifecycle) => {
+      const { table, group } = lifecycle;
       for (const copy of copies) {
-        const record = jobOfCopy(keeper, copy.value);
+        const record = jobOfCopy(lifecycle, copy.value);
         const position = group.positionIn(copy.row.id);
         if (!record || copy.count <= position.count || copy.offset < (record.job.copy?.offset ?? 0)) continue;
         const isOwnLine = (table.get(record.job.line ?? unknownLine) ?? copy.row).id === copy.row.id;
         const isDue = !timerOf(table, record) && group.positionIn(record.id).count === record.count;
-        if (isOwnLine && isDue && copy.offset !== record.job.copy?.offset) linkCopy(keeper, record, copy);
-        if (copy.count === position.count + 1) advanceLine(keeper, copy.row);
+        if (isOwnLine && isDue && copy.offset !== record.job.copy?.offset) linkCopy(lifecycle, record, copy);
+        if (copy.count === position.count + 1) advanceLine(lifecycle, copy.row);
       }
     });
   }
@@ -200,7 +203,7 @@ export class Sweep {
         if (names.push(name) === timerLimits.inWrite) break;
       from = names.length === timerLimits.inWrite ? nextAfter(names.at(-1) as string) : null;
       const unlinked = names.filter((name) => committed.named(prefix + name)?.job?.line !== id);
-      if (unlinked.length > 0) yield* this.#write((keeper) => linkOrRemove(keeper, id, unlinked));
+      if (unlinked.length > 0) yield* this.#write((lifecycle) => linkOrRemove(lifecycle, id, unlinked));
       else if (from !== null) yield* this.#ports.pause(0);
     }
   }
@@ -209,9 +212,9 @@ export class Sweep {
     for (const { id } of lines) {
       const [next] = yield* this.#ports.read(id, this.#firstNeededIn(id), 1);
       if (!next) continue;
-      yield* this.#each([next.row], (keeper, line) => {
-        if (keeper.table.jobs.withCopy(id, next.count) === undefined) startRun(keeper, next);
-        advanceLine(keeper, line);
+      yield* this.#each([next.row], (lifecycle, line) => {
+        if (lifecycle.table.jobs.withCopy(id, next.count) === undefined) startRun(lifecycle, next);
+        advanceLine(lifecycle, line);
       });
     }
   }
@@ -235,8 +238,8 @@ export class Sweep {
       );
       let left = matches.filter((match) => match !== undefined);
       do {
-        yield* this.#write((keeper) => {
-          left = left.filter((match) => !adoptLetter(keeper, match));
+        yield* this.#write((lifecycle) => {
+          left = left.filter((match) => !adoptLetter(lifecycle, match));
         });
         if (left.length > 0) yield* ports.pause(leasedLetterMs);
       } while (left.length > 0 && !this.#isOutdated);
@@ -246,7 +249,7 @@ export class Sweep {
 }
 
 /** Before log format 8, and in a backup, a job that has used all its tries waits for a claim. If clocks differ, it may also back off. */
-function condemnIfSpent({ journal, table, group }: Keeper, stream: StreamId): void {
+function condemnIfSpent({ journal, table, group }: JobLifecycle, stream: StreamId): void {
   const position = group.positionIn(stream);
   if (hasUsedAllTries(group.row, position) && !position.lease && !group.dying.has(stream) && jobAt(table, position))
     logWithConsequences(journal, [{ head: { kind: 'position', position: dying(position) }, messages: [] }]);
@@ -261,19 +264,19 @@ function hasLostItsCopy(table: Table, row: StreamRow): boolean {
   return !line || line.isDeleted || (copy !== undefined && copy.count <= line.cut.count);
 }
 
-function advanceLine(keeper: Keeper, { id }: StreamRow): void {
-  keeper.advance(id);
-  condemnIfSpent(keeper, id);
+function advanceLine(lifecycle: JobLifecycle, { id }: StreamRow): void {
+  lifecycle.advance(id);
+  condemnIfSpent(lifecycle, id);
 }
 
 /** A timer may have any name, so the id in its message decides whether it has an open job. */
-function linkOrRemove(keeper: Keeper, line: StreamId, names: readonly string[]): void {
+function linkOrRemove(lifecycle: JobLifecycle, line: StreamId, names: readonly string[]): void {
   const strays = names.filter((name) => {
-    const timer = keeper.table.timers.get(line, name);
-    const record = timer && (jobOfTimer(keeper, name) ?? jobOfCopy(keeper, Buffer.from(timer.value)));
+    const timer = lifecycle.table.timers.get(line, name);
+    const record = timer && (jobOfTimer(lifecycle, name) ?? jobOfCopy(lifecycle, Buffer.from(timer.value)));
     return timer && (!record || (record.job.line !== unknownLine && record.job.line !== line));
   });
-  if (strays.length > 0) keeper.removeTimers(line, strays);
-  const row = keeper.table.get(line);
-  for (const name of names) if (row && keeper.table.timers.get(line, name)) linkTimer(keeper, row, name);
+  if (strays.length > 0) lifecycle.removeTimers(line, strays);
+  const row = lifecycle.table.get(line);
+  for (const name of names) if (row && lifecycle.table.timers.get(line, name)) linkTimer(lifecycle, row, name);
 }

@@ -13,7 +13,7 @@ import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Consequence } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
-import { Keeper } from './keeper.ts';
+import { JobLifecycle } from './lifecycle.ts';
 import { markOfNewJob } from './marking.ts';
 import { skippedOutcome, textOf } from './messages.ts';
 import { folderOf, prefixOf, queueNameOf, streamOf } from './names.ts';
@@ -82,7 +82,7 @@ export function decideUnique(
     for (const name of replaced) {
       const group = queueOf(table, name);
       const record = asOpenJob(table.named(name));
-      if (group && record) new Keeper(journal, group).cancel(record);
+      if (group && record) new JobLifecycle(journal, group).cancel(record);
     }
   };
   return { steps, afterwards };

@@ -1,8 +1,8 @@
 /** A sequence is not moved past its cancelled jobs. */
-import * as real from '../../../../actors/protocol/jobs/keeper.ts';
+import * as real from '../../../../actors/protocol/jobs/lifecycle.ts';
 
-export * from '../../../../actors/protocol/jobs/keeper.ts';
+export * from '../../../../actors/protocol/jobs/lifecycle.ts';
 
-export class Keeper extends real.Keeper {
+export class JobLifecycle extends real.JobLifecycle {
   override reset(): void {}
 }

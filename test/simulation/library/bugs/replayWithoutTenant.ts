@@ -3,5 +3,5 @@ import * as real from '../../../../actors/protocol/jobs/replay.ts';
 
 export * from '../../../../actors/protocol/jobs/replay.ts';
 
-export const recreateRecord: typeof real.recreateRecord = (keeper, dead) =>
-  real.recreateRecord(keeper, { ...dead, routing: {} });
+export const recreateRecord: typeof real.recreateRecord = (lifecycle, dead) =>
+  real.recreateRecord(lifecycle, { ...dead, routing: {} });

@@ -302,7 +302,7 @@ export const libraryBugs: readonly LibraryBug[] = [
   {
     name: 'a cancelled job of a sequence gets a lease',
     file: 'cancelledLeased',
-    replaces: 'actors/protocol/jobs/keeper',
+    replaces: 'actors/protocol/jobs/lifecycle',
     breaks: 'L38',
     measured: 5,
     plan: { ...calm, queue: plainQueue },

@@ -29,7 +29,7 @@ export const cleanUpAtOnce: FinishLimits = { keepSeconds: 0, keepStreams: null }
 /** A line is truncated once its queue has passed this many messages. */
 const messagesPerTruncation = 64;
 
-export class Keeper {
+export class JobLifecycle {
   readonly journal: Journal;
   readonly table: StreamTable;
   readonly group: Group;
