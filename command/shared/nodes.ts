@@ -1,5 +1,12 @@
 /** Asks each node for its `/health`, and turns the answers into advice for the operator. */
-import { absentVoters, adviceForAbsent, named } from '../../diagnosis/cluster/clusterAdvice.ts';
+import {
+  absentVoters,
+  adviceForAbsent,
+  isLearnerCode,
+  learnerCauses,
+  learnerWithoutLeader,
+  named,
+} from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { called } from './called.ts';
@@ -165,9 +172,10 @@ function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): rea
     const { health } = node;
     if (health === undefined) continue;
     for (const { code, hint } of health.troubles ?? []) {
+      if (replaced.includes(code)) continue;
       // Releases up to 0.7.1 advise `voters` even without a leader, where it cannot work.
-      if (replaced.includes(code) || (!knowsLeader(node) && hint.includes('distributed-log voters'))) continue;
-      const line = `${code}: ${hint}`;
+      const isStranded = isLearnerCode(code) && !knowsLeader(node);
+      const line = `${code}: ${isStranded ? `${learnerCauses[code]} ${learnerWithoutLeader}` : hint}`;
       sources.set(line, (sources.get(line) ?? new Set()).add(health.node_id));
     }
   }

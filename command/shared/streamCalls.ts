@@ -343,8 +343,8 @@ export class StreamCalls {
     return call.catch((error: unknown) => {
       signal.throwIfAborted();
       if (!(error instanceof LogError)) throw error;
-      const isAboutToken = error.code === 'TOKEN_REQUIRED' && !error.message.includes(':'); // A detail would say more.
-      throw new LogError(error.code, isAboutToken ? tokenAdvice(target) : wordsOf(error), { outcome: error.outcome });
+      const words = error.code === 'TOKEN_REQUIRED' ? tokenAdvice(target) : wordsOf(error);
+      throw new LogError(error.code, words, { outcome: error.outcome });
     });
   }
 }

@@ -43,3 +43,13 @@ export function leaderTooOld({ nodes }: ClusterView): string | null {
   const old = nodes.filter(({ format, is_up, is_leader }) => (is_up || is_leader) && format === 1).map(({ id }) => id);
   return `the leader, node ${leader.id}, runs release 0.1.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
 }
+
+/** Why a node does not vote, by the code of its problem. */
+export const learnerCauses = {
+  IDENTITY_LOST:
+    'The cluster knows this node with another data folder, so it does not vote. If you still have the original folder, start the node with it.',
+  NOT_A_VOTER: 'This node is not one of the voters, which may be intentional.',
+};
+export const isLearnerCode = (code: string | null): code is keyof typeof learnerCauses =>
+  code !== null && Object.hasOwn(learnerCauses, code);
+export const learnerWithoutLeader = 'It cannot replicate the log until it reaches a leader.';

@@ -8,7 +8,14 @@
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
 import { archiveProblem } from './archiveProblems.ts';
-import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
+import {
+  absentVoters,
+  adviceForAbsent,
+  isLearnerCode,
+  learnerCauses,
+  learnerWithoutLeader,
+  named,
+} from './clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
 import { limitUses } from './limitUse.ts';
@@ -135,25 +142,23 @@ const voterDown: Kind = (status, needs) => {
   const view = viewWithRefused(status, needs);
   const nodes = absentVoters(view);
   if (nodes.length === 0 || !hasMajority(view)) return null;
-  const steps = stepsFor(view).some(({ kind }) => kind === 'replace') ? ` ${commandsFor(status.nodeId, view)}` : '';
+  // Only a leader can change the voters.
+  const mayReplace = status.leaderId !== null && stepsFor(view).some(({ kind }) => kind === 'replace');
+  const steps = mayReplace ? ` ${commandsFor(status.nodeId, view)}` : '';
   return { code: 'VOTER_DOWN', nodes, hint: adviceForAbsent(view) + steps };
 };
 
 /** A learner replicates the log from the leader, and only a leader can make it a voter (R25). */
 const notVoting: Kind = (status, { node }) => {
   const { identityTrouble: code, nodeId, leaderId } = status;
-  if ((code !== 'IDENTITY_LOST' && code !== 'NOT_A_VOTER') || isLeftBehind(status)) return null;
-  const cause =
-    code === 'IDENTITY_LOST'
-      ? 'The cluster knows this node with another data folder, so it does not vote. If you still have the original folder, start the node with it.'
-      : 'This node is not one of the voters, which may be intentional.';
+  if (!isLearnerCode(code) || isLeftBehind(status)) return null;
   const removal =
     'An operator has removed this node from the voters, and AUTO_VOTE does not undo that for this data folder. Stop the node if you no longer need it.';
   const next =
     leaderId === null
-      ? 'It cannot replicate the log until it reaches a leader.'
+      ? learnerWithoutLeader
       : `It replicates the log as a learner. ${commandsFor(nodeId, viewOf(node.cluster()))}`;
-  return { code, hint: `${status.wasRemoved ? removal : cause} ${next}` };
+  return { code, hint: `${status.wasRemoved ? removal : learnerCauses[code]} ${next}` };
 };
 
 /** Both sides report a mismatch, because neither knows which of them is wrong. */
