@@ -2,5 +2,6 @@
  * How the library lays out envelopes and queues in streams, for the dashboard and the command, which read them directly. It is apart from
  * raw.ts so that a page need not load the code for connections. It is not part of the public API.
  */
+export { jsonText } from './jsonText.ts';
 export { isJob, isOutcome, Layout, type Outcome, ownTimer, placeOf } from './queues/layout.ts';
 export { envelopeOf } from './streams/envelope.ts';

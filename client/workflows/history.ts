@@ -8,6 +8,7 @@
  * - If a record lacks a value, the events are folded from the last complete record, and only that value is taken from them (replay.ts).
  * - The messages since the last whole record are smaller than that record. So the stream grows, and is read, in linear time.
  */
+import { jsonText } from '../jsonText.ts';
 import { hashOf, noOffset } from '../streams/calls.ts';
 import type { Envelope } from '../types.ts';
 import { type Failure, type Hole, type Instance, isComplete, isOver, liveValues } from './instance.ts';
@@ -114,7 +115,7 @@ export class History {
       this.#ended.add(message);
       this.unrecordedCount++;
     }
-    if (this.#wholeLength > smallLength) this.#lengthSinceWhole += JSON.stringify(message).length;
+    if (this.#wholeLength > smallLength) this.#lengthSinceWhole += jsonText(message).length;
 
     const pieces = this.#pieces;
     this.#pieces = message.$step?.pieces ? { head: message.$step, texts: [] } : undefined;
@@ -143,7 +144,7 @@ export class History {
     this.recordedAt = this.offset;
     this.unrecordedCount = 0;
     if (isWhole) {
-      this.#wholeLength = JSON.stringify(recorded).length;
+      this.#wholeLength = jsonText(recorded).length;
       this.#lengthSinceWhole = 0;
       this.#hasPlace = head.after !== undefined;
     }

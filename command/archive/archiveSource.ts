@@ -1,4 +1,5 @@
 /** What `archive verify` and `archive restore` share: the store, the choice of a timeline, and exit codes. */
+
 import { Bucket } from '../../actors/archive/bucket.ts';
 import { ArchiveError, type Task, Tasks } from '../../actors/archive/tasks.ts';
 import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
@@ -17,6 +18,7 @@ import {
 import type { Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { Progress } from '../shared/progress.ts';
+import { writeVisibly } from '../shared/visible.ts';
 import { type ListedTimeline, tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
 
 export const urlHelp = `URL is the cluster's ARCHIVE_URL (default: that variable), or one timeline below it. If it holds several timelines, the command
@@ -97,7 +99,7 @@ export async function withArchive(
   const progress = new Progress(io.stderr);
   const tell = (text: string): void => {
     progress.clear();
-    io.stderr.write(`${text}\n`);
+    writeVisibly(io.stderr, `${text}\n`);
   };
   const interrupt = (): void => {
     tell(`${failed}: interrupted. To start over, run the same command again.`);
@@ -126,7 +128,7 @@ export async function withArchive(
     const timeline = await run(chooseTimeline(source, root.url, named?.name ?? null));
     const report = await work({ source, timeline, progress, run });
     progress.clear();
-    io.stdout.write(`${report}\n`);
+    writeVisibly(io.stdout, `${report}\n`);
     return exitCodes.done;
   } catch (error) {
     if (!(error instanceof ArchiveError || error instanceof ExitError)) throw error;

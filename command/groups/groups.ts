@@ -4,6 +4,7 @@ import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { companionOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
+import { jsonText } from '../../client/stored.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
@@ -73,11 +74,14 @@ async function show(name: string, context: CommandContext): Promise<void> {
     await context.out.say(`These are ${rows.length} of ${group.lagging_streams} streams with lag.\n`);
 }
 
+/** Whoever may write to the stream of dead letters can put any value into their fields. */
+const cellOf = (field: unknown): string => visible(typeof field === 'string' ? field : jsonText(field));
+
 async function listLetters(name: string, context: CommandContext): Promise<void> {
   const rows: string[][] = [];
   for await (const { line, letter, stream = '', error, lost } of new StreamCalls(context).deadLetters(name)) {
     if (context.isJson) await context.out.say(`${line}\n`);
-    else rows.push([letter, visible(`${stream}`), visible(lost ? `${lost} messages were trimmed` : `${error ?? ''}`)]);
+    else rows.push([letter, cellOf(stream), lost ? `${cellOf(lost)} messages were trimmed` : cellOf(error ?? '')]);
   }
   if (rows.length > 0) await context.out.say(aligned([['letter', 'stream', 'error'], ...rows]));
   else if (!context.isJson) context.warn(`The group ${name} has no dead letters.\n`);

@@ -1,5 +1,7 @@
 /** Formats a job's status, for people and as JSON. Pure. */
+
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../client/node.ts';
+import { jsonText } from '../../client/stored.ts';
 import { counted } from '../shared/counted.ts';
 import { visible } from '../shared/visible.ts';
 
@@ -53,7 +55,7 @@ function linesOf(job: string, status: JobStatus): string[] {
 }
 
 const labelled = (label: string, value: unknown): string[] =>
-  value === undefined ? [] : [`${label}: ${JSON.stringify(value)}`];
+  value === undefined ? [] : [`${label}: ${jsonText(value)}`];
 
 export function jsonOf(status: DetailedJobStatus): object {
   const fields = status.state === 'waiting' ? { state: status.state, waits_for: status.waitsFor } : status;

@@ -1,5 +1,7 @@
 /** The part of `distributed-log jobs` that adds a job, or shows, waits for or cancels one. */
+
 import type { Job } from '../../client/node.ts';
+import { jsonText } from '../../client/stored.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -75,7 +77,7 @@ async function wait(job: Job<unknown>, subject: Subject, context: CommandContext
   progress.tell(() => `Waiting for the job ${visible(job.id, true)}`);
   try {
     const result = await job.result({ signal }).finally(() => progress.clear());
-    await context.report({ ...subject, state: 'done', result }, visible(JSON.stringify(result ?? null), true));
+    await context.report({ ...subject, state: 'done', result }, visible(jsonText(result), true));
   } catch (error) {
     if (signal.aborted) throw new ExitError('interrupted', `This has not cancelled the job. See: ${checkOf(subject)}`);
     if (!hasCode(error, 'JOB_DEAD') && !hasCode(error, 'JOB_CANCELLED')) throw error;

@@ -2,6 +2,7 @@
  * `distributed-log rescue FOLDER`: disaster recovery. When a majority of the voters is permanently lost, it makes the best
  * surviving node the only voter (R42).
  */
+
 import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { Reader } from '../../server/config/reader.ts';
 import { tlsUses } from '../../server/config/variables.ts';
@@ -17,6 +18,7 @@ import { called } from '../shared/called.ts';
 import type { Command, Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { ask } from '../shared/question.ts';
+import { writeVisibly } from '../shared/visible.ts';
 
 const name = `${called} rescue`;
 
@@ -61,8 +63,9 @@ CLUSTER_SECRET and PEERS as the node.
       );
       return exitCodes.done;
     } catch (error) {
-      if (!(error instanceof ExitError)) io.stderr.write(`Nothing was changed. ${folder}: ${messageOf(error)}\n`);
-      else io.stderr.write(`${error.message}\n`);
+      if (!(error instanceof ExitError))
+        writeVisibly(io.stderr, `Nothing was changed. ${folder}: ${messageOf(error)}\n`);
+      else writeVisibly(io.stderr, `${error.message}\n`);
       return error instanceof ExitError ? error.code : exitCodes.failed;
     } finally {
       node?.close();
@@ -83,7 +86,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
     others.map(async (voter) => [voter, await askVoter(links, voter, identity)] as const),
   );
   for (const [voter, answer] of asked)
-    io.stderr.write(`${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
+    writeVisibly(io.stderr, `${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
   const answers = new Map(asked.map(([{ disk }, answer]) => [disk, answer]));
   const nextId = wanted.nextId ?? node.nextId;
   const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
@@ -91,7 +94,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   const least = log.nextId + minIdGap;
   if (nextId < least)
     throw new ExitError('usage', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
-  io.stderr.write(`${words}\n`);
+  writeVisibly(io.stderr, `${words}\n`);
   const said = wanted.lastId ?? (await typed(lastId, io));
   if (said !== lastId)
     throw new ExitError('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);

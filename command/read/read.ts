@@ -4,7 +4,6 @@ import { lineOf } from '../backup/record.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { readAcrossGaps, wereTrimmed, wordsOfMissing } from '../shared/missing.ts';
-import { visible } from '../shared/visible.ts';
 import { planGroupRead } from './readGroup.ts';
 import { planStreamRead } from './readStream.ts';
 
@@ -52,8 +51,7 @@ the rest and exits with 1.
       };
       for await (const message of readAcrossGaps(read, { ...place, signal }, missed)) {
         progress.clear(); // Erase any notice that no node was answering.
-        const line = isJson ? lineOf(message).trimEnd() : message.text;
-        await out.say(`${out.isTerminal ? visible(line, isJson) : line}\n`);
+        await out.sayMessage(isJson ? lineOf(message).trimEnd() : message.text);
       }
       if (isIncomplete)
         throw new ExitError('failed', 'The output is incomplete: messages were trimmed before they could be read.');

@@ -93,8 +93,8 @@ async function print({ messages }: Lease, lost: AbortSignal, context: CommandCon
   let printed = 0;
   for (const message of messages) {
     if (signal.aborted || lost.aborted) break;
-    const line = storedLine(envelopeOf<Stored>(message), context);
-    if (!(await within(runtime, Number.POSITIVE_INFINITY, out.sayNow(line), signal))) break;
+    const line = storedLine(envelopeOf<Stored>(message), context.isJson);
+    if (!(await within(runtime, Number.POSITIVE_INFINITY, out.sayMessageNow(line), signal))) break;
     printed++;
   }
   return printed;

@@ -42,7 +42,7 @@ async function print(name: string, wanted: Range, limit: number, context: Comman
     try {
       for await (const message of messagesIn(source, name, range, signal)) {
         progress.clear();
-        await out.say(storedLine(message, context));
+        await out.sayMessage(storedLine(message, context.isJson));
         if (++count === limit) break;
       }
       break;

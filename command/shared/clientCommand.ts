@@ -4,7 +4,9 @@
  * - Results go to standard output, and everything else to standard error.
  * - However a command ends, it leaves nothing that keeps the process alive.
  */
+
 import { connect, type Log, LogError } from '../../client/node.ts';
+import { jsonText } from '../../client/stored.ts';
 import { type Accepted, Arguments, reportFaults } from '../../server/program/arguments.ts';
 import { textIn } from '../../server/textFile.ts';
 import { called } from './called.ts';
@@ -15,6 +17,7 @@ import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { folderOf, type Target, targetOf, targetWords } from './target.ts';
+import { writeVisibly } from './visible.ts';
 
 /** The context of a running command. */
 export interface CommandContext {
@@ -78,12 +81,12 @@ async function run(
   const { signal } = stop;
   io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
   io.stderr.on('error', () => {}); // There is nowhere left to report this.
-  const out = new Output(io.stdout, (error) => stop.abort(error));
-  const report = (json: object, words: string) => out.say(`${isJson ? JSON.stringify(json) : words}\n`);
+  const out = new Output(io.stdout, isJson, (error) => stop.abort(error));
+  const report = (json: object, words: string) => out.say(`${isJson ? jsonText(json) : words}\n`);
   const progress = new Progress(io.stderr);
   const warn = (text: string): void => {
     progress.clear();
-    io.stderr.write(text);
+    writeVisibly(io.stderr, text);
   };
   const { urls, timeoutMs, auth, isOwnNode } = target;
   if (isOwnNode) acceptOwnCertificate();

@@ -2,6 +2,7 @@
  * `--dir`: runs a command on the log of `openLog`. If a program has the log open, the command uses that program's node. Otherwise
  * it opens the log itself, until it is done.
  */
+
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +15,7 @@ import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { askNode } from './nodes.ts';
 import type { Folder, Target } from './target.ts';
+import { writeVisibly } from './visible.ts';
 
 const retryMs = 200;
 
@@ -32,7 +34,7 @@ export async function runInFolder(wanted: Wanted, io: Io, run: (target: Target) 
     reached = await reach(wanted);
   } catch (error) {
     if (!(error instanceof ExitError)) throw error;
-    io.stderr.write(`${error.message}\n`);
+    writeVisibly(io.stderr, `${error.message}\n`);
     return error.code;
   }
   const { url, token } = reached.access;

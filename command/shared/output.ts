@@ -2,28 +2,34 @@
  * A command's buffered standard output.
  *
  * - A fast writer waits for the reader (backpressure), so little is buffered. Output from one event loop turn is one write.
+ * - Control characters are escaped, because anyone who writes to the log chooses what is printed. Only the messages of `read` reach
+ *   a pipe or a file as they are.
  * - If the pipe is closed or the disk is full, `onFailure` is called with the `ExitError` that the command should exit with.
  */
+
 import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { neverWaitFor } from '../../server/program/standardOutput.ts';
 import type { OutputStream } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { fileError } from './inputs.ts';
+import { visible, visibleLines } from './visible.ts';
 
 const pieceLength = 64 * 1024;
 
 export class Output {
-  readonly isTerminal: boolean;
+  readonly #isTerminal: boolean;
+  readonly #isJson: boolean;
   readonly #stream: Writable;
   readonly #fail: (error: NodeJS.ErrnoException) => void;
   #waiting = '';
   #hasFailed = false;
   #written: Promise<void> = Promise.resolve();
 
-  constructor(stream: OutputStream, onFailure: (error: unknown) => void) {
+  constructor(stream: OutputStream, isJson: boolean, onFailure: (error: unknown) => void) {
     const { fd, isTTY = false } = stream;
-    this.isTerminal = isTTY;
+    this.#isTerminal = isTTY;
+    this.#isJson = isJson;
     // When it is redirected to a file, process.stdout ignores a short write, so a disk that fills up could go unnoticed.
     this.#stream =
       fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
@@ -36,17 +42,30 @@ export class Output {
   }
 
   /** Resolves when there is room for more. */
-  async say(text: string): Promise<void> {
+  say(text: string): Promise<void> {
+    return this.#add(visibleLines(text, this.#isJson));
+  }
+
+  /** Prints a message of the log and a line break. Resolves when there is room for more. */
+  sayMessage(message: string): Promise<void> {
+    return this.#add(this.#lineOf(message));
+  }
+
+  /** Resolves with true once the operating system has taken all of the message, or with false if it has refused. */
+  async sayMessageNow(message: string): Promise<boolean> {
+    this.#waiting += this.#lineOf(message);
+    await this.flush();
+    return !this.#hasFailed;
+  }
+
+  #lineOf(message: string): string {
+    return `${this.#isTerminal ? visible(message, this.#isJson) : message}\n`;
+  }
+
+  async #add(text: string): Promise<void> {
     if (this.#waiting === '') setImmediate(() => this.flush());
     this.#waiting += text;
     if (this.#waiting.length >= pieceLength) await this.flush();
-  }
-
-  /** Resolves with true once the operating system has taken all of the text, or with false if it has refused. */
-  async sayNow(text: string): Promise<boolean> {
-    this.#waiting += text;
-    await this.flush();
-    return !this.#hasFailed;
   }
 
   /** Resolves when everything has been written, or the write has failed. */

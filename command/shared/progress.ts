@@ -1,5 +1,7 @@
 /** A progress line that is erased when the work is done. It is shown only on a terminal. */
+
 import type { OutputStream } from './command.ts';
+import { visible } from './visible.ts';
 
 const everyMs = 200;
 
@@ -16,7 +18,7 @@ export class Progress {
     if (!this.#stream.isTTY || performance.now() - this.#shownAt < everyMs) return;
     this.#shownAt = performance.now();
     this.#isShown = true;
-    this.#stream.write(`\r\x1b[K${text().slice(0, (this.#stream.columns || 80) - 1)}`);
+    this.#stream.write(`\r\x1b[K${visible(text()).slice(0, (this.#stream.columns || 80) - 1)}`);
   }
   clear(): void {
     if (this.#isShown) this.#stream.write('\r\x1b[K');

@@ -1,14 +1,16 @@
 /** Prompts for confirmation before an action that is hard to undo. */
+
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
+import { writeVisibly } from './visible.ts';
 
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
 export async function ask(question: string, io: Io, signal?: AbortSignal): Promise<string> {
   // Without terminal mode, Ctrl-C still raises SIGINT.
   const lines = createInterface({ input: io.stdin, terminal: false });
-  io.stderr.write(question);
+  writeVisibly(io.stderr, question);
   try {
     const [line = ''] = await Promise.race([once(lines, 'line', { signal }), once(lines, 'close')]);
     return line;

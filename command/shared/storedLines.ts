@@ -2,8 +2,6 @@
 
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
 import type { Envelope } from '../../client/node.ts';
-import type { CommandContext } from './clientCommand.ts';
-import { visible } from './visible.ts';
 
 /** The JSON text of a value, or the bytes of a message in any other stream. */
 export type Stored = string | Uint8Array;
@@ -31,10 +29,8 @@ export function parseWithStoredValues(text: string): unknown {
 }
 
 /** Formats a message for `read`. */
-export function storedLine(message: StoredMessage, { isJson, out }: CommandContext): string {
-  const line = isJson ? jsonOf(message) : textOf(message.value);
-  return `${out.isTerminal ? visible(line, isJson) : line}\n`;
-}
+export const storedLine = (message: StoredMessage, isJson: boolean): string =>
+  isJson ? jsonOf(message) : textOf(message.value);
 
 function jsonOf({ stream, offset, time, due, value }: StoredMessage): string {
   const content =

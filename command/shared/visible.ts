@@ -1,6 +1,22 @@
+import type { Writable } from 'node:stream';
+
 /** Escapes control characters, so a message cannot move the terminal's cursor or look like two lines. JSON stays valid. */
 export const visible = (text: string, isJson = false): string =>
   text.replace(/[^\P{Cc}\t]/gu, (control) => {
     const hex = control.charCodeAt(0).toString(16).padStart(2, '0');
     return isJson ? `\\u00${hex}` : `\\x${hex}`;
   });
+
+/**
+ * Escapes the control characters of whole lines, and keeps the line ends. JSON can have a carriage return only between its tokens,
+ * where an escape would be invalid, so that is dropped.
+ */
+export function visibleLines(text: string, isJson = false): string {
+  const lines = (isJson ? text.replaceAll('\r', '') : text).split('\n');
+  return lines.map((line) => visible(line, isJson)).join('\n');
+}
+
+/** Writes text that may quote a node, a file or a bucket. */
+export function writeVisibly(stream: Writable, text: string): void {
+  stream.write(visibleLines(text));
+}

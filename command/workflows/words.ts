@@ -7,9 +7,15 @@ import { visible } from '../shared/visible.ts';
 export const rowOf = ({ id, version, status, state, error, problem }: InstanceSummary): string[] =>
   [id, version, status, textOf(state), error ?? problem ?? ''].map((text) => visible(text, true));
 
-function textOf(state: StateValue | undefined): string {
+/** No machine nests its states this deeply, but whoever may write to an instance's streams can store anything. */
+const maxDepth = 100;
+
+function textOf(state: StateValue | undefined, depth = 0): string {
   if (typeof state === 'string') return state;
-  const regions = Object.entries(state ?? {}).map(([name, inner]) => [name, textOf(inner)].filter(Boolean).join('.'));
+  if (depth === maxDepth) return '…';
+  const regions = Object.entries(state ?? {}).map(([name, inner]) =>
+    [name, textOf(inner, depth + 1)].filter(Boolean).join('.'),
+  );
   return regions.length > 1 ? `(${regions.join(', ')})` : regions.join('');
 }
 

@@ -3,7 +3,9 @@
  *
  * The command has no machine. So it shows each instance as of its last record, and leaves a step that needs the machine to a worker.
  */
+
 import { sourceOf } from '../../client/raw.ts';
+import { jsonText } from '../../client/stored.ts';
 import {
   type InstanceStatus,
   Instances,
@@ -76,7 +78,7 @@ async function list(instances: Instances, status: InstanceStatus | undefined, co
   for await (const instance of new Operator(instances).list({ status, signal })) {
     count++;
     progress.tell(() => `${count} instances, up to ${visible(instance.id, true)}`);
-    if (isJson) await out.say(`${JSON.stringify(instance)}\n`);
+    if (isJson) await out.say(`${jsonText(instance)}\n`);
     else if (rows.push(rowOf(instance)) === rowsInTable) await flush();
   }
   progress.clear();

@@ -78,5 +78,18 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
 test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
   withQueues((world) => checkPages(world, false)));
 test('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
+test('show the beginning of a value and a result that are nested 100,000 deep', () =>
+  withQueues(async ({ cluster, open }) => {
+    const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`;
+    const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
+    for (const message of [`{"value":${deep}}`, `{"state":"done","result":${deep}}`]) {
+      const body = `{"appends":[{"stream":"jobs/reports/deep","keep":true,"values":[${message}]}]}`;
+      assert.ok((await fetch(`${cluster.node(1).url}/v1/append`, { method: 'POST', headers, body })).ok);
+    }
+    const page = await open(owner, '?lang=en#queues/reports?state=done');
+    await page.getByRole('row', { name: /^deep .*\[{80}…/ }).waitFor();
+    await goTo(page, '#queues/reports/deep');
+    await page.locator('.job-state', { hasText: /Done.*Result.*\[{1000}/s }).waitFor();
+  }));
 
 Queues.run();

@@ -1,5 +1,7 @@
 /** What is happening to a stream: the job or workflow instance that it belongs to, what each group is doing with it, and its timers. */
+
 import type { GroupPosition, GroupSummary, ListedStream } from '../../client/index.ts';
+import { jsonText } from '../../client/stored.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Outcome } from '../consumers/actions.tsx';
@@ -14,8 +16,7 @@ import { pathOf } from './address.ts';
 import { oneLine } from './rowWindow.ts';
 
 type Reader = GroupSummary & { readonly position: GroupPosition };
-const textOf = (value: unknown): string =>
-  oneLine((typeof value === 'string' ? value : `${JSON.stringify(value)}`).slice(0, 255));
+const textOf = (value: unknown): string => oneLine((typeof value === 'string' ? value : jsonText(value)).slice(0, 255));
 
 /** The row of one stream, if it exists. A listing needs the right for a prefix. */
 export const useStream = (name: string | null): ListedStream | undefined =>

@@ -1,6 +1,8 @@
 /** What the pages of queues and schedules share. It does not import the client library. */
+
 import { computed } from '@preact/signals';
 import type { GroupSummary } from '../../client/index.ts';
+import { jsonText } from '../../client/stored.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { manyLines, oneLine } from '../messages/rowWindow.ts';
 import { format, wordsOf } from '../preferences.ts';
@@ -19,12 +21,12 @@ export const Text = ({ of }: { readonly of: string }) => <bdi>{oneLine(cut(of, m
 /** A user's JSON value, on one line. */
 export const ShortValue = ({ of }: { readonly of: unknown }) => (
   <code>
-    <Text of={cut(JSON.stringify(of) ?? '', 80)} />
+    <Text of={cut(of === undefined ? '' : jsonText(of), 80)} />
   </code>
 );
 /** A user's text of several lines. */
 export const Block = ({ of }: { readonly of: string }) => <pre>{manyLines(cut(of, maxBlockLength))}</pre>;
-export const Value = ({ of }: { readonly of: unknown }) => <Block of={JSON.stringify(of, null, 2) ?? ''} />;
+export const Value = ({ of }: { readonly of: unknown }) => <Block of={jsonText(of, 2)} />;
 
 export const JobLink = ({ queue, id }: { readonly queue: string; readonly id: string }) => (
   <a href={queueLink(queue, id)}>

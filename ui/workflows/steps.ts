@@ -1,5 +1,7 @@
 /** Reads the steps and the pending work of an instance from its records. A record is outside input, so its fields are coerced. Pure. */
+
 import type { Envelope } from '../../client/index.ts';
+import { jsonText } from '../../client/stored.ts';
 import {
   type Child,
   causeOf,
@@ -21,7 +23,8 @@ import { eventLabel, pathsIn, shortId } from './machine.ts';
 const maxShownLength = 300;
 
 export function textOf(value: unknown): string {
-  const text = typeof value === 'string' ? value : (JSON.stringify(value) ?? '');
+  if (value === undefined) return '';
+  const text = typeof value === 'string' ? value : jsonText(value);
   return oneLine(text.length > maxShownLength ? `${text.slice(0, maxShownLength)}…` : text);
 }
 export const stateText = (value: unknown): string => textOf(pathsIn(value).join(', '));
