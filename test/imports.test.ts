@@ -40,6 +40,8 @@ const library = [
   ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
   ...['host', 'copies', 'raw', 'stored', 'types', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
+/** The one module that the nodes, the library and the dashboard share. */
+const jobNames = 'actors/protocol/jobs/names.ts';
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
@@ -49,6 +51,7 @@ const shown = [
 ];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
+  jobNames,
   'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['diagnosis/cluster/clusterSteps.ts', 'diagnosis/cluster/clusterView.ts'],
@@ -68,6 +71,7 @@ const belowServer = ['actors/', 'transport/', 'storage/', 'diagnosis/', 'http/',
 const fromOutside = ['scripts/', 'server/', 'command/', 'client/'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
+  { of: jobNames, may: [] },
   { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/protocol/streams/schedules.ts', may: ['actors/protocol/', 'croner'] }, // It is given the time, and sets no timer.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
@@ -99,6 +103,7 @@ const rules: readonly Rule[] = [
   { of: 'client/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
+  { of: 'client/queues/', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },

@@ -1,8 +1,9 @@
 /** Builds the appends that add a job or set a schedule. Pure. */
+import { ownTimer } from '../../actors/protocol/jobs/names.ts';
 import { byteLength } from '../messages/write.ts';
 import type { Append, Due, Schedule } from '../types.ts';
 import { checkHeaders, checkKey } from './checks.ts';
-import { type JobMessage, type Layout, ownTimer, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
+import { type JobMessage, type Layout, scheduleTtlSeconds, type WakeMessage } from './layout.ts';
 import type { JobOptions, JobSettings, PreparedJob } from './types.ts';
 
 const maxTimerBytes = 4_096;

@@ -1,29 +1,14 @@
 /** Checks the filters of the calls on many jobs. A mistake in one must never choose more jobs than were meant. Pure. */
+import { choicesFor, jobStates } from '../../actors/protocol/jobs/names.ts';
 import { checkKey, checkOptions } from './checks.ts';
-import type { JobFilter, JobState } from './types.ts';
+import type { JobFilter } from './types.ts';
 
-export const jobStates: readonly JobState[] = [
-  'delayed',
-  'waiting',
-  'running',
-  'retrying',
-  'done',
-  'dead',
-  'cancelled',
-];
-
-const statesOf = {
-  jobs: jobStates,
-  retry: ['delayed', 'retrying', 'dead'],
-  cancel: ['delayed', 'waiting', 'running', 'retrying', 'dead'],
-};
-
-export function checkFilter(call: keyof typeof statesOf, filter: JobFilter & { readonly ids?: unknown }): void {
+export function checkFilter(call: 'jobs' | 'retry' | 'cancel', filter: JobFilter & { readonly ids?: unknown }): void {
   const isAction = call !== 'jobs';
   if (isAction && (typeof filter !== 'object' || Array.isArray(filter) || Object.keys(filter ?? {}).length === 0))
     throw new TypeError(`${call} needs a filter with state, tenant or ids`);
   checkOptions(`the filter of ${call}`, filter, isAction ? ['state', 'tenant', 'ids'] : ['state', 'tenant']);
-  const states: readonly unknown[] = statesOf[call];
+  const states: readonly unknown[] = isAction ? choicesFor(call) : jobStates;
   if ('state' in filter && !states.includes(filter.state))
     throw new TypeError(`the state for ${call} must be one of ${states.join(', ')}, not ${filter.state}`);
   if ('tenant' in filter) checkKey('tenant', filter.tenant);

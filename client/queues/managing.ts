@@ -1,4 +1,5 @@
 /** Implements the calls to a queue as a whole: counting, listing, pausing, and acting on many jobs. They need log format 8. */
+import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import { Attempts } from '../connection/attempts.ts';
 import { LogError } from '../errors.ts';
 import { sleep } from '../runtime/waiting.ts';
@@ -8,7 +9,7 @@ import { type JobJson, listedJobOf } from './answers.ts';
 import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
-import { checkFilter, jobStates } from './filters.ts';
+import { checkFilter } from './filters.ts';
 import { askQueue, maxIds, type QueueRequest } from './requests.ts';
 import type { JobCounts, JobFilter, JobSelection, JobState, ListedJob } from './types.ts';
 

@@ -1,4 +1,5 @@
 /** Implements `queue()`. It is built on streams, timers and a consumer group; layout.ts shows how. */
+import { defaultKeep, keyOf, ownTimer, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { CallOptions, Consumer } from '../types.ts';
@@ -8,7 +9,7 @@ import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
 import type { QueueContext, WorkerContext } from './context.ts';
 import { whileDeclaring } from './declaring.ts';
 import { JobHandle } from './job.ts';
-import { Layout, ownTimer, placeOf } from './layout.ts';
+import { Layout } from './layout.ts';
 import { actOnJobs, control, countJobs, listJobs } from './managing.ts';
 import type {
   AddedJob,
@@ -44,10 +45,10 @@ function contextOf(
   { schema, keepFinished = {} }: QueueOptions<unknown, unknown>,
 ): WorkerContext {
   // It also has a group named NAME.dead.
-  if (typeof name !== 'string' || !/^[a-z\d][\w.@-]{0,58}$/i.test(name))
+  if (typeof name !== 'string' || !queueNamePattern.test(name))
     throw new TypeError('the name of a queue has 1 to 59 of A-Za-z0-9._@-, and starts with a letter or digit');
   checkOptions('keepFinished', keepFinished, ['seconds', 'count']);
-  const { seconds = 86_400, count = 100_000 } = keepFinished;
+  const { seconds = defaultKeep.keepSeconds, count = defaultKeep.keepStreams } = keepFinished;
   const isUpTo = (number: number, max: number): boolean => Number.isInteger(number) && number >= 0 && number <= max;
   if (!isUpTo(seconds, 10 * 365 * 86_400) || !isUpTo(count, 5_000_000))
     throw new TypeError('keepFinished takes whole numbers: seconds up to ten years, and a count up to 5,000,000');
@@ -89,7 +90,7 @@ export function queueOf<Value, Result, Delivered>(
     const existing = unique && duplicates[stream];
     const handle = new JobHandle<Result>(
       context,
-      existing ? placeOf(layout, existing).key : id,
+      existing ? keyOf(existing) : id,
       isNew ? runtime.monotonicNow() : undefined,
     );
     return Object.assign(handle, { isNew });

@@ -1,4 +1,5 @@
 /** The public types of job queues. ../types.ts exports them. See docs/jobs.md. */
+import type { JobState } from '../../actors/protocol/jobs/names.ts';
 import type { Append, CallOptions, Due, Schedule } from '../commonTypes.ts';
 import type { Consumer, StoredError, WorkerOptions } from '../workers/types.ts';
 
@@ -97,7 +98,7 @@ export interface Queue<Value, Result, Delivered = Stored<Value>> {
   work(handle: JobHandler<Delivered, Result>, options?: QueueWorkerOptions<Delivered, Result>): Consumer;
 }
 
-export type JobState = 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'dead' | 'cancelled';
+export type { JobState };
 export type JobCounts = Readonly<Record<JobState, number>>;
 
 /** A job must match all fields. A field that is present but undefined is an error, so that a mistake does not choose every job. */

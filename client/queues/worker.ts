@@ -1,4 +1,5 @@
 /** Implements a queue's `work()`, as a worker of the group NAME on `jobs/NAME/*`. Only the full client has it. */
+import { folderOf } from '../../actors/protocol/jobs/names.ts';
 import type { Consumer } from '../types.ts';
 import { workerOptions } from '../workers/options.ts';
 import { Completion, type Handled, type LeasedJob } from '../workers/plan.ts';
@@ -7,7 +8,6 @@ import type { QueueContext } from './context.ts';
 import { Deadlocks } from './deadlocks.ts';
 import { format7Worker } from './format7/index.ts';
 import { Handover } from './handover.ts';
-import { placeOf } from './layout.ts';
 import { outcomeOf } from './outcomes.ts';
 import type { Work } from './queue.ts';
 import { jobIn, Runner, type Turn, turnOf } from './runner.ts';
@@ -39,7 +39,7 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
         options: { ...settings, streams: `${prefix}*`, concurrency },
         isSingle: true,
         // Any other job is the only one in its stream.
-        keepsOrder: (stream) => placeOf(layout, stream).folder !== undefined,
+        keepsOrder: (stream) => folderOf(stream) !== undefined,
         noteFormat: (format, crew) => handover.noteFormat(format, crew),
         handle: (message, lease) => {
           const { job } = lease;

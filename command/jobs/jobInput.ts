@@ -1,6 +1,5 @@
 /** Reads a new job's value and options, and filters of jobs, from the command line. */
-import type { JobState } from '../../actors/protocol/jobs/marks.ts';
-import { streamOf } from '../../actors/protocol/jobs/names.ts';
+import { type JobState, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import type { JobOptions } from '../../client/node.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';

@@ -1,6 +1,5 @@
 /** `distributed-log jobs`: its help, and which of its forms the arguments ask for. */
-import { jobStates } from '../../actors/protocol/jobs/marks.ts';
-import { queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { jobStates, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import { worstPriority } from '../../actors/protocol/streams/rows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';

@@ -1,5 +1,6 @@
 /** The part of `distributed-log jobs` that adds a job, or shows, waits for or cancels one. */
 
+import { streamsOf } from '../../actors/protocol/jobs/names.ts';
 import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { quoted } from '../../server/cluster/shell.ts';
@@ -98,6 +99,6 @@ async function cancel(job: Job<unknown>, subject: Subject, context: CommandConte
 /** A token that may only add jobs cannot see the group, and gets no warning. */
 async function warnOfClash(name: string, { log, signal, warn }: CommandContext): Promise<void> {
   const group = await log.describeGroup(name, { signal }).catch(() => undefined);
-  if (group && group.streams !== `jobs/${name}/*`)
+  if (group && group.streams !== streamsOf(name))
     warn(`Warning: no worker can run this job, because a workflow or another group has the name ${name}.\n`);
 }

@@ -1,4 +1,5 @@
 /** The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue. */
+import { choicesFor, prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { LogError } from '../../client/node.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
@@ -9,17 +10,14 @@ import { type JobFilter, stepOfAction } from '../shared/queueCalls.ts';
 import { orUnsure, StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { filterIn } from './jobInput.ts';
 
-const actions = {
-  retry: { past: 'Retried', states: ['delayed', 'retrying', 'dead'] },
-  cancel: { past: 'Cancelled', states: ['delayed', 'waiting', 'running', 'retrying', 'dead'] },
-} as const;
-type Action = keyof typeof actions;
+const pastTenses = { retry: 'Retried', cancel: 'Cancelled' };
+type Action = keyof typeof pastTenses;
 
 const idsInRequest = 1_000;
 
 export function planForMany(queue: string, action: Action, named: readonly string[], given: Arguments): Work {
-  const { past, states } = actions[action];
-  const filter = filterIn(given, states);
+  const past = pastTenses[action];
+  const filter = filterIn(given, choicesFor(action));
   const ids = [...new Set(named)];
   const hasFilter = given.has('state') || given.has('tenant');
   if (!hasFilter && ids.length === 0)
@@ -84,7 +82,7 @@ async function* stepsOf(
 export async function pauseOrResume(queue: string, action: 'pause' | 'resume', context: CommandContext): Promise<void> {
   const change = new StreamCalls(context).send('POST', `/v1/queues/${queue}/${action}`, {});
   await orUnsure(change, `${called} jobs ${queue}`, context, `jobs --${action}`);
-  const streams = await context.log.listStreams({ prefix: `jobs/${queue}/`, limit: 1, signal: context.signal });
+  const streams = await context.log.listStreams({ prefix: prefixOf(queue), limit: 1, signal: context.signal });
   if (streams.length === 0)
     context.warn(`Warning: the queue ${queue} has no jobs at all. Check its name with: ${called} jobs\n`);
   await context.report({ queue, paused: action === 'pause' }, `The queue ${queue} is ${action}d.`);

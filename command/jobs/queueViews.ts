@@ -1,7 +1,7 @@
 /** The part of `distributed-log jobs` that counts and lists jobs. */
 
 import { membersOf } from '../../actors/protocol/formats/json.ts';
-import { jobStates } from '../../actors/protocol/jobs/marks.ts';
+import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { wordsOfSuspensions } from '../groups/groups.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';

@@ -1,7 +1,8 @@
 /** The routes below `/v1/queues`, with the fields that a node sends. Before log format 8, all of them reject with FORMAT_TOO_OLD. */
+
 import { randomUUID } from 'node:crypto';
 import { elementsOf, membersOf, oneLine } from '../../actors/protocol/formats/json.ts';
-import type { JobState } from '../../actors/protocol/jobs/marks.ts';
+import type { JobState } from '../../actors/protocol/jobs/names.ts';
 import { askLines, objectIn } from '../../client/raw.ts';
 import type { StreamCalls } from './streamCalls.ts';
 

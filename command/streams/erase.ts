@@ -4,6 +4,7 @@
  * A refused write would log the name again, so it deletes only what it has seen. It can be repeated at any time.
  */
 
+import { placeOf, siblingOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfTimers, nameError } from '../../actors/protocol/streams/limits.ts';
 import { readStream, tooOld } from '../../client/raw.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
@@ -39,11 +40,13 @@ export async function erase(stream: string, context: CommandContext): Promise<vo
 
 /** The streams with a job's progress and attempts. A queue always finishes them, which tells them from other streams of those names. */
 async function helpersOf(stream: string, context: CommandContext): Promise<string[]> {
+  const place = placeOf(stream);
+  if (!place || place.folder) return [];
   const calls = new StreamCalls(context, { touches: false });
   const found: string[] = [];
-  for (const folder of ['progress', 'attempts']) {
-    const name = stream.replace(/^(jobs\/[^/]+\/)(?=[^/]+$)/, `$1${folder}/`);
-    if (name === stream || nameError(name) !== null) continue;
+  for (const folder of ['progress', 'attempts'] as const) {
+    const name = siblingOf(stream, folder);
+    if (nameError(name) !== null) continue;
     const [first] = await calls.listPage({ prefix: name, limit: 1 });
     if (first?.stream === name && first.finish) found.push(name);
   }

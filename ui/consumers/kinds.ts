@@ -1,4 +1,5 @@
 /** Tells queues and workflows from plain consumer groups, and links to their pages. Pure. */
+import { companionOf, streamsOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
 
 type Named = Pick<GroupSummary, 'group' | 'streams'>;
@@ -17,7 +18,7 @@ export function workersOf<G extends Named>(groups: readonly G[]): Worker<G>[] {
     groups.find((each) => each.group === name && each.streams === streams);
   const all = groups.map((main): Worker<G> => {
     const { group: name, streams } = main;
-    const deaths = streams === `jobs/${name}/*` && find(`${name}.dead`, `dead/${name}`);
+    const deaths = streams === streamsOf(name) && find(companionOf(name), `dead/${name}`);
     if (deaths) return { kind: 'queue', name, main, helper: deaths };
     if ('queue' in main) return { kind: 'queue', name, main };
     // Until its first worker starts, a workflow has only the group of its tasks.

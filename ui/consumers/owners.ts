@@ -1,7 +1,7 @@
 /** Shows a queue or a workflow as one thing: which streams are its own, and which row stands for its groups. Pure. */
 
+import { folderOf, isLine, keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
-import { Layout, placeOf } from '../../client/stored.ts';
 import type { GroupHistory } from '../../http/live/protocol.ts';
 import { listLink } from '../queues/address.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
@@ -17,14 +17,12 @@ export interface Owner {
 }
 type Named = Pick<Worker, 'kind' | 'name'>;
 
-/** Only the names of streams matter here, not how long they are kept. */
-const layoutOf = (queue: string): Layout => new Layout(queue, 0, 0);
-
 function ownerIn({ kind, name }: Named, stream: string): Owner | undefined {
   const after = (prefix: string) => (stream.startsWith(prefix) ? stream.slice(prefix.length) : undefined);
-  if (kind === 'queue' && after(`jobs/${name}/`)) {
-    const { folder, key } = placeOf(layoutOf(name), stream);
-    return { kind, name, id: folder === 'sequences' || folder === 'schedules' ? undefined : key, isHelper: !!folder };
+  if (kind === 'queue' && after(prefixOf(name))) {
+    const folder = folderOf(stream);
+    const key = keyOf(stream);
+    return { kind, name, id: isLine(folder) ? undefined : key, isHelper: !!folder };
   }
   if (kind !== 'workflow') return undefined;
   // An id may contain slashes, but the key of a task does not.
@@ -42,7 +40,7 @@ export function ownerOf(workers: readonly Named[], stream: string): Owner | unde
 /** The streams that a job or an instance with this id would have. */
 export const streamsFor = (workers: readonly Named[], id: string): string[] =>
   workers.flatMap(({ kind, name }) =>
-    kind === 'group' ? [] : kind === 'queue' ? layoutOf(name).streamOf(id) : `${name}/${id}`,
+    kind === 'group' ? [] : kind === 'queue' ? streamOf(name, id) : `${name}/${id}`,
   );
 
 export const pageOf = ({ kind, name, id }: Named & Partial<Pick<Owner, 'id'>>): string =>

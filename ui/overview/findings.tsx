@@ -1,5 +1,7 @@
 /** Troubles that no group shows, so that the overview has to look for them in the listings of streams. */
+
 import { useEffect } from 'preact/hooks';
+import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import { listAt } from '../api.ts';
 import { queueLink, workersOf, workflowLink } from '../consumers/kinds.ts';
@@ -16,7 +18,7 @@ async function queuesWithoutGroup(groups: readonly GroupSummary[], signal: Abort
   // A plain group may read all streams below `jobs/`.
   const prefixes = groups.flatMap(({ streams }) => (streams.endsWith('*') ? streams.slice(0, -1) : []));
   const others = await otherQueues(known, signal);
-  return others.filter((name) => !prefixes.some((prefix) => `jobs/${name}/`.startsWith(prefix)));
+  return others.filter((name) => !prefixes.some((prefix) => prefixOf(name).startsWith(prefix)));
 }
 
 async function find(signal: AbortSignal): Promise<{ readonly queues: string[]; readonly workflows: string[] }> {

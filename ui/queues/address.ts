@@ -1,16 +1,6 @@
 /** The addresses below `#queues/`: `QUEUE`, `QUEUE?state=dead&tenant=acme` and `QUEUE/ID`. Pure. */
-import type { JobState } from '../../client/index.ts';
+import { type JobState, jobStates } from '../../actors/protocol/jobs/names.ts';
 import { queueLink } from '../consumers/kinds.ts';
-
-export const jobStates: readonly JobState[] = [
-  'delayed',
-  'waiting',
-  'running',
-  'retrying',
-  'done',
-  'dead',
-  'cancelled',
-];
 
 export const listLink = (queue: string, state: JobState, tenant = ''): string =>
   `${queueLink(queue)}?${new URLSearchParams({ state, ...(tenant && { tenant }) })}`;

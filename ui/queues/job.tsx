@@ -1,6 +1,8 @@
 /** One job: why it has not run, its progress, how it has ended, and its tries. */
+
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { outcomeStates, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { may } from '../access.ts';
 import { Confirm } from '../confirm.tsx';
 import { Action, actionCount, Outcome } from '../consumers/actions.tsx';
@@ -12,7 +14,7 @@ import { bytesIn, oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { usePaced } from '../usePaced.ts';
 import { JobButtons, JobOperation } from './actions.tsx';
-import { cut, layoutOf } from './jobs.ts';
+import { cut } from './jobs.ts';
 import { viewOf } from './jobView.ts';
 import { Block, failuresText, ReasonText, spanOf, Text, Value, words } from './parts.tsx';
 import type { JobView } from './reads.ts';
@@ -25,11 +27,11 @@ const tones = { done: 'good', dead: 'bad', retrying: 'warn', running: '', waitin
 type Props = { readonly queue: string; readonly id: string };
 type ViewProps = Props & { readonly view: JobView };
 
-const isFinished = ({ job }: JobView): boolean => ['done', 'dead', 'cancelled'].includes(job.state);
+const isFinished = ({ job }: JobView): boolean => outcomeStates.some((state) => state === job.state);
 
 export function Job({ queue, id }: Props) {
   const w = words.value;
-  const record = layoutOf(queue).streamOf(id);
+  const record = streamOf(queue, id);
   return (
     <>
       <h3>
@@ -128,7 +130,7 @@ function Cancel({ queue, id, view }: ViewProps) {
   const w = words.value;
   const [isAsking, setAsking] = useState(false);
   const [problem, setProblem] = useState('');
-  const isAllowed = may(`write=${layoutOf(queue).streamOf(id)}`);
+  const isAllowed = may(`write=${streamOf(queue, id)}`);
   const cancel = async (): Promise<void> => {
     setProblem('');
     try {
@@ -169,7 +171,7 @@ function Cancel({ queue, id, view }: ViewProps) {
 function Facts({ queue, id, view: { job, hasOnlyLetter } }: ViewProps) {
   const [w, f] = [words.value, format.value];
   const { value, headers, sequence, schedule, tenant, priority, added_at } = job;
-  const record = layoutOf(queue).streamOf(id);
+  const record = streamOf(queue, id);
   const addedAt = Date.parse(added_at ?? '');
   const fact = (label: string, content: ComponentChildren) =>
     content && (

@@ -1,5 +1,7 @@
 /** The jobs of a queue: a count for each state, a filter by tenant, and the list of one state. */
+
 import { useEffect, useState } from 'preact/hooks';
+import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import type { JobCounts, JobState } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { Progress } from '../consumers/parts.tsx';
@@ -7,7 +9,7 @@ import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePaced } from '../usePaced.ts';
 import { JobButtons } from './actions.tsx';
-import { jobStates, listLink } from './address.ts';
+import { listLink } from './address.ts';
 import { countOf, type ListedJob, pageOf } from './calls.ts';
 import { failuresText, JobLink, lengthOf, ShortValue, Text, words } from './parts.tsx';
 import { triesOf } from './tries.ts';

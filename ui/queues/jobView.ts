@@ -1,10 +1,11 @@
 /** Reads what the page of a job shows. The nodes decide the job's state, and its group only adds details to the reason. */
 
+import { streamOf } from '../../actors/protocol/jobs/names.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { lacksStates, pageOf } from './calls.ts';
 import { joinedViewOf } from './format7/joinedView.ts';
-import { layoutOf, reasonOfJob, type ShownJob } from './jobs.ts';
+import { reasonOfJob, type ShownJob } from './jobs.ts';
 import { type JobView, nextJobIn, standingIn } from './reads.ts';
 import { seesGroupOf, timeoutMs } from './streams.ts';
 
@@ -31,7 +32,6 @@ export async function viewOf(queue: string, id: string, signal: AbortSignal, bef
 }
 
 function deliveringStreamOf(queue: string, id: string, { sequence, schedule }: ShownJob): string {
-  const layout = layoutOf(queue);
-  if (schedule) return layout.streamOf(schedule, 'schedules');
-  return sequence ? layout.streamOf(sequence, 'sequences') : layout.streamOf(id);
+  if (schedule) return streamOf(queue, schedule, 'schedules');
+  return sequence ? streamOf(queue, sequence, 'sequences') : streamOf(queue, id);
 }

@@ -1,7 +1,7 @@
-/** Names the jobs of a queue, and works out why one has not run. client/queues/layout.ts describes the streams. Pure. */
+/** Names the jobs of a queue, and works out why one has not run. actors/protocol/jobs/names.ts describes the streams. Pure. */
 
+import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupPosition, GroupSummary, JobStatus } from '../../client/index.ts';
-import { Layout } from '../../client/stored.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */
@@ -37,23 +37,21 @@ export interface ShownJob {
   readonly value?: unknown;
 }
 
-export const isQueueName = (name: string): boolean => /^[a-z\d][\w.@-]{0,58}$/i.test(name);
-/** The dashboard finishes no job through this, so the limits for the cleanup do not matter. */
-export const layoutOf = (queue: string): Layout => new Layout(queue, 0, 0);
+export const isQueueName = (name: string): boolean => queueNamePattern.test(name);
 /** Whether this group runs a queue. Unlike `workersOf`, it does not need the group NAME.dead, which a token may not see. */
 export const runsQueue = ({ group, streams }: Pick<GroupSummary, 'group' | 'streams'>): boolean =>
-  streams === `jobs/${group}/*`;
+  streams === streamsOf(group);
 
 export function queueIn(stream: string): string | undefined {
-  const name = /^jobs\/([^/]+)\//.exec(stream)?.[1];
+  const name = queueNameOf(stream);
   return name !== undefined && isQueueName(name) ? name : undefined;
 }
 
 /** The listings that find all queues under the prefixes that a token may read. */
 export function listingsFor(readable: readonly string[]): { readonly prefix: string; readonly limit: number }[] {
-  if (readable.some((prefix) => 'jobs/'.startsWith(prefix))) return [{ prefix: 'jobs/', limit: 1_000 }];
+  if (readable.some((prefix) => jobsPrefix.startsWith(prefix))) return [{ prefix: jobsPrefix, limit: 1_000 }];
   return readable
-    .filter((prefix) => prefix.startsWith('jobs/'))
+    .filter((prefix) => prefix.startsWith(jobsPrefix))
     .map((prefix) => ({ prefix, limit: queueIn(prefix) ? 1 : 1_000 }));
 }
 

@@ -1,4 +1,5 @@
 /** The Queues page: all queues that the user may read, one of them, or one job. It does not need the feed. */
+import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary, JobCounts } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
@@ -9,7 +10,7 @@ import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into
 import { format } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { usePolled } from '../usePolled.ts';
-import { jobStates, listLink, placeIn } from './address.ts';
+import { listLink, placeIn } from './address.ts';
 import { listQueues } from './calls.ts';
 import { Job } from './job.tsx';
 import { toneOf } from './jobList.tsx';

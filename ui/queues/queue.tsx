@@ -1,5 +1,6 @@
 /** One queue: its jobs by state, its activity, its limits and tenants, and its schedules. */
 
+import { companionOf, prefixOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
 import { place } from '../address.ts';
 import { useList } from '../api.ts';
@@ -15,7 +16,7 @@ import { filterIn } from './address.ts';
 import { countsOf, lacksStates } from './calls.ts';
 import { GroupJobs } from './format7/groupJobs.tsx';
 import { Jobs } from './jobList.tsx';
-import { layoutOf, runsQueue } from './jobs.ts';
+import { runsQueue } from './jobs.ts';
 import { QueueState, words } from './parts.tsx';
 import { statusOf } from './reads.ts';
 import { JobSearch } from './search.tsx';
@@ -24,7 +25,7 @@ import { Tenants } from './tenants.tsx';
 
 export function Queue({ name }: { readonly name: string }) {
   const w = words.value;
-  const { prefix } = layoutOf(name);
+  const prefix = prefixOf(name);
   const listed = useList<GroupSummary>('/v1/groups');
   const group = listed.value?.find((each) => each.group === name && runsQueue(each));
   const isReadable = seesGroupOf(name);
@@ -33,7 +34,7 @@ export function Queue({ name }: { readonly name: string }) {
     pauseMs: () => 3_000,
     inputs: [hasNoGroup],
   }).value;
-  const helpers = listed.value?.filter((each) => each === group || each.group === `${name}.dead`) ?? [];
+  const helpers = listed.value?.filter((each) => each === group || each.group === companionOf(name)) ?? [];
   return (
     <>
       <div>

@@ -1,11 +1,11 @@
 /** Finds jobs by the start of their ids, in any state. */
 
 import { useState } from 'preact/hooks';
-import { placeOf } from '../../client/stored.ts';
+import { keyOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { queueLink } from '../consumers/kinds.ts';
 import { Progress } from '../consumers/parts.tsx';
 import { usePolled } from '../usePolled.ts';
-import { idOf, layoutOf } from './jobs.ts';
+import { idOf } from './jobs.ts';
 import { JobLink, words } from './parts.tsx';
 import { listStreams, seesGroupOf } from './streams.ts';
 
@@ -16,10 +16,9 @@ const typingMs = 200;
 type Found = { readonly queue: string; readonly id: string };
 
 async function find(queue: string, text: string, signal: AbortSignal): Promise<Found[]> {
-  const layout = layoutOf(queue);
   // Four of the lines may be the folders of the helper streams.
-  const lines = await listStreams({ prefix: layout.streamOf(text), delimiter: '/', limit: shownJobs + 5 }, signal);
-  return lines.flatMap(({ stream }) => (stream ? { queue, id: placeOf(layout, stream).key } : []));
+  const lines = await listStreams({ prefix: streamOf(queue, text), delimiter: '/', limit: shownJobs + 5 }, signal);
+  return lines.flatMap(({ stream }) => (stream ? { queue, id: keyOf(stream) } : []));
 }
 
 /** With `listsAll`, an empty search shows the first jobs. */

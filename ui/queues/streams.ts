@@ -1,7 +1,8 @@
 /** Lists the streams of queues, and finds the queues that have no group yet. It does not import the client library. */
+import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
-import { layoutOf, listingsFor, queueIn } from './jobs.ts';
+import { listingsFor, queueIn } from './jobs.ts';
 
 export const timeoutMs = 5_000;
 /** Each queue without a group costs a call. */
@@ -25,7 +26,7 @@ export async function otherQueues(known: readonly string[], signal: AbortSignal)
   const others = [...names].filter((name) => !known.includes(name)).slice(0, maxQueuesWithoutGroup);
   const found = others.map(async (name) => {
     if (!seesGroupOf(name)) return [name];
-    const [first] = await listStreams({ prefix: layoutOf(name).prefix, limit: 1 }, signal);
+    const [first] = await listStreams({ prefix: prefixOf(name), limit: 1 }, signal);
     return first?.keep ? [name] : [];
   });
   return (await Promise.all(found)).flat();

@@ -1,8 +1,9 @@
 /** Reads the listing of schedules, and tells from a queue's stream how a schedule's last run went. Pure. */
 
+import { folderOf, keyOf, ownTimer } from '../../actors/protocol/jobs/names.ts';
 import type { Envelope } from '../../client/index.ts';
-import { isJob, isOutcome, type Outcome, ownTimer, placeOf } from '../../client/stored.ts';
-import { layoutOf, queueIn } from '../queues/jobs.ts';
+import { isJob, isOutcome, type Outcome } from '../../client/stored.ts';
+import { queueIn } from '../queues/jobs.ts';
 
 /** A line of `GET /v1/schedules`. */
 export interface Schedule {
@@ -30,8 +31,7 @@ export const schedulesIn = (text: string): Schedule[] =>
 export function ownerOf({ stream, timer, value }: Schedule): { queue: string; name: string } | undefined {
   const queue = queueIn(stream);
   if (!queue || timer !== ownTimer || !isJob(value)) return undefined;
-  const { folder, key } = placeOf(layoutOf(queue), stream);
-  return folder === 'schedules' ? { queue, name: key } : undefined;
+  return folderOf(stream) === 'schedules' ? { queue, name: keyOf(stream) } : undefined;
 }
 
 /** The body of `POST /v1/append` that runs a schedule now. With `expected`, it fails if another run has come first. */

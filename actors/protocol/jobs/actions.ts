@@ -14,16 +14,12 @@ import { type Consequence, logWithConsequences } from './consequences.ts';
 import { inDueOrder } from './dueOrder.ts';
 import { type DeadJob, deadJobIn } from './letters.ts';
 import { JobLifecycle } from './lifecycle.ts';
-import type { JobState } from './marks.ts';
+import { statesFor } from './names.ts';
 import { recordOfLetter, recreateRecord, reopen } from './replay.ts';
 import type { ActionRequest } from './requests.ts';
 import { asJob, isActive, type JobRow, positionOf, timerOf } from './state.ts';
 
-/** The states of the open jobs to which each action applies. Both also apply to dead letters. */
-export const statesFor: Readonly<Record<ActionRequest['action'], readonly JobState[]>> = {
-  retry: ['delayed', 'retrying'],
-  cancel: ['delayed', 'waiting', 'running', 'retrying'],
-};
+export { statesFor } from './names.ts';
 
 export function isChosen(
   { action, state, upTo }: Pick<ActionRequest, 'action' | 'state' | 'upTo'>,

@@ -21,9 +21,9 @@ import { adoptLimits, drainCompanion, groupChanged, sweepAgain } from './declari
 import { JobLifecycle } from './lifecycle.ts';
 import { jobOfCopy, linkCopy, linkTimer, startRun } from './lines.ts';
 import { markAppends } from './marking.ts';
-import { isOpen, type OutcomeState, withOutcome } from './marks.ts';
+import { isOpen, withOutcome } from './marks.ts';
 import { deadOutcome, failedAttempt, outcomeStateOf, repeatable } from './messages.ts';
-import { folderOf, isLine, siblingOf } from './names.ts';
+import { folderOf, isLine, type OutcomeState, siblingOf } from './names.ts';
 import { asJob, asOpenJob, type JobRow, jobAt, keepsJobs, queueNamed, queueOf, timerOf } from './state.ts';
 
 /** It is made before the write is applied, and remembers what it needs of the earlier rows. It is called afterwards. */

@@ -9,8 +9,8 @@ import type { Journal } from '../streams/journal.ts';
 import { atTailOf } from '../streams/packing.ts';
 import { rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
-import { defaultKeep, type QueuePhase } from './marks.ts';
-import { companionOf, prefixOf, queueNamePattern } from './names.ts';
+import type { QueuePhase } from './marks.ts';
+import { companionOf, defaultKeep, prefixOf, queueNamePattern } from './names.ts';
 import type { PutQueueRequest } from './requests.ts';
 import { isActive } from './state.ts';
 

@@ -16,9 +16,9 @@ import { truncate } from '../streams/lifetime.ts';
 import { type AppendRequest, keptAppend } from '../streams/requests.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import type { StreamTable } from '../streams/table.ts';
-import { isOpen, type JobMark, type OutcomeState, type QueueSettings, withOutcome, withState } from './marks.ts';
+import { isOpen, type JobMark, type QueueSettings, withOutcome, withState } from './marks.ts';
 import { cancelledOutcome, maxAttempts, repeatable, skippedOutcome } from './messages.ts';
-import { folderOf, siblingOf } from './names.ts';
+import { folderOf, type OutcomeState, siblingOf } from './names.ts';
 import { asJob, asOpenJob, isLinked, type JobRow, jobAt, stateOf, timerOf } from './state.ts';
 import { QueueStats } from './stats.ts';
 

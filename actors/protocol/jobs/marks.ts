@@ -1,16 +1,16 @@
 /** What the rows of the stream table say about jobs and queues, and how that is encoded (R89). Marks are immutable. */
+
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from '../streams/finish.ts';
 import { maxTextBytes } from '../streams/limits.ts';
+import { jobStates, type OutcomeState } from './names.ts';
 
-export const jobStates = ['delayed', 'waiting', 'running', 'retrying', 'done', 'dead', 'cancelled'] as const;
-export type JobState = (typeof jobStates)[number];
+export { defaultKeep, type JobState, jobStates } from './names.ts';
 
 /** A `dying` job has had its last failure, and its dead letter is about to be written. The order is part of the log format. */
 export const storedStates = [...jobStates, 'dying'] as const;
 export type StoredState = (typeof storedStates)[number];
-export type OutcomeState = Extract<JobState, 'done' | 'dead' | 'cancelled'>;
 
 /** A message's offset, and its number in its stream. */
 interface MessagePlace {
@@ -78,7 +78,6 @@ export interface QueueSettings {
   /** The limits for finished jobs. */
   readonly keep: FinishLimits;
 }
-export const defaultKeep = { keepSeconds: 86_400, keepStreams: 100_000 } as const;
 
 // ------------------------------------------------------------------------------------------------------- encoding
 

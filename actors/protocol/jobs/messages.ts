@@ -4,8 +4,7 @@ import { membersIn, objectIn, objectText, oneLine } from '../formats/json.ts';
 import { type Lease, noReason, type Point, type Position } from '../groups/rows.ts';
 import { offsetText, timeText } from '../streams/envelopes.ts';
 import type { StreamMessage } from '../streams/reading.ts';
-import type { OutcomeState } from './marks.ts';
-import { keyOf } from './names.ts';
+import { keyOf, type OutcomeState } from './names.ts';
 
 /** A job remembers this many tries. */
 export const maxAttempts = 5;

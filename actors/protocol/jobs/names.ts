@@ -1,5 +1,6 @@
 /**
- * The names of a queue's streams. The group with the queue's name reads all of them.
+ * The names of a queue's streams, and the states of its jobs. The nodes, the library and the dashboard all use this module, so it
+ * imports nothing. The group with the queue's name reads all of these streams:
  *
  *   jobs/QUEUE/ID             the job's *record*: the job, and in the end its outcome
  *   jobs/QUEUE/sequences/KEY  copies of the jobs of one sequence, in order
@@ -11,15 +12,36 @@
  * delivered from its record.
  */
 
-const root = 'jobs/';
+/** The order is part of the log format. */
+export const jobStates = ['delayed', 'waiting', 'running', 'retrying', 'done', 'dead', 'cancelled'] as const;
+export type JobState = (typeof jobStates)[number];
+
+/** The states of a job that has ended. */
+export const outcomeStates = ['done', 'dead', 'cancelled'] as const;
+export type OutcomeState = (typeof outcomeStates)[number];
+
+/** The states of the open jobs to which each action applies. Both also apply to dead letters. */
+export const statesFor: Readonly<Record<'retry' | 'cancel', readonly JobState[]>> = {
+  retry: ['delayed', 'retrying'],
+  cancel: ['delayed', 'waiting', 'running', 'retrying'],
+};
+/** The states by which a caller may choose the jobs for an action. */
+export const choicesFor = (action: keyof typeof statesFor): readonly JobState[] => [...statesFor[action], 'dead'];
+
+/** The limits for finished jobs, unless a queue sets its own. */
+export const defaultKeep = { keepSeconds: 86_400, keepStreams: 100_000 } as const;
+
+export const jobsPrefix = 'jobs/';
 const folders = ['sequences', 'schedules', 'progress', 'attempts'] as const;
 export type Folder = (typeof folders)[number];
 
 export const queueNamePattern = /^[a-z\d][\w.@-]{0,58}$/i;
-/** The name of the timer in a record. In a sequence, each timer has the last part of the name of its job's record. */
+/** The name of the timer in a record or a schedule. In a sequence, each timer has the last part of the name of its job's record. */
 export const ownTimer = 'run';
 
-export const prefixOf = (queue: string): string => `${root}${queue}/`;
+export const prefixOf = (queue: string): string => `${jobsPrefix}${queue}/`;
+/** The streams that the queue's group reads. */
+export const streamsOf = (queue: string): string => `${prefixOf(queue)}*`;
 
 /** The library's workers create this group beside the queue's own. Those of 0.10.0 record deaths with it. */
 export const companionOf = (queue: string): string => `${queue}.dead`;
@@ -42,7 +64,8 @@ export const streamOf = (queue: string, key: string, folder?: Folder): string =>
   `${prefixOf(queue)}${folder ? `${folder}/` : ''}${escaped(key)}`;
 
 /** The length of the prefix `jobs/QUEUE/`, or 0 if the name has none. */
-const prefixLengthOf = (stream: string): number => (stream.startsWith(root) ? stream.indexOf('/', root.length) + 1 : 0);
+const prefixLengthOf = (stream: string): number =>
+  stream.startsWith(jobsPrefix) ? stream.indexOf('/', jobsPrefix.length) + 1 : 0;
 
 /** A job's every change asks for its queue, which is usually the same. A new string would have to be hashed for each lookup. */
 let last = { prefix: prefixOf(''), queue: '' };
@@ -52,7 +75,7 @@ export function queueNameOf(stream: string): string | undefined {
   if (stream.startsWith(last.prefix)) return last.queue;
   const length = prefixLengthOf(stream);
   if (length === 0) return undefined;
-  last = { prefix: stream.slice(0, length), queue: stream.slice(root.length, length - 1) };
+  last = { prefix: stream.slice(0, length), queue: stream.slice(jobsPrefix.length, length - 1) };
   return last.queue;
 }
 

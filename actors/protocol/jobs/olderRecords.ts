@@ -5,9 +5,9 @@ import { maxTextBytes } from '../streams/limits.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import type { Task } from '../task.ts';
 import type { JobLifecycle } from './lifecycle.ts';
-import { type JobMark, type OutcomeState, plainMark, unknownLine } from './marks.ts';
+import { type JobMark, plainMark, unknownLine } from './marks.ts';
 import { digestOf, isWake, outcomeStateOf, textOf } from './messages.ts';
-import { siblingOf, streamOf } from './names.ts';
+import { type OutcomeState, siblingOf, streamOf } from './names.ts';
 import { type JobRow, stateOf, timerOf } from './state.ts';
 import { stateAt } from './table.ts';
 

@@ -16,7 +16,7 @@ import {
   writeOptional,
 } from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
-import { type JobState, jobStates } from './marks.ts';
+import { type JobState, jobStates } from './names.ts';
 
 /** Declares a queue, and creates its group if that is missing. A field that is null changes nothing. */
 export interface PutQueueRequest {

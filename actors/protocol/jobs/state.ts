@@ -7,8 +7,8 @@ import type { StreamRow } from '../streams/rows.ts';
 import { nextAfter, type PackedStreams, rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Timer } from '../streams/timers.ts';
-import { isOpen, type JobMark, type JobState, type StoredState } from './marks.ts';
-import { lastPartOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
+import { isOpen, type JobMark, type StoredState } from './marks.ts';
+import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
 import { stateAt } from './table.ts';
 
 export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'groups' | 'timers' | 'jobs' | 'sizes'>;

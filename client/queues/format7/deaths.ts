@@ -3,13 +3,14 @@
  * each, this gives the job its outcome, so that `result()` learns of it, and the job is cleaned up.
  */
 
+import { folderOf, keyOf } from '../../../actors/protocol/jobs/names.ts';
 import { isMissing, lacksRight } from '../../streams/calls.ts';
 import { readStream } from '../../streams/reader.ts';
 import type { Append, CallOptions, DeadLetter, Delivery, Group } from '../../types.ts';
 import type { Handled, LeaseControl } from '../../workers/plan.ts';
 import type { QueueContext } from '../context.ts';
 import { crashError } from '../crashes.ts';
-import { isOutcome, isWake, lastAppend, type Outcome, placeOf } from '../layout.ts';
+import { isOutcome, isWake, lastAppend, type Outcome } from '../layout.ts';
 import { isRecordOf, readRecord } from './records.ts';
 import { resultsOf } from './results.ts';
 import { boundsOf, endOfRun } from './runner.ts';
@@ -27,7 +28,8 @@ export async function noteDeath(
   const bounds = boundsOf(message);
   const letter = message.offset;
   const dead: Outcome = { state: 'dead', error: error ?? 'no reason was given', failures, letter };
-  const { folder, key } = placeOf(layout, stream);
+  const folder = folderOf(stream);
+  const key = keyOf(stream);
   // The worker of any other dead job has reported its failure. This one's worker could not.
   if (error?.startsWith(crashError) && !isWake(value))
     lease.warn(`has got the job in ${stream}, which is dead because it has crashed its workers`);

@@ -2,6 +2,7 @@
  * Queues on log format 7, where the nodes know nothing of jobs, and the library joins a job's state from its streams. The same code
  * serves a queue that is not declared or not ready. This folder is frozen, and other code may import only this file.
  */
+import { companionOf } from '../../../actors/protocol/jobs/names.ts';
 import type { CallOptions, WorkerOptions } from '../../types.ts';
 import { groupOf } from '../../workers/group.ts';
 import type { GroupWork } from '../../workers/plan.ts';
@@ -39,7 +40,7 @@ export function format7Worker(
   return {
     handle: (message, lease) => messages.handle(message, lease),
     deaths: {
-      group: `${name}.dead`,
+      group: companionOf(name),
       // This group never gives up on a letter, because the job's `result()` would wait for ever.
       options: { streams: `dead/${name}`, tries: 0, maxBackoffMs: 5_000, leaseMs, worker },
       isSingle: true,

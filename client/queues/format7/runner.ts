@@ -5,6 +5,7 @@
  * cancellation ends it. Any other job's record is read first, and its outcome expects the tail that was read.
  */
 
+import { companionOf, folderOf, keyOf } from '../../../actors/protocol/jobs/names.ts';
 import { PermanentFailure } from '../../errors.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { listings } from '../../streams/listings.ts';
@@ -13,16 +14,7 @@ import type { Append, CallOptions, Delivery } from '../../types.ts';
 import type { Handled, LeaseControl } from '../../workers/plan.ts';
 import { copyOf } from '../appends.ts';
 import type { QueueContext } from '../context.ts';
-import {
-  isJob,
-  isOutcome,
-  isWake,
-  lastAppend,
-  type Outcome,
-  placeOf,
-  scheduleTtlSeconds,
-  type WakeMessage,
-} from '../layout.ts';
+import { isJob, isOutcome, isWake, lastAppend, type Outcome, scheduleTtlSeconds, type WakeMessage } from '../layout.ts';
 import { jobIn, type Runner, type Turn, turnOf } from '../runner.ts';
 import { hurryOrphans, isBehindOrphans } from './orphans.ts';
 import { isRecordOf, messagesOf, readRecord } from './records.ts';
@@ -60,7 +52,8 @@ export class MessageRunner {
     const { stream, value, replayed } = message;
     const { layout } = this.#context;
     const turn = turnOf(message, lease);
-    const { folder, key } = placeOf(layout, stream);
+    const folder = folderOf(stream);
+    const key = keyOf(stream);
     if (folder === 'progress' || folder === 'attempts' || isOutcome(value)) return [];
     if (folder === 'schedules') return this.#runOfSchedule(turn, key);
     // A wake that has died is repeated without a replay (deaths.ts).
@@ -143,7 +136,7 @@ export class MessageRunner {
    */
   async #mayReplay({ message, lease }: Turn): Promise<boolean> {
     const { layout, source } = this.#context;
-    const areNoted = await listings.describeGroup(source(), `${layout.name}.dead`, boundsOf(message)).then(
+    const areNoted = await listings.describeGroup(source(), companionOf(layout.name), boundsOf(message)).then(
       ({ lag }) => lag === 0,
       // A declared queue needs no such group. Otherwise this worker is about to create it.
       (error) => (error.code === 'GROUP_NOT_FOUND' ? this.#isDeclared() : Promise.reject(error)),
@@ -171,7 +164,7 @@ export class MessageRunner {
     const stored = jobIn(message);
     if (message.replayed && !(await this.#mayReplay(turn))) return undefined;
     // A dead letter keeps only the time at which its schedule fired.
-    const isReplayedRun = message.replayed && placeOf(this.#context.layout, message.stream).folder === 'schedules';
+    const isReplayedRun = message.replayed && folderOf(message.stream) === 'schedules';
     const due = message.due ?? (isReplayedRun ? message.time : undefined);
     const watch = record === undefined ? undefined : (signal: AbortSignal) => this.#watch(record, signal);
     try {

@@ -1,7 +1,7 @@
 /** Shows a queue's jobs from its group where the nodes do not know their states: before log format 8, or while it is not ready. */
 
+import { folderOf, keyOf, streamOf } from '../../../actors/protocol/jobs/names.ts';
 import type { GroupPosition, GroupSummary } from '../../../client/index.ts';
-import { placeOf } from '../../../client/stored.ts';
 import { may } from '../../access.ts';
 import { useList } from '../../api.ts';
 import { Action, actionCount } from '../../consumers/actions.tsx';
@@ -11,7 +11,7 @@ import { oneLine } from '../../messages/rowWindow.ts';
 import { format } from '../../preferences.ts';
 import { Count, Table } from '../../table.tsx';
 import { usePolled } from '../../usePolled.ts';
-import { cut, idOf, layoutOf, waitingCountOf } from '../jobs.ts';
+import { cut, idOf, waitingCountOf } from '../jobs.ts';
 import { JobLink, Text, words } from '../parts.tsx';
 import { type Letter, nextJobIn, type QueueStatus } from '../reads.ts';
 
@@ -94,10 +94,10 @@ function JobName({
   readonly id?: string | undefined;
 }) {
   const w = words.value;
-  const layout = layoutOf(queue);
-  const { folder, key } = placeOf(layout, stream);
+  const folder = folderOf(stream);
+  const key = keyOf(stream);
   // Another program may have chosen a name that is no job's.
-  if (!key || folder === 'progress' || folder === 'attempts' || layout.streamOf(key, folder) !== stream)
+  if (!key || folder === 'progress' || folder === 'attempts' || streamOf(queue, key, folder) !== stream)
     return (
       <a href={linkTo(stream)}>
         <Text of={stream} />
@@ -123,7 +123,7 @@ function JobName({
 function JobRow({ queue, position }: { readonly queue: string; readonly position: GroupPosition }) {
   const [w, f] = [words.value, format.value];
   const { stream, lag, worker, tenant, failures, error, retry_at, paused } = position;
-  const isSequence = placeOf(layoutOf(queue), stream).folder === 'sequences';
+  const isSequence = folderOf(stream) === 'sequences';
   const id = usePolled(async (signal) => (isSequence ? nextJobIn(queue, stream, signal) : undefined), {
     pauseMs: () => (isSequence ? 2_000 : Infinity),
   }).value;
@@ -195,7 +195,7 @@ function DeadRow({ queue, letter }: { readonly queue: string; readonly letter: L
   const w = words.value;
   const { error, failures, offset, value } = letter;
   const stream = idOf({ id: letter.stream });
-  const name = idOf(value) ?? (stream && placeOf(layoutOf(queue), stream).key);
+  const name = idOf(value) ?? (stream && keyOf(stream));
   const chosen = {
     group: queue,
     about: oneLine(cut(name || letter.letter, 255)),

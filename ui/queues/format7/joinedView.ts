@@ -1,14 +1,14 @@
 /** Puts a job's view together where the nodes cannot: before log format 8, and in a queue that is not declared or not ready. */
 
+import { streamOf } from '../../../actors/protocol/jobs/names.ts';
 import type { JobStatus } from '../../../client/index.ts';
 import { isJob } from '../../../client/stored.ts';
 import { log } from '../../log.ts';
-import { idOf, layoutOf, reasonOf } from '../jobs.ts';
+import { idOf, reasonOf } from '../jobs.ts';
 import { headOf, type JobView, lettersIn, messagesOf, standingIn } from '../reads.ts';
 import { seesGroupOf, timeoutMs } from '../streams.ts';
 
 export async function joinedViewOf(queue: string, id: string, signal: AbortSignal, before?: JobView): Promise<JobView> {
-  const layout = layoutOf(queue);
   const job = log.queue(queue).job(id);
   // A token for this job alone may not read its sequence or its progress, which `status` needs.
   const status = await job.status({ signal, timeoutMs }).catch((error): JobStatus => {
@@ -16,10 +16,10 @@ export async function joinedViewOf(queue: string, id: string, signal: AbortSigna
     return { state: 'waiting', waitsFor: 'worker' };
   });
   if (status.state === 'unknown') return { job: { state: 'unknown' } };
-  const [first] = await messagesOf(layout.streamOf(id), 1, { after: 'first', signal });
+  const [first] = await messagesOf(streamOf(queue, id), 1, { after: 'first', signal });
   const added = isJob(first?.value) ? first.value : undefined;
   const sequence = idOf({ id: added?.sequence });
-  const stream = sequence ? layout.streamOf(sequence, 'sequences') : layout.streamOf(id);
+  const stream = sequence ? streamOf(queue, sequence, 'sequences') : streamOf(queue, id);
   const group = await standingIn(queue, stream, signal);
   const { tenant, priority, failures, error } = group?.position ?? {};
   const facts = {
