@@ -1,4 +1,5 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
+import { writeVisibly } from '../server/program/visible.ts';
 import { release } from '../server/release.ts';
 import { called } from './shared/called.ts';
 import type { Command, Io } from './shared/command.ts';
@@ -76,7 +77,7 @@ export async function runCommand(given: readonly string[], io: Io): Promise<numb
   if (asked.what === 'list') return answer(await list());
   const load = asked.what === 'unknown' ? undefined : commands[asked.word];
   if (asked.what === 'unknown' || load === undefined) {
-    io.stderr.write(`${asked.word}: unknown command\n\n${await list()}\n`);
+    writeVisibly(io.stderr, `${asked.word}: unknown command\n\n${await list()}\n`);
     return exitCodes.usage;
   }
   const command = await load();

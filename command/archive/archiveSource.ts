@@ -8,6 +8,7 @@ import { firstWriteOf, PointRefused } from '../../actors/restore/points.ts';
 import { type Outline, outlineOf, type Source, timelinesIn } from '../../actors/restore/timelines.ts';
 import { messageOf } from '../../server/messageOf.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { writeVisibly } from '../../server/program/visible.ts';
 import {
   type ArchiveLocation,
   archiveUrlForms,
@@ -18,7 +19,6 @@ import {
 import type { Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { Progress } from '../shared/progress.ts';
-import { writeVisibly } from '../shared/visible.ts';
 import { type ListedTimeline, tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
 
 export const urlHelp = `URL is the cluster's ARCHIVE_URL (default: that variable), or one timeline below it. If it holds several timelines, the command

@@ -6,6 +6,7 @@ import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
 import { sizeOf } from '../../diagnosis/cluster/space/size.ts';
 import type { SpaceView } from '../../diagnosis/cluster/space/spaceView.ts';
 import { english, keptLines, type Line, roomLines } from '../../diagnosis/cluster/space/words.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { clusterNow, type Seen } from '../shared/clusterCalls.ts';
@@ -13,7 +14,6 @@ import { ExitError } from '../shared/exitError.ts';
 import { callNode } from '../shared/nodeCall.ts';
 import { askNodes, knowsLeader } from '../shared/nodes.ts';
 import type { Target } from '../shared/target.ts';
-import { visible } from '../shared/visible.ts';
 
 const askAgainMs = 250;
 /** A disk can be full again for a moment while a trim copies kept streams, so one good answer is not enough. */

@@ -1,6 +1,7 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
 import type { ArchiveProgressView, ArchiveView, RescueView } from '../../diagnosis/cluster/clusterView.ts';
 import { deletedLines, keptLines } from '../../diagnosis/cluster/space/words.ts';
+import { visible } from '../../server/program/visible.ts';
 import { stalledGroups } from '../groups/groups.ts';
 import { clientCommand } from '../shared/clientCommand.ts';
 import { clusterSeenBy, type Seen } from '../shared/clusterCalls.ts';
@@ -11,7 +12,6 @@ import { adviceFor, askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer
 import { spanOf } from '../shared/span.ts';
 import { aligned } from '../shared/table.ts';
 import type { Target } from '../shared/target.ts';
-import { visible } from '../shared/visible.ts';
 import { nameBlockingStream } from '../streams/streams.ts';
 import { spaceAt, textOf } from './space.ts';
 

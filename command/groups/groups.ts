@@ -7,12 +7,12 @@ import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import type { Seen } from '../shared/clusterCalls.ts';
 import { spanOf } from '../shared/span.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
-import { visible } from '../shared/visible.ts';
 import { staleCallsTo } from '../streams/streams.ts';
 import { tableOfTenants, wordsOfLimits, wordsOfLimitUse } from './groupLimits.ts';
 

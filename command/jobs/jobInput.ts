@@ -4,12 +4,12 @@ import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts'
 import type { JobOptions } from '../../client/node.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { linesOf, nameOf, type Reading } from '../shared/inputs.ts';
 import type { JobFilter } from '../shared/queueCalls.ts';
 import { routingIn, routingOptions } from '../shared/routing.ts';
 import { jsonValueError } from '../shared/texts.ts';
-import { visible } from '../shared/visible.ts';
 
 export const jobOptionNames = ['id', 'unique', 'sequence', 'at', 'after-ms', ...routingOptions, 'headers'];
 

@@ -2,8 +2,8 @@
 
 import type { DetailedJobStatus, JobAttempt, JobStatus } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
+import { visible } from '../../server/program/visible.ts';
 import { counted } from '../shared/counted.ts';
-import { visible } from '../shared/visible.ts';
 
 const causes = {
   sequence: 'an earlier job of its sequence',

@@ -2,11 +2,11 @@
 import { jobStates, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import { worstPriority } from '../../actors/protocol/streams/rows.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import { clientCommand, type Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode } from '../shared/streamCalls.ts';
-import { visible } from '../shared/visible.ts';
 import { clean } from './clean.ts';
 import { checkLength, jobOptionNames } from './jobInput.ts';
 import { planAdd, planForJob } from './oneJob.ts';

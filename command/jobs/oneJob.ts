@@ -5,11 +5,11 @@ import type { Job } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, orUnsure } from '../shared/streamCalls.ts';
-import { visible } from '../shared/visible.ts';
 import { jobOptionsIn, valueReaderIn } from './jobInput.ts';
 import { jsonOf, wordsOf, wordsWithAttempts } from './jobWords.ts';
 

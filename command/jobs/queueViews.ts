@@ -3,12 +3,12 @@
 import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { jobStates } from '../../actors/protocol/jobs/names.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { wordsOfSuspensions } from '../groups/groups.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
 import { describeQueue, type ListedQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
-import { visible } from '../shared/visible.ts';
 import { filterIn } from './jobInput.ts';
 
 const jobsInPage = 100;

@@ -9,6 +9,7 @@ import { tlsUses } from '../../server/config/variables.ts';
 import { loopbackSecret } from '../../server/config.ts';
 import { messageOf } from '../../server/messageOf.ts';
 import { Arguments, reportFaults } from '../../server/program/arguments.ts';
+import { writeVisibly } from '../../server/program/visible.ts';
 import { textIn } from '../../server/textFile.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { openFolder, type StoppedNode } from '../rescue/folder.ts';
@@ -18,7 +19,6 @@ import { called } from '../shared/called.ts';
 import type { Command, Io } from '../shared/command.ts';
 import { ExitError, exitCodes } from '../shared/exitError.ts';
 import { ask } from '../shared/question.ts';
-import { writeVisibly } from '../shared/visible.ts';
 
 const name = `${called} rescue`;
 

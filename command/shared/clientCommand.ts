@@ -8,6 +8,7 @@
 import { connect, type Log, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
 import { type Accepted, Arguments, reportFaults } from '../../server/program/arguments.ts';
+import { writeVisibly } from '../../server/program/visible.ts';
 import { textIn } from '../../server/textFile.ts';
 import { called } from './called.ts';
 import type { Command, Io } from './command.ts';
@@ -17,7 +18,6 @@ import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { folderOf, type Target, targetOf, targetWords } from './target.ts';
-import { writeVisibly } from './visible.ts';
 
 /** The context of a running command. */
 export interface CommandContext {

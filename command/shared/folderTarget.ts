@@ -10,12 +10,12 @@ import { identityName } from '../../actors/store/identityFile.ts';
 import { LogError } from '../../client/node.ts';
 import { type Access, isReady, readAccess } from '../../server/embedded/access.ts';
 import { folderAt, SharedNode } from '../../server/embedded/sharedNode.ts';
+import { writeVisibly } from '../../server/program/visible.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { askNode } from './nodes.ts';
 import type { Folder, Target } from './target.ts';
-import { writeVisibly } from './visible.ts';
 
 const retryMs = 200;
 

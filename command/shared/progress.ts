@@ -1,7 +1,7 @@
 /** A progress line that is erased when the work is done. It is shown only on a terminal. */
 
+import { visible } from '../../server/program/visible.ts';
 import type { OutputStream } from './command.ts';
-import { visible } from './visible.ts';
 
 const everyMs = 200;
 

@@ -2,9 +2,9 @@
 
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { writeVisibly } from '../../server/program/visible.ts';
 import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
-import { writeVisibly } from './visible.ts';
 
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
 export async function ask(question: string, io: Io, signal?: AbortSignal): Promise<string> {

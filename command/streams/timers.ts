@@ -5,6 +5,7 @@ import { timersIn } from '../../http/request/timers.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import { quoted } from '../../server/cluster/shell.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { exactSpanOf } from '../shared/span.ts';
@@ -17,7 +18,6 @@ import {
   withUpgradeHint,
 } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
-import { visible } from '../shared/visible.ts';
 
 const timingOptions = ['at', 'after-ms', 'cron', 'every-ms'];
 const optionsOfSet = ['value', ...timingOptions, 'time-zone'];

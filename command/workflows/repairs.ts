@@ -2,12 +2,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { cancelType, type Instances, type Message, Operator, retryType } from '../../client/workflows/inspection.ts';
 import { quoted } from '../../server/cluster/shell.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { confirm } from '../shared/question.ts';
 import { hasCode, orUnsure } from '../shared/streamCalls.ts';
-import { visible } from '../shared/visible.ts';
 import { wordsOf } from './words.ts';
 
 const lookAt = ({ name }: Instances, id: string): string => `${called} workflows ${name} ${quoted(id)}`;

@@ -1,8 +1,8 @@
 /** Describes the instances of a workflow for people. */
 import type { InstanceDescription, InstanceSummary, StateValue } from '../../client/workflows/inspection.ts';
 import { quoted } from '../../server/cluster/shell.ts';
+import { visible } from '../../server/program/visible.ts';
 import { aligned } from '../shared/table.ts';
-import { visible } from '../shared/visible.ts';
 
 export const rowOf = ({ id, version, status, state, error, problem }: InstanceSummary): string[] =>
   [id, version, status, textOf(state), error ?? problem ?? ''].map((text) => visible(text, true));

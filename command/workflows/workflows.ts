@@ -15,10 +15,10 @@ import {
   Operator,
   workflowNameError,
 } from '../../client/workflows/inspection.ts';
+import { visible } from '../../server/program/visible.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { aligned } from '../shared/table.ts';
-import { visible } from '../shared/visible.ts';
 import { match, remove, repair } from './repairs.ts';
 import { rowOf, wordsOf } from './words.ts';
 

@@ -2,7 +2,9 @@
  * The argument parser of every command and npm script. Parsing continues after an error, so that all errors are reported
  * together. The methods that read a value return undefined if the option is absent or invalid.
  */
+
 import { parseArgs } from 'node:util';
+import { writeVisibly } from './visible.ts';
 
 export interface Accepted {
   /** Options without a value. */
@@ -118,7 +120,7 @@ export function reportFaults(
   stderr: NodeJS.WritableStream = process.stderr,
 ): number {
   const help = `${command}${command.startsWith('npm ') ? ' --' : ''} --help`;
-  stderr.write(`${command}:\n  ${faults.join('\n  ')}\nSee ${help}.\n`);
+  writeVisibly(stderr, `${command}:\n  ${faults.join('\n  ')}\nSee ${help}.\n`);
   return 2;
 }
 

@@ -1,4 +1,5 @@
 /** Whatever others have stored, the command prints it as harmless text, and its JSON has the same values. */
+import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { json, type User, userSuite } from './user.ts';
 
@@ -41,8 +42,8 @@ for (const [what, value] of Object.entries(values))
   });
 
 Printing('escapes the control characters that an error quotes', async (user) => {
-  const { err } = await user.exits(1, ['timers', 'a\u009bb']);
-  assert.not.match(err, '\u009b');
+  await user.fails(['append', join(user.folder, 'a\u009bb')], /a\\x9bb/);
+  for (const line of ['a\u009bb', 'groups g a\u009bb']) assert.match((await user.exits(2, line)).err, 'a\\x9bb');
 });
 
 Printing.run();

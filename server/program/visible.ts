@@ -1,5 +1,3 @@
-import type { Writable } from 'node:stream';
-
 /** Escapes control characters, so a message cannot move the terminal's cursor or look like two lines. JSON stays valid. */
 export const visible = (text: string, isJson = false): string =>
   text.replace(/[^\P{Cc}\t]/gu, (control) => {
@@ -16,7 +14,7 @@ export function visibleLines(text: string, isJson = false): string {
   return lines.map((line) => visible(line, isJson)).join('\n');
 }
 
-/** Writes text that may quote a node, a file or a bucket. */
-export function writeVisibly(stream: Writable, text: string): void {
+/** Writes text that may quote an argument, a node, a file or a bucket. */
+export function writeVisibly(stream: NodeJS.WritableStream, text: string): void {
   stream.write(visibleLines(text));
 }
