@@ -35,8 +35,8 @@ export const jobsPrefix = 'jobs/';
 const folders = ['sequences', 'schedules', 'progress', 'attempts'] as const;
 export type Folder = (typeof folders)[number];
 
-export const queueNamePattern = /^[a-z\d][\w.@-]{0,58}$/i;
 /** The name of the timer in a record or a schedule. In a sequence, each timer has the last part of the name of its job's record. */
+export const queueNamePattern = /^[A-Za-z\d][\w.@-]{0,58}$/;
 export const ownTimer = 'run';
 
 export const prefixOf = (queue: string): string => `${jobsPrefix}${queue}/`;
