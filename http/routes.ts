@@ -1,5 +1,12 @@
 /** The handlers of all calls. Every route that one of these files exports is served. */
 import { calls } from './api/calls.ts';
+import * as jobActions from './queues/actions.ts';
+import * as queueActivity from './queues/activity.ts';
+import * as jobAdding from './queues/adding.ts';
+import * as queueCounts from './queues/counts.ts';
+import * as jobListing from './queues/listing.ts';
+import * as jobOutcomes from './queues/outcomes.ts';
+import * as jobStatus from './queues/status.ts';
 import { Route } from './routing/route.ts';
 import * as streamLifetime from './streams/lifetime.ts';
 
@@ -9,6 +16,13 @@ const files: readonly object[] = [
   streamLifetime,
   // Consumer groups.
   // Job queues.
+  jobActions,
+  queueActivity,
+  jobAdding,
+  queueCounts,
+  jobListing,
+  jobOutcomes,
+  jobStatus,
   // The node.
 ];
 

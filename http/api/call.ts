@@ -23,8 +23,14 @@ export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
  */
 export type Effect = 'read' | 'append' | 'change' | 'control';
 
-/** The caller needs this grant, or one of these. A need `toLook` applies only if the node asks for a token on reads. */
-export type Need = Grant | { readonly anyOf: readonly Grant[] } | { readonly toLook: Grant };
+/** A right that the caller must have. */
+export type Need =
+  | Grant
+  | { readonly anyOf: readonly Grant[] }
+  /** It applies only if the node asks for a token on reads. */
+  | { readonly toLook: Grant }
+  /** One grant for all streams of a kind, or else one for each stream that the call names, if it names any. */
+  | { readonly toAll: Grant; orToEach(): readonly Grant[] };
 
 export const languages = ['en', 'es'] as const;
 export type Language = (typeof languages)[number];

@@ -1,5 +1,7 @@
 /** All calls of the API, in the order in which `/docs` shows them and their examples can be sent. Pure. */
 import type { Call } from './call.ts';
+import * as jobs from './jobs.ts';
+import * as queues from './queues.ts';
 import { streamCalls } from './streams.ts';
 
 export const calls: readonly Call[] = [
@@ -8,6 +10,17 @@ export const calls: readonly Call[] = [
   ...streamCalls,
   // Consumer groups.
   // Job queues.
+  jobs.addJob,
+  queues.getQueue,
+  queues.listQueues,
+  jobs.getJob,
+  jobs.listJobs,
+  jobs.countJobs,
+  queues.getQueueActivity,
+  jobs.awaitJobs,
+  jobs.retryJobs,
+  jobs.cancelJobs,
+  jobs.cancelJob,
   // The node.
 ];
 

@@ -1,11 +1,10 @@
 /** What all calls to a job queue share, and the reads of a queue as a whole. */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { type ActivityRange, activityRanges, maxRecentFailures } from '../../actors/protocol/jobs/activity.ts';
-import { defaultKeep, type JobState, jobStates } from '../../actors/protocol/jobs/marks.ts';
-import { prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import { defaultKeep, type JobState, jobStates, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
 import type { ErrorCode } from '../answer/errors.ts';
-import { maxKeepSeconds, maxKeepStreams } from '../request/finish.ts';
+import { maxKeepSeconds, maxKeepStreams } from './appends.ts';
 import { call, type Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { jsonAnswer, linesAnswer, mediaTypes } from './content.ts';

@@ -31,7 +31,11 @@ export function requireNeeds(edge: Pick<Edge, 'access'>, ctx: Exchange, needs: r
   for (const need of needs) {
     if (typeof need === 'string') orThrow(requireRights(edge, ctx, [need]));
     else if ('anyOf' in need) orThrow(requireRights(edge, ctx, need.anyOf));
-    else if (edge.access.tokenFor === 'all') orThrow(requireRights(edge, ctx, [need.toLook]));
+    else if ('toAll' in need) {
+      const denial = requireRights(edge, ctx, [need.toAll]);
+      const grants = denial ? need.orToEach() : [];
+      if (denial && (grants.length === 0 || grants.some((grant) => requireRights(edge, ctx, [grant])))) throw denial;
+    } else if (edge.access.tokenFor === 'all') orThrow(requireRights(edge, ctx, [need.toLook]));
   }
 }
 

@@ -3,27 +3,26 @@
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { objectIn } from '../../actors/protocol/formats/json.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import { isOpen } from '../../actors/protocol/jobs/marks.ts';
-import { prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { streamOf } from '../../actors/protocol/jobs/names.ts';
 import type { ActionRequest } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
-import { jsonType, refuse, send, sendJson } from '../answer/answer.ts';
-import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError } from '../answer/errors.ts';
+import { shortened } from '../../actors/protocol/streams/limits.ts';
+import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { requireRights } from '../auth/routeRights.ts';
-import { denialToUse, errorFor } from '../groups/calls.ts';
+import * as api from '../api/jobs.ts';
+import { errorFor } from '../groups/calls.ts';
 import { unwrittenLettersError, waitForAllLetters } from '../groups/deaths.ts';
-import { Fields } from '../request/fields.ts';
-import { type Call, callOf, type WriteOptions } from '../request/writes.ts';
+import type { Write } from '../request/writes.ts';
+import { type Input, JsonText, route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
 import { firstMessageAt } from '../streams/replies.ts';
 import { viewAt } from '../streams/views.ts';
 import { activeQueue } from './access.ts';
 import { choose } from './choosing.ts';
-import { cursorText, filterIn } from './filter.ts';
+import { cursorText, type Filter, parseCursor } from './filter.ts';
 import { beginStep } from './pacing.ts';
+import { streamsFor } from './reads.ts';
 
 type Step = Pick<ActionRequest, 'action'> & Partial<ActionRequest>;
 
@@ -36,7 +35,7 @@ export async function writeStep(
   ctx: Exchange,
   { row }: Group,
   step: Step,
-  call: WriteOptions & Pick<Call, 'body'>,
+  call: Write,
 ): Promise<string | HttpError | null> {
   const head: ActionRequest = {
     kind: 'actOnJobs',
@@ -58,96 +57,58 @@ export async function writeStep(
   return reply instanceof HttpError ? reply : reply.toString();
 }
 
-export async function postAction(edge: WriteNeeds, ctx: Exchange, name: string, action: Step['action']): Promise<void> {
-  const call = await callOf(edge, ctx, { isKeyed: true });
-  if (!call) return;
-  const wanted = filterIn(name, action, call.body);
-  if (wanted instanceof HttpError) return refuse(ctx, wanted);
-  const prefix = prefixOf(name);
-  const denial =
-    requireRights(edge, ctx, [`write:${prefix}`]) ?? denialToUse(edge, ctx, { name, streams: `${prefix}*` });
-  if (denial) return refuse(ctx, denial);
-  const { filter } = wanted;
+export const retryJobs = route(api.retryJobs, (input) => actOnJobs('retry', input));
+export const cancelJobs = route(api.cancelJobs, (input) => actOnJobs('cancel', input));
+
+/** The answer is the leader's reply as the log holds it, so that a repeat of its idempotency key gets the same. */
+async function actOnJobs(
+  action: Step['action'],
+  { edge, ctx, params: { name }, body, write: call }: Input<typeof api.retryJobs | typeof api.cancelJobs>,
+): Promise<JsonText> {
+  const { state = null, tenant = null, ids = null } = body;
+  const filter: Filter = { queue: name, action, state, tenant, ids };
   const { timeoutMs } = call;
-  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
-  for (let { cursor } = wanted, isFirstTry = true; ; isFirstTry = false) {
+  const streams = streamsFor(edge, timeoutMs);
+  let cursor = body.cursor === undefined ? undefined : parseCursor(filter, body.cursor);
+  for (let isFirstTry = true; ; isFirstTry = false) {
     // A later step needs only the jobs that were there when the call began.
-    const view = await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 });
-    if (view instanceof HttpError) return refuse(ctx, view, true);
+    const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 }));
     const known = queueNamed(view.table, name);
-    if (known && !cursor && filter.state === 'dead') await waitForAllLetters(streams, known);
-    const queue = await activeQueue(edge, name, view, timeoutMs);
-    if (queue instanceof HttpError) return refuse(ctx, queue, true);
+    if (known && !cursor && state === 'dead') await waitForAllLetters(streams, known);
+    const queue = orThrow(await activeQueue(edge, name, view, timeoutMs));
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const rest = beginStep(queue.view.table, queue.group);
-    const chosen = await choose(streams, queue.view, queue.group, filter, cursor, isFirstTry);
-    if (chosen instanceof HttpError) return refuse(ctx, chosen, true);
-    const { jobs, letters, next } = chosen;
-    const step = {
-      action,
-      state: filter.state,
-      upTo: cursor.upTo,
-      jobs,
-      letters,
-      cursor: next && cursorText(filter, next),
-    };
-    const reply = await writeStep(edge, ctx, queue.group, step, call);
-    if (reply instanceof HttpError) return refuse(ctx, reply, call.key !== undefined || reply.outcome === 'not_done');
-    const unwritten = !next && filter.state === 'dead' && unwrittenLettersError(edge.node, queue.group);
-    if (unwritten) return refuse(ctx, unwritten);
+    const { jobs, letters, next } = await choose(streams, queue.view, queue.group, filter, cursor, isFirstTry);
+    const step = { action, state, upTo: cursor.upTo, jobs, letters, cursor: next && cursorText(filter, next) };
+    const reply = orThrow(await writeStep(edge, ctx, queue.group, step, call));
+    if (!next && state === 'dead') orThrow(unwrittenLettersError(edge.node, queue.group));
     if (next) await rest();
-    if (reply !== null) return send(ctx, 200, jsonType, `${reply}\n`);
+    if (reply !== null) return new JsonText(reply);
   }
 }
 
-/** Answers with the state in which the job has ended. It is safe to repeat without a key. */
-export async function postCancelJob(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
-  const call = await callOf(edge, ctx, { isKeyed: true });
-  if (!call) return;
-  const fields = new Fields(call.body, ['id']);
-  const id = fields.text('id') || fields.fail('"id" must be the id of a job');
-  if (id === null || fields.error) return refuse(ctx, fields.error as HttpError);
-  const stream = streamOf(name, id);
-  const denialToRead = edge.access.tokenFor === 'all' ? requireRights(edge, ctx, [`read=${stream}`]) : undefined;
-  const denial = denialToRead ?? requireRights(edge, ctx, [`write=${stream}`]);
-  if (denial) return refuse(ctx, denial);
-  const state = await cancelJob(edge, ctx, name, stream, call);
-  if (state instanceof HttpError) refuse(ctx, state, true);
-  else sendJson(ctx, 200, { state });
-}
-
-async function cancelJob(
-  edge: WriteNeeds,
-  ctx: Exchange,
-  name: string,
-  stream: string,
-  call: Call,
-): Promise<string | HttpError> {
+/** Answers with the state in which the job has ended. So it is safe to repeat, and its write needs no key. */
+export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name }, body: { id }, write: call }) => {
   const { timeoutMs, lamportTime, body } = call;
   for (;;) {
-    const view = await viewAt(edge.node, { timeoutMs, linearizable: true });
-    if (view instanceof HttpError) return view;
+    const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: true }));
     const group = queueNamed(view.table, name);
-    const queue = group && isActive(group) ? { view, group } : await activeQueue(edge, name, view, timeoutMs);
-    if (queue instanceof HttpError) return queue;
+    const queue = group && isActive(group) ? { view, group } : orThrow(await activeQueue(edge, name, view, timeoutMs));
     setHeaders(ctx, { 'Lamport-Time': queue.view.commit });
-    const record = asJob(queue.view.table.named(stream));
-    if (!record)
-      return new HttpError('JOB_NOT_FOUND', `${stream} was never added, or has finished and been cleaned up`, {
-        stream,
-      });
+    const record = asJob(queue.view.table.named(api.recordToFind(name, id)));
+    if (!record) throw jobNotFound(streamOf(name, id));
     const { state } = record.job;
-    if (state === 'dying' || !isOpen(record.job)) return state === 'dying' ? 'dead' : state;
-    const reply = await writeStep(
-      edge,
-      ctx,
-      queue.group,
-      { action: 'cancel', jobs: [record.id] },
-      { timeoutMs, lamportTime, body },
-    );
-    if (reply instanceof HttpError) return reply;
-    if (countIn(reply) > 0) return 'cancelled';
+    if (state === 'done' || state === 'cancelled') return { state };
+    if (state === 'dying' || state === 'dead') return { state: 'dead' as const };
+    const step: Step = { action: 'cancel', jobs: [record.id] };
+    const reply = orThrow(await writeStep(edge, ctx, queue.group, step, { timeoutMs, lamportTime, body }));
+    if (countIn(reply) > 0) return { state: 'cancelled' as const };
   }
-}
+});
+
+const jobNotFound = (stream: string): HttpError =>
+  new HttpError('JOB_NOT_FOUND', `${shortened(stream)} was never added, or has finished and been cleaned up`, {
+    stream,
+  });
 
 export const countIn = (reply: string | null): number => Number(objectIn(reply ?? '').count ?? 0);

@@ -8,32 +8,26 @@ import {
   type Durations,
 } from '../../actors/protocol/jobs/activity.ts';
 import { timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { refuse } from '../answer/answer.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
-import type { Edge } from '../edge.ts';
-import { nameIn, parametersOf } from '../request/query.ts';
-import { denialToRead, type Queue, queueToRead, sendRead, streamsFor } from './calls.ts';
+import type { AnswerOf } from '../api/call.ts';
+import * as api from '../api/queues.ts';
+import { route } from '../routing/route.ts';
+import type { Queue } from './calls.ts';
 import { newestFailures } from './failures.ts';
+import { finishRead, queueToRead, streamsFor } from './reads.ts';
 
-const isRange = (word: string): word is ActivityRange => Object.hasOwn(activityRanges, word);
+type Figures = Omit<AnswerOf<typeof api.getQueueActivity>, 'failures'>;
+
 const emptyStep = new ActivityStep();
 
-export async function getActivity(edge: Edge, ctx: LiveExchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['range', 'consistency', 'timeout']);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const range = query.get('range') ?? 'hour';
-  if (!isRange(range)) return refuse(ctx, invalid(`range must be hour or day, but it is ${nameIn(range)}`));
-  const queue = denialToRead(edge, ctx, name) ?? (await queueToRead(edge, ctx, name, query));
-  if (queue instanceof HttpError) return refuse(ctx, queue);
-  const figures = figuresOf(queue, range);
+export const getQueueActivity = route(api.getQueueActivity, async ({ edge, ctx, params: { name }, query }) => {
+  const queue = await queueToRead(edge, ctx, name, query);
+  const figures = figuresOf(queue, query.range);
   const mayReadLetters = !edge.access.refusalOf(ctx.req, [`read=${deadLettersOf(name)}`]);
-  const failures = await newestFailures(streamsFor(edge, query), queue, mayReadLetters);
-  if (failures instanceof HttpError) return refuse(ctx, failures);
-  sendRead(edge, ctx, JSON.stringify({ ...figures, failures }));
-}
+  const failures = await newestFailures(streamsFor(edge, query.timeout), queue, mayReadLetters);
+  return finishRead(edge, ctx, { ...figures, failures });
+});
 
-function figuresOf({ view, group }: Queue, range: ActivityRange): object {
+function figuresOf({ view, group }: Queue, range: ActivityRange): Figures {
   const { activity } = view.table;
   const { stepMs, steps: length } = activityRanges[range];
   const now = view.wallClock.now();
@@ -52,7 +46,7 @@ function figuresOf({ view, group }: Queue, range: ActivityRange): object {
   };
 }
 
-function summaryOf(parts: readonly Durations[]): object | undefined {
+function summaryOf(parts: readonly Durations[]): Figures['running'] {
   const jobs = parts.reduce((sum, { count }) => sum + count, 0);
   if (jobs === 0) return undefined;
   const totalMs = parts.reduce((sum, { sumMs }) => sum + sumMs, 0);

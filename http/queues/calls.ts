@@ -1,23 +1,19 @@
 /** What the calls to a queue have in common: checking rights, and finding or declaring the queue. */
-import { isError, type StreamsFacade, type StreamsView } from '../../actors/facade.ts';
+import { isError, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import { prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
 import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { jsonType, refuse, send } from '../answer/answer.ts';
-import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
-import type { Exchange, LiveExchange } from '../answer/exchange.ts';
+import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { denialToUse, errorFor } from '../groups/calls.ts';
-import { defaultTimeoutMs, type Query } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
-import { setHeaders } from '../streams/answers.ts';
 import { write } from '../streams/calls.ts';
-import { viewAt, viewFor } from '../streams/views.ts';
-import { activeQueue, notReady } from './access.ts';
+import { viewAt } from '../streams/views.ts';
+import { notReady } from './access.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -26,24 +22,10 @@ export interface Queue {
 
 type Guarded = Pick<Edge, 'node' | 'access'>;
 
-export const denialToRead = (edge: Guarded, ctx: Exchange, name: string): HttpError | undefined =>
-  requireRights(edge, ctx, [`read:${prefixOf(name)}`]);
 export const denialToAdd = (edge: Guarded, ctx: Exchange, name: string): HttpError | undefined =>
   requireRights(edge, ctx, [`write:${prefixOf(name)}`]);
 export const denialToWork = (edge: Guarded, ctx: Exchange, name: string): HttpError | undefined =>
   denialToAdd(edge, ctx, name) ?? denialToUse(edge, ctx, { name, streams: `${prefixOf(name)}*` });
-
-/** The right to read the records of these jobs is enough to follow them. */
-export function denialToFollow(
-  edge: Guarded,
-  ctx: Exchange,
-  name: string,
-  ids: readonly string[],
-): HttpError | undefined {
-  const denial = denialToRead(edge, ctx, name);
-  const mayRead = (id: string): boolean => !requireRights(edge, ctx, [`read=${streamOf(name, id)}`]);
-  return denial && ids.length > 0 && ids.every(mayRead) ? undefined : denial;
-}
 
 export function withQueues(view: StreamsView | HttpError): StreamsView | HttpError {
   if (view instanceof HttpError || view.format >= formatOfJobs) return view;
@@ -64,32 +46,6 @@ export function readyQueue(edge: Pick<Edge, 'node'>, name: string): Queue | Http
   const queue = currentQueue(edge, name);
   return queue instanceof HttpError || isActive(queue.group) ? queue : notReady(queue.view, name);
 }
-
-/**
- * Waits for the consistency that a read asks for, and a moment for a queue that is not ready. Only a linearizable read can tell that the
- * queue is missing, or a job with one of these `ids`.
- */
-export async function queueToRead(
-  edge: Edge,
-  ctx: Exchange,
-  name: string,
-  query: Query,
-  ids: readonly string[] = [],
-): Promise<Queue | HttpError> {
-  const view = await viewFor(edge.node, ctx, query);
-  if (view instanceof HttpError) return view;
-  const queue = readyQueue(edge, name);
-  const isMissing = (id: string): boolean => !view.table.named(streamOf(name, id));
-  if (query.get('consistency') === 'session' && (queue instanceof HttpError || ids.some(isMissing)))
-    return queueToRead(edge, ctx, name, new Map(query).set('consistency', 'linearizable'));
-  return queue instanceof HttpError ? activeQueue(edge, name, view, timeoutIn(query)) : queue;
-}
-
-/** Call this only after the query has been checked. */
-export const timeoutIn = (query: Query): number => Number(query.get('timeout') ?? defaultTimeoutMs);
-
-export const streamsFor = ({ node }: Pick<Edge, 'node'>, query: Query): StreamsFacade =>
-  withArchiveWait(node.streams, archiveWaitFor(timeoutIn(query)));
 
 /** Only a linearizable read can tell that a queue is missing. With `linearizable`, it also confirms one that this node knows. */
 export async function findQueue(
@@ -131,12 +87,4 @@ export async function changeQueue(
   if (result instanceof HttpError) return result;
   if (result.head?.kind === 'refused') return errorFor(result.head, name);
   return findQueue(edge, name, { timeoutMs, lamportTime: result.at });
-}
-
-/** Answers a read. It may have waited and seen later commits, so the client's Lamport token must cover those too. */
-export function sendRead({ node }: Pick<Edge, 'node'>, ctx: LiveExchange, json: string): void {
-  const view = node.streams.view();
-  if (isError(view)) return refuse(ctx, refusalOf(view));
-  setHeaders(ctx, { 'Lamport-Time': Math.max(view.commit, Number(ctx.res.getHeader('Lamport-Time'))) });
-  send(ctx, 200, jsonType, `${json}\n`);
 }

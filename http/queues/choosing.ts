@@ -6,7 +6,7 @@ import type { Group } from '../../actors/protocol/groups/group.ts';
 import { isChosen } from '../../actors/protocol/jobs/actions.ts';
 import { areTied, jobDelayedBy } from '../../actors/protocol/jobs/dueOrder.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
-import { keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { keyOf, prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
@@ -14,7 +14,8 @@ import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
 import type { Timer } from '../../actors/protocol/streams/timers.ts';
-import { HttpError } from '../answer/errors.ts';
+import { orThrow } from '../answer/errors.ts';
+import { recordToFind } from '../api/jobs.ts';
 import { deadRowOf } from '../groups/letters.ts';
 import { StreamReader } from '../streams/reader.ts';
 import type { Cursor, Filter } from './filter.ts';
@@ -41,12 +42,12 @@ export async function choose(
   filter: Filter,
   cursor: Cursor,
   trustsRecords: boolean,
-): Promise<Chosen | HttpError> {
+): Promise<Chosen> {
   const { jobs, next } = chooseOpenJobs(view.table, group, filter, cursor);
   if (typeof next?.after !== 'number') return { jobs, letters: [], next };
   if (!includesDead(filter)) return { jobs, letters: [], next: null };
   const letters = await chooseLetters(streams, view, group, filter, next.upTo, next.after, trustsRecords);
-  return letters instanceof HttpError ? letters : { ...letters, jobs };
+  return { ...letters, jobs };
 }
 
 type OpenJobs = Omit<Chosen, 'letters'>;
@@ -68,7 +69,7 @@ function chooseOpenJobs(table: Table, group: Group, filter: Filter, { upTo, afte
 }
 
 function chooseByIds(table: Table, group: Group, ids: readonly string[], matches: Matches, upTo: Lamport): OpenJobs {
-  const records = ids.map((id) => asJob(table.named(streamOf(group.row.name, id))));
+  const records = ids.map((id) => asJob(table.named(recordToFind(group.row.name, id))));
   const jobs = records.filter(matches).map(({ id }) => id);
   // The letter of a job whose record is gone can be anywhere.
   if (records.includes(undefined)) return { jobs, next: { upTo, after: 0 } };
@@ -131,12 +132,11 @@ async function chooseLetters(
   upTo: Lamport,
   after: Lamport,
   trustsRecords: boolean,
-): Promise<Omit<Chosen, 'jobs'> | HttpError> {
+): Promise<Omit<Chosen, 'jobs'>> {
   const row = deadRowOf(view, group);
   if (!row) return { letters: [], next: null };
   const from = Math.max(after, row.id, row.cut.offset, group.letters.passed.offset);
-  const read = await new StreamReader(streams, view, row, from, bytesInStep).next();
-  if (read instanceof HttpError) return read;
+  const read = orThrow(await new StreamReader(streams, view, row, from, bytesInStep).next());
   const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
   const letters: ChosenLetter[] = [];

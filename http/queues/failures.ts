@@ -15,28 +15,18 @@ import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { recordsIn } from '../../actors/protocol/jobs/state.ts';
 import { timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { HttpError } from '../answer/errors.ts';
+import type { recentFailure } from '../api/queues.ts';
+import type { TypeOf } from '../api/shapes.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
 import type { Queue } from './calls.ts';
 import { lastOf } from './snapshots.ts';
 
-interface Failure {
-  readonly id: string;
-  readonly at: string;
-  readonly name: string;
-  readonly message: string;
-}
+type Failure = TypeOf<typeof recentFailure>;
 
-export async function newestFailures(
-  streams: StreamsFacade,
-  queue: Queue,
-  withLetters: boolean,
-): Promise<Failure[] | HttpError> {
+export async function newestFailures(streams: StreamsFacade, queue: Queue, withLetters: boolean): Promise<Failure[]> {
   const failures = withLetters ? await failuresInLetters(streams, queue) : [];
-  if (failures instanceof HttpError) return failures;
   for (const row of attemptRowsOf(queue)) {
     const last = await lastOf(streams, queue.view, row, 1);
-    if (last instanceof HttpError) return last;
     failures.push(...last.map(({ value, time }) => failureOf(keyOf(row.name), `${value}`, time)));
   }
   const seen = new Set<string>();
@@ -56,10 +46,9 @@ function attemptRowsOf({ view: { table }, group }: Queue): StreamRow[] {
     .filter(({ isDeleted }) => !isDeleted);
 }
 
-async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue): Promise<Failure[] | HttpError> {
+async function failuresInLetters(streams: StreamsFacade, { view, group }: Queue): Promise<Failure[]> {
   if (openCountOf(view, group) === 0) return [];
   const letters = await lastOf(streams, view, deadRowOf(view, group), maxRecentFailures);
-  if (letters instanceof HttpError) return letters;
   return letters.flatMap((letter) => {
     const job = group.letters.isOpen(letter.count) ? deadJobIn(group.row.name, letter.value) : undefined;
     if (!job) return [];

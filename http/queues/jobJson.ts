@@ -7,13 +7,16 @@ import { type Outcome, originOf } from '../../actors/protocol/jobs/messages.ts';
 import { folderOf, keyOf } from '../../actors/protocol/jobs/names.ts';
 import type { JobStatus } from '../../actors/protocol/jobs/state.ts';
 import { isJson, offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
-import { objectJson, type Texts } from './objectJson.ts';
+import type { job as jobShape } from '../api/jobStatus.ts';
+import type { TypeOf } from '../api/shapes.ts';
+import { objectJson, type TextsOf } from './objectJson.ts';
 import type { Contents, Snapshot } from './snapshots.ts';
 
+type Job = TypeOf<typeof jobShape>;
 type Members = ReadonlyMap<string, string> | undefined;
 
 /** Any client may have written the message, so members of the wrong type are left out. */
-function optionsIn(message: Members): Texts {
+function optionsIn(message: Members): TextsOf<Job> {
   const member = (name: string, opening: '"' | '{'): string | undefined =>
     message?.get(name)?.startsWith(opening) ? message.get(name) : undefined;
   return {
@@ -25,7 +28,10 @@ function optionsIn(message: Members): Texts {
 }
 
 /** The failures are in the table until the job has an outcome. */
-export const endingOf = ({ failures, error }: JobStatus, outcome: Outcome | undefined): Texts => ({
+export const endingOf = (
+  { failures, error }: JobStatus,
+  outcome: Outcome | undefined,
+): TextsOf<Pick<Job, 'failures' | 'error' | 'result'>> => ({
   failures: outcome?.failures ?? JSON.stringify(failures),
   error: outcome?.error ?? JSON.stringify(error),
   result: outcome?.result,
@@ -39,7 +45,7 @@ export function jobJson(
   const { record, status, tenant } = snapshot;
   const message = first && membersIn(first.value);
   const origin = first && originOf(first);
-  return objectJson(
+  return objectJson<Job>(
     {
       id: keyOf(record.name),
       state: status.state,
@@ -66,7 +72,7 @@ export function jobJson(
 
 export function deadJobJson(job: DeadJob, letter: Lamport): string {
   const message = membersOf(job.message);
-  return objectJson(
+  return objectJson<Job>(
     { id: job.id, state: 'dead', letter: offsetText(letter), ...job.routing },
     {
       added_at: job.addedAt,

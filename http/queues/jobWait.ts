@@ -7,11 +7,11 @@
  */
 
 import { isOpen } from '../../actors/protocol/jobs/marks.ts';
-import { streamOf } from '../../actors/protocol/jobs/names.ts';
 import { type JobRow, statusOf } from '../../actors/protocol/jobs/state.ts';
 import { lastOffsetOf, type StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
+import { recordToFind } from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
 import { pieceBytes } from '../streams/reader.ts';
 import { type Queue, readyQueue } from './calls.ts';
@@ -42,7 +42,7 @@ export class JobWait {
   constructor(edge: Pick<Edge, 'node' | 'jobWaits'>, queue: Queue, ids: readonly string[]) {
     this.#edge = edge;
     this.#name = queue.group.row.name;
-    for (const id of new Set(ids)) this.#examine(queue, id, recordNamed(queue, streamOf(this.#name, id)), null);
+    for (const id of new Set(ids)) this.#examine(queue, id, recordNamed(queue, recordToFind(this.#name, id)), null);
   }
 
   /** Whether waiting could add nothing to the answer. */

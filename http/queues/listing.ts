@@ -6,26 +6,23 @@
  */
 
 import type { StreamsFacade } from '../../actors/facade.ts';
-import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { asJob, type JobRow, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import { refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
-import { requireRights } from '../auth/routeRights.ts';
-import type { Edge } from '../edge.ts';
+import { invalid, orThrow } from '../answer/errors.ts';
+import * as api from '../api/jobs.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
-import { parametersOf } from '../request/query.ts';
+import { type Input, JsonText, route } from '../routing/route.ts';
 import { pieceBytes, StreamReader } from '../streams/reader.ts';
 import { activeQueue } from './access.ts';
-import { denialToRead, type Queue, queueToRead, sendRead, streamsFor, timeoutIn } from './calls.ts';
+import type { Queue } from './calls.ts';
 import { deadJobJson, jobJson } from './jobJson.ts';
-import { type Cursor, cursorText, includesDead, type LetterRange, type Listing, listingIn } from './listingQuery.ts';
+import { type Cursor, cursorText, type LetterRange, type Listing, parseCursor } from './listingCursor.ts';
 import { readPiece } from './pieces.ts';
+import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { readContents, snapshotOf } from './snapshots.ts';
 
 const maxExaminedRows = 2_000;
@@ -37,63 +34,48 @@ interface Page {
   readonly next: Cursor | null;
 }
 
-/** What a request has asked for, and where its page begins. */
 interface PageStart {
   readonly streams: StreamsFacade;
   readonly queue: Queue;
-  readonly listing: Listing;
   readonly cursor: Cursor;
 }
 
-const parameters = ['state', 'tenant', 'cursor', 'consistency', 'timeout'];
-
-export async function listJobs(edge: Edge, ctx: LiveExchange, name: string): Promise<void> {
-  const start = await pageStartOf(edge, ctx, name, [...parameters, 'id', 'limit']);
-  if (start instanceof HttpError) return refuse(ctx, start);
-  const { streams, queue, listing, cursor } = start;
-  const page = await (typeof cursor === 'string'
+export const listJobs = route(api.listJobs, async (input) => {
+  const { edge, ctx, params, query } = input;
+  const { state, tenant, id, limit } = query;
+  if (id !== undefined && state !== 'dead') throw invalid('id needs state=dead; for any other job, use /job');
+  const listing: Listing = { queue: params.name, state, tenant, id, limit };
+  const { streams, queue, cursor } = await pageStartOf(input, listing);
+  const { jobs, next } = await (typeof cursor === 'string'
     ? recordPage(streams, queue, listing, cursor)
     : letterPage(streams, queue, listing, cursor));
-  if (page instanceof HttpError) return refuse(ctx, page);
-  sendRead(edge, ctx, `{"jobs":[${page.jobs}],"cursor":${cursorJson(listing, page.next)}}`);
-}
+  const cursorJson = JSON.stringify(next && cursorText(listing, next));
+  return finishRead(edge, ctx, new JsonText(`{"jobs":[${jobs}],"cursor":${cursorJson}}`));
+});
 
 /** The table has no counts by tenant, so this goes through the same pages as a listing. It reads only the dead jobs from disk. */
-export async function countJobs(edge: Edge, ctx: LiveExchange, name: string): Promise<void> {
-  const start = await pageStartOf(edge, ctx, name, parameters);
-  if (start instanceof HttpError) return refuse(ctx, start);
-  const { streams, queue, cursor } = start;
-  const listing = { ...start.listing, limit: Infinity };
+export const countJobs = route(api.countJobs, async (input) => {
+  const { edge, ctx, params, query } = input;
+  const { state, tenant } = query;
+  const listing: Listing = { queue: params.name, state, tenant, id: undefined, limit: Infinity };
+  const { streams, queue, cursor } = await pageStartOf(input, listing);
   const page =
     typeof cursor === 'string'
       ? chooseRecords(queue, listing, cursor)
       : await letterPage(streams, queue, listing, cursor);
-  if (page instanceof HttpError) return refuse(ctx, page);
   const { length } = 'records' in page ? page.records : page.jobs;
-  sendRead(edge, ctx, `{"count":${length},"cursor":${cursorJson(listing, page.next)}}`);
-}
+  return finishRead(edge, ctx, { count: length, cursor: page.next && cursorText(listing, page.next) });
+});
 
-async function pageStartOf(
-  edge: Edge,
-  ctx: LiveExchange,
-  name: string,
-  accepted: readonly string[],
-): Promise<PageStart | HttpError> {
-  const query = parametersOf(ctx.req.url ?? '', accepted);
-  if (query instanceof HttpError) return query;
-  const listing = listingIn(name, query);
-  if (listing instanceof HttpError) return listing;
-  const letterDenial = includesDead(listing) ? requireRights(edge, ctx, [`read=${deadLettersOf(name)}`]) : undefined;
-  const found = denialToRead(edge, ctx, name) ?? letterDenial ?? (await queueToRead(edge, ctx, name, query));
-  if (found instanceof HttpError) return found;
+async function pageStartOf({ edge, ctx, query }: Input<typeof api.countJobs>, listing: Listing): Promise<PageStart> {
+  const { queue: name, state } = listing;
+  const given = query.cursor === undefined ? undefined : parseCursor(listing, query.cursor);
+  const found = await queueToRead(edge, ctx, name, query);
   // The jobs that have died by now must get their letters first.
-  const queue = includesDead(listing) ? await activeQueue(edge, name, found.view, timeoutIn(query)) : found;
-  if (queue instanceof HttpError) return queue;
-  const cursor = listing.cursor ?? (listing.state === 'dead' ? allLettersOf(queue) : prefixOf(name));
-  return { streams: streamsFor(edge, query), queue, listing, cursor };
+  const queue = api.includesDead(listing) ? orThrow(await activeQueue(edge, name, found.view, query.timeout)) : found;
+  const cursor = given ?? (state === 'dead' ? allLettersOf(queue) : prefixOf(name));
+  return { streams: streamsFor(edge, query.timeout), queue, cursor };
 }
-
-const cursorJson = (listing: Listing, next: Cursor | null): string => JSON.stringify(next && cursorText(listing, next));
 
 const allLettersOf = ({ view, group }: Queue): LetterRange => ({ after: 0, upTo: deadRowOf(view, group)?.tail ?? 0 });
 
@@ -115,26 +97,19 @@ function chooseRecords(queue: Queue, listing: Listing, after: string): { records
     if (!record || record.isDeleted || record.job.state === 'dead') continue;
     if (listing.tenant === undefined || tenantOf(view.table, record) === listing.tenant) records.push(record);
   }
-  return { records, next: includesDead(listing) && openCountOf(view, group) > 0 ? allLettersOf(queue) : null };
+  return { records, next: api.includesDead(listing) && openCountOf(view, group) > 0 ? allLettersOf(queue) : null };
 }
 
-async function recordPage(
-  streams: StreamsFacade,
-  queue: Queue,
-  listing: Listing,
-  after: string,
-): Promise<Page | HttpError> {
+async function recordPage(streams: StreamsFacade, queue: Queue, listing: Listing, after: string): Promise<Page> {
   const { records, next } = chooseRecords(queue, listing, after);
   const texts = await readPiece(
     records.map((record) => snapshotOf(queue, record)),
     ({ record, progress }) => record.bytes + (progress?.bytes ?? 0),
     async (snapshot) => {
       const contents = await readContents(streams, snapshot);
-      if (contents === 'outdated') return '';
-      return contents instanceof HttpError ? contents : jobJson(snapshot, contents, true);
+      return contents === 'outdated' ? '' : jobJson(snapshot, contents, true);
     },
   );
-  if (texts instanceof HttpError) return texts;
   // The page ends before an outdated snapshot, so that the next page takes a new one.
   const jobs = texts.includes('') ? texts.slice(0, texts.indexOf('')) : texts;
   return { jobs, next: jobs.length === records.length ? next : (records[jobs.length - 1]?.name ?? after) };
@@ -145,15 +120,14 @@ async function letterPage(
   { view, group }: Queue,
   { queue, tenant, id, limit }: Listing,
   { after, upTo }: LetterRange,
-): Promise<Page | HttpError> {
+): Promise<Page> {
   const jobs: string[] = [];
   const dead = deadRowOf(view, group);
   if (!dead) return { jobs, next: null };
   const from = Math.max(after, dead.id, dead.cut.offset, group.letters.passed.offset);
   const reader = new StreamReader(streams, view, { ...dead, tail: Math.min(dead.tail, upTo) }, from, letterReadBytes);
   for (let bytes = 0; !reader.isUpToDate; ) {
-    const letters = await reader.next();
-    if (letters instanceof HttpError) return letters;
+    const letters = orThrow(await reader.next());
     for (const { offset, count, value } of letters) {
       const stored = group.letters.isOpen(count) ? deadJobIn(queue, value) : undefined;
       const job = stored && asListed(view.table, stored, recordOfLetter(view.table, stored, { offset, count }));

@@ -1,5 +1,4 @@
 /** Reads many jobs for one answer, with a bound on the reads in progress and on the size of the answer. */
-import { HttpError } from '../answer/errors.ts';
 import { pieceBytes } from '../streams/reader.ts';
 
 const maxReadsAtOnce = 32;
@@ -8,11 +7,11 @@ const maxReadsAtOnce = 32;
 export async function readPiece<Job>(
   jobs: readonly Job[],
   bytesOf: (job: Job) => number,
-  read: (job: Job) => Promise<string | HttpError>,
-): Promise<string[] | HttpError> {
+  read: (job: Job) => Promise<string>,
+): Promise<string[]> {
   const texts: string[] = [];
   for (let bytes = 0; texts.length < jobs.length; ) {
-    const reads: Promise<string | HttpError>[] = [];
+    const reads: Promise<string>[] = [];
     let expectedBytes = 0;
     for (const job of jobs.slice(texts.length, texts.length + maxReadsAtOnce)) {
       reads.push(read(job));
@@ -20,7 +19,6 @@ export async function readPiece<Job>(
       if (expectedBytes >= pieceBytes) break;
     }
     for (const text of await Promise.all(reads)) {
-      if (text instanceof HttpError) return text;
       texts.push(text);
       bytes += Buffer.byteLength(text);
       if (bytes >= pieceBytes) return texts;

@@ -5,37 +5,20 @@ import { invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import type { AddRoute, Method } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { postAction, postCancelJob } from './actions.ts';
-import { getActivity } from './activity.ts';
 import { postPause, putQueue } from './controls.ts';
-import { getQueue, listQueues } from './counts.ts';
-import { countJobs, listJobs } from './listing.ts';
-import { postOutcomes } from './outcomes.ts';
 import { queueNameRule } from './settings.ts';
-import { getJob } from './status.ts';
 import { claimJob, completeJob, failJob, renewJob } from './workers.ts';
-import { postJob } from './writes.ts';
 
 type Handler = (edge: Edge, ctx: LiveExchange, name: string) => Promise<void>;
 
 /** The calls to one queue. A socket carries them too. */
 export const queueCalls: readonly (readonly [method: Method, pattern: string, handle: Handler])[] = [
-  ['POST', '/v1/queues/:name/jobs', postJob],
-  ['POST', '/v1/queues/:name/outcomes', postOutcomes],
   ['POST', '/v1/queues/:name/claim', claimJob],
   ['POST', '/v1/queues/:name/renew', renewJob],
   ['POST', '/v1/queues/:name/complete', completeJob],
   ['POST', '/v1/queues/:name/fail', failJob],
-  ['POST', '/v1/queues/:name/retry', (edge, ctx, name) => postAction(edge, ctx, name, 'retry')],
-  ['POST', '/v1/queues/:name/cancel', (edge, ctx, name) => postAction(edge, ctx, name, 'cancel')],
-  ['POST', '/v1/queues/:name/job/cancel', postCancelJob],
   ['POST', '/v1/queues/:name/pause', (edge, ctx, name) => postPause(edge, ctx, name, 'pause')],
   ['POST', '/v1/queues/:name/resume', (edge, ctx, name) => postPause(edge, ctx, name, 'resume')],
-  ['GET', '/v1/queues/:name/job', getJob],
-  ['GET', '/v1/queues/:name/jobs', listJobs],
-  ['GET', '/v1/queues/:name/count', countJobs],
-  ['GET', '/v1/queues/:name/activity', getActivity],
-  ['GET', '/v1/queues/:name', getQueue],
   ['PUT', '/v1/queues/:name', putQueue],
 ];
 
@@ -44,7 +27,6 @@ export function inQueue(edge: Edge, ctx: LiveExchange, name: string, handle: Han
 }
 
 export function addQueueRoutes(add: AddRoute, edge: Edge): void {
-  add('GET', '/v1/queues', (ctx) => listQueues(edge, ctx));
   for (const [method, pattern, handle] of queueCalls)
     add(method, pattern, (ctx) => inQueue(edge, ctx, ctx.params.name ?? '', handle));
 }

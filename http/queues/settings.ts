@@ -2,26 +2,26 @@
 import type { GroupRow } from '../../actors/protocol/groups/rows.ts';
 import { defaultKeep, type QueueSettings } from '../../actors/protocol/jobs/marks.ts';
 import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
+import type { queue } from '../api/queues.ts';
+import type { TypeOf } from '../api/shapes.ts';
 import { Fields } from '../request/fields.ts';
 import { maxKeepSeconds, maxKeepStreams } from '../request/finish.ts';
 
 export const queueNameRule =
   "a queue's name must have 1 to 59 of the characters A-Za-z0-9._@-, and start with a letter or a digit";
 
-export interface QueueFields {
-  readonly ready: boolean;
-  readonly keep_finished: { readonly seconds?: number | undefined; readonly count?: number | undefined };
-}
+export type QueueFields = Pick<TypeOf<typeof queue>, 'ready' | 'keep_finished'>;
 
 export const queueFieldsOf = ({ phase, keep }: QueueSettings): QueueFields => ({
   ready: phase === 'active',
   keep_finished: { seconds: keep.keepSeconds ?? undefined, count: keep.keepStreams ?? undefined },
 });
 
-export const queueSettingsOf = ({ name, isPaused, queue }: GroupRow): object => ({
-  queue: name,
-  paused: isPaused,
-  ...(queue && queueFieldsOf(queue)),
+/** The row must be that of a queue's group. */
+export const queueSettingsOf = (row: GroupRow): TypeOf<typeof queue> => ({
+  queue: row.name,
+  paused: row.isPaused,
+  ...queueFieldsOf(row.queue as QueueSettings),
 });
 
 /** Reads the field `keep_finished`. A limit that it leaves out gets its default. */

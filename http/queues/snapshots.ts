@@ -17,7 +17,7 @@ import { siblingOf } from '../../actors/protocol/jobs/names.ts';
 import { asJob, type JobRow, type JobStatus, statusOf, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamId, StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
+import { type ErrorCode, HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import { messagesBefore } from '../streams/scrollback.ts';
 import type { Queue } from './calls.ts';
 
@@ -67,9 +67,9 @@ export async function lastOf(
   row: StreamRow | undefined,
   count: number,
   upTo = row?.tail ?? 0,
-): Promise<readonly StreamMessage[] | HttpError> {
+): Promise<readonly StreamMessage[]> {
   const messages = row ? await messagesBefore(streams, view, row, upTo + 1, count) : [];
-  return messages instanceof HttpError && goneCodes.includes(messages.code) ? [] : messages;
+  return messages instanceof HttpError && goneCodes.includes(messages.code) ? [] : orThrow(messages);
 }
 
 function outcomeAmong(messages: readonly StreamMessage[], { job }: JobRow): Outcome | undefined {
@@ -81,32 +81,24 @@ function outcomeAmong(messages: readonly StreamMessage[], { job }: JobRow): Outc
 export async function readOutcome(
   streams: StreamsFacade,
   { view, record }: Pick<Snapshot, 'view' | 'record'>,
-): Promise<Outcome | undefined | HttpError> {
+): Promise<Outcome | undefined> {
   for (const count of [1, maxRecordMessages]) {
-    const messages = await lastOf(streams, view, record, count);
-    const outcome = messages instanceof HttpError ? messages : outcomeAmong(messages, record);
+    const outcome = outcomeAmong(await lastOf(streams, view, record, count), record);
     if (outcome) return outcome;
   }
   return undefined;
 }
 
-export async function readContents(
-  streams: StreamsFacade,
-  snapshot: Snapshot,
-): Promise<Contents | 'outdated' | HttpError> {
+export async function readContents(streams: StreamsFacade, snapshot: Snapshot): Promise<Contents | 'outdated'> {
   const { view, record } = snapshot;
   const [own, progress, failed] = await Promise.all([
     lastOf(streams, view, record, maxRecordMessages),
     lastOf(streams, view, snapshot.progress, 1),
     lastOf(streams, view, snapshot.attempts, maxAttempts),
   ]);
-  if (own instanceof HttpError) return own;
-  if (progress instanceof HttpError) return progress;
-  if (failed instanceof HttpError) return failed;
   const oldest = own[0]?.offset === record.first ? own : await lastOf(streams, view, record, 1, record.first);
-  if (oldest instanceof HttpError) return oldest;
   const now = streams.view();
-  if (isError(now)) return refusalOf(now);
+  if (isError(now)) throw refusalOf(now);
   // Only a trim takes messages off the disk, even those of a deleted stream.
   if (now.localStart > view.localStart || now.start > view.start) return 'outdated';
   const outcome = outcomeAmong(own, record);

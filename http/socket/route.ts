@@ -9,7 +9,6 @@ import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { groupCalls, inGroup } from '../groups/routes.ts';
-import { listQueues } from '../queues/counts.ts';
 import { inQueue, queueCalls } from '../queues/routes.ts';
 import { optionCheck } from '../request/options.ts';
 import { parseQuery } from '../request/query.ts';
@@ -71,7 +70,6 @@ const handlers: readonly (readonly [method: string, pattern: string, handle: Han
     pattern,
     (edge, ctx, path) => inGroup(edge, ctx, nameIn(path), handle),
   ]),
-  ['GET', '/v1/queues', listQueues],
   ...queueCalls.map(([method, pattern, handle]): [string, string, Handler] => [
     method,
     pattern,

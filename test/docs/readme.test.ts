@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../http/answer/errors.ts';
+import { calls } from '../../http/api/calls.ts';
 import { argumentsOf, help } from '../../server/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
@@ -86,9 +87,10 @@ Tables('list exactly the routes that exist', () => {
   const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts', 'http/queues/routes.ts']
     .map(textOf)
     .join('');
-  const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:(?:add\(|\[)'[A-Z]+', |Route = )'(\/[^']*)'/g)].map(
+  const added = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:(?:add\(|\[)'[A-Z]+', |Route = )'(\/[^']*)'/g)].map(
     ([, a, b]) => a ?? b ?? '',
   );
+  const there = [...added, ...calls.map(({ path }) => path)];
   assert.equal([...new Set(listed)].sort(), [...new Set(there)].sort());
   for (const page of ['README.md', 'README.es.md']) {
     for (const route of routesOf(textOf(page))) assert.ok(there.includes(route), `${page}: there is no ${route}`);

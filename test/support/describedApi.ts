@@ -57,7 +57,7 @@ export class OpenApiValidator {
     this.#ajv
       .addKeyword('x-maxBytes')
       .addKeyword('components')
-      .addSchema({ components: closed(document.components) }, 'api');
+      .addSchema({ components: closed(JSON.parse(JSON.stringify(document.components))) }, 'api');
   }
 
   /** Throws if the schema itself is invalid. */

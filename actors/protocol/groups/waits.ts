@@ -4,6 +4,9 @@ import type { Obstacle } from './limits.ts';
 
 export type LimitCause = Obstacle['kind'] | `tenant_${Obstacle['kind']}`;
 
+const obstacles: readonly Obstacle['kind'][] = ['concurrency', 'rate', 'hold'];
+export const limitCauses: readonly LimitCause[] = [...obstacles, ...obstacles.map((kind) => `tenant_${kind}` as const)];
+
 export interface LimitWait {
   readonly cause: LimitCause;
   /** The earliest time at which the wait may end by itself. */

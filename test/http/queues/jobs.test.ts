@@ -187,15 +187,15 @@ test("the group's routes name the job, and take its outcome", async ([one]) => {
 test('a bad job is refused, and declares no queue', async ([one]) => {
   const queue = new QueueCalls(one, 'bad');
   for (const [options, detail] of [
-    [{ value: undefined }, 'needs a "value"'],
-    [{ delay: 5 }, '"delay" is not a field'],
-    [{ id: '' }, 'not empty'],
-    [{ id: 17 }, '"id" must be a string'],
+    [{ value: undefined }, '"value" is missing'],
+    [{ delay: 5 }, 'unknown field "delay"'],
+    [{ id: '' }, '1 to 255 bytes'],
+    [{ id: 17 }, '"id" must be Unicode text'],
     [{ id: 'x'.repeat(240) }, '"id" is too long by 3 bytes'],
     [{ sequence: '\ud800' }, 'Unicode'],
     [{ id: 'a', unique: 'b' }, 'only one of'],
-    [{ replace: true }, 'needs "unique"'],
-    [{ headers: { n: 1 } }, 'object of strings'],
+    [{ replace: true }, '"replace" only with "unique"'],
+    [{ headers: { n: 1 } }, '"headers.n" must be a string'],
     [{ at: 'tomorrow' }, '"at" must be'],
     [{ at: now, after_ms: 1 }, 'only one of'],
     [{ priority: 0 }, '"priority" must be'],

@@ -131,6 +131,31 @@ test('a bad filter is refused, and changes nothing', async ([node]) => {
   assert.equal(await queue.counts(), { delayed: 2 });
 });
 
+test('an id that is too long to exist is not found, and a huge one is refused in a few words', async ([node]) => {
+  const queue = new QueueCalls(node, 'long-ids');
+  await queue.add('a');
+  const long = '%'.repeat(8 * 1024);
+  assert.is(errorOf(await queue.call('POST', '/job/cancel', { id: long })), '404 JOB_NOT_FOUND');
+  assert.equal((await queue.call('POST', '/outcomes', { ids: [long] })).json, {
+    outcomes: [{ id: long, state: 'unknown' }],
+  });
+  assert.equal((await queue.call('POST', '/cancel', { ids: [long] })).json, { count: 0, cursor: null });
+
+  const huge = '%'.repeat(4_000_000);
+  for (const [path, body] of [
+    ['/jobs', { value: 1, id: huge }],
+    ['/job/cancel', { id: huge }],
+    ['/outcomes', { ids: [huge] }],
+    ['/cancel', { ids: [huge] }],
+    ['/retry', { tenant: huge }],
+    ['/retry', { state: 'dead', cursor: huge }],
+  ] as const) {
+    const answer = await queue.call('POST', path, body);
+    assert.is(answer.status, 400, path);
+    assert.ok(answer.body.length < 500, path);
+  }
+});
+
 test(
   'a dead job whose id has been used again is listed under an id that means only itself',
   async ([node], cluster) => {

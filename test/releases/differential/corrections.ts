@@ -24,4 +24,19 @@ export const corrections: readonly Correction[] = [
     label: /"Host":"other.test"/,
     is: /^421 FOREIGN_HOST/,
   },
+  {
+    reason: 'All calls check in the same order, so a request with two faults may be refused for the other one.',
+    operations: [
+      'getQueue',
+      'getJob',
+      'listJobs',
+      'countJobs',
+      'getQueueActivity',
+      'awaitJobs',
+      'retryJobs',
+      'cancelJobs',
+    ],
+    label: /: (?:an? (?:bad|unknown|unsupported) [\w-]+|bad JSON)(?: and |, token )/,
+    is: /^40[03] /,
+  },
 ];

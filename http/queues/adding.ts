@@ -1,0 +1,35 @@
+/** `POST /v1/queues/NAME/jobs`: adds a job, and declares its queue if necessary. */
+import { createHash, randomBytes } from 'node:crypto';
+import { keyOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import { HttpError, orThrow } from '../answer/errors.ts';
+import * as api from '../api/jobs.ts';
+import { errorFor } from '../groups/calls.ts';
+import type { Write } from '../request/writes.ts';
+import { route } from '../routing/route.ts';
+import { commit } from '../streams/calls.ts';
+import { denialToAppend, duplicatesOf } from '../streams/transactions.ts';
+import { declareQueue } from './calls.ts';
+import { appendsForJob } from './newJob.ts';
+
+export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, body, write }) => {
+  const id = body.id ?? newIdFor(write);
+  const appends = appendsForJob(name, id, body);
+  orThrow(denialToAppend(edge, ctx, appends));
+  const queue = await declareQueue(edge, ctx, name, write);
+  if (queue instanceof HttpError) throw queue.repeatable();
+  const result = await commit(edge, ctx, appends, write);
+  const { head } = result;
+  if (head?.kind === 'refused') {
+    if (head.reason === 'offsetConflict') return { id, is_new: false };
+    throw errorFor(head, name);
+  }
+  const duplicates = orThrow(await duplicatesOf(edge, { appends, result }));
+  const existing = duplicates[streamOf(name, id)];
+  return { id: existing ? keyOf(existing) : id, is_new: !existing };
+});
+
+/** A repeat with an idempotency key must make the same write at any node, so its id follows from the call. Other ids sort by time. */
+function newIdFor({ key, body }: Write): string {
+  if (key === undefined) return `${Date.now().toString(36)}-${randomBytes(8).toString('hex')}`;
+  return createHash('sha256').update(`${key}\n`).update(body).digest('hex').slice(0, 24);
+}
