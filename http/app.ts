@@ -42,7 +42,6 @@ import { pathMatcherOf } from './routing/paths.ts';
 import type { Route } from './routing/route.ts';
 import type { ServeCall } from './socket/callSocket.ts';
 import { openSocket, socketRouterOf } from './socket/route.ts';
-import { addStreamRoutes, directStreamRoute } from './streams/routes.ts';
 
 type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
 
@@ -120,7 +119,7 @@ export function createHandlers(edge: Edge): Handlers {
     if (path.includes('#')) return undefined; // Only the router knows how to drop a fragment.
     const declared = directRoutes.find(({ matches }) => matches(path));
     if (declared) return declared.to(path);
-    return path === '/' ? root : directStreamRoute(edge, path);
+    return path === '/' ? root : undefined;
   };
   const post: Handlers['post'] = ({ pattern, handle }, req, res, whole) =>
     void wrap(new DirectExchange(req, res, edge.node, whole), handle, () => pattern);
@@ -157,7 +156,6 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
     );
   };
   add('GET', '/v1/socket', (ctx) => openSocket(edge, ctx, serveCall));
-  addStreamRoutes(add, edge);
   addGroupRoutes(add, edge);
   addQueueRoutes(add, edge);
   const docs = new Docs(edge);

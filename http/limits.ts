@@ -1,4 +1,5 @@
 /** The bounds on what clients can make a node hold or wait for. */
+import { maxUrlBytes } from './api/common.ts';
 
 export interface HttpLimits {
   readonly maxConnections: number;
@@ -81,7 +82,7 @@ export const defaultLimits: HttpLimits = {
   maxViewerBytes: 1024 * 1024,
   maxHeaderBytes: 16 * 1024,
   maxHeaderCount: 100,
-  maxUrlBytes: 8 * 1024,
+  maxUrlBytes,
   headersTimeoutMs: 10_000,
   stallMs: 30_000,
   keepAliveMs: 65_000, // Longer than the 60 s of common load balancers, so they close first and no request is lost.

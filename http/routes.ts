@@ -9,10 +9,22 @@ import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
 import { Route } from './routing/route.ts';
 import * as streamLifetime from './streams/lifetime.ts';
+import * as streamListing from './streams/listing.ts';
+import * as streamReads from './streams/reads.ts';
+import * as streamSchedules from './streams/schedules.ts';
+import * as streamTimers from './streams/timers.ts';
+import * as streamTransactions from './streams/transactions.ts';
+import * as streamWrites from './streams/writes.ts';
 
 const files: readonly object[] = [
   // Plain messages.
   // Named streams.
+  streamWrites,
+  streamTransactions,
+  streamReads,
+  streamListing,
+  streamTimers,
+  streamSchedules,
   streamLifetime,
   // Consumer groups.
   // Job queues.

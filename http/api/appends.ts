@@ -4,13 +4,17 @@
  * These calls are hot, so ../request/appends.ts parses them by hand. A test checks that it accepts the same as these fields.
  */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { finishGraceMs } from '../../actors/protocol/streams/finish.ts';
 import { maxStreamsInWrite, maxTextBytes, streamLimits, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { defaultPriority, maxTenantBytes } from '../../actors/protocol/streams/rows.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
-import { offset, priority, streamName, tenant } from './common.ts';
-import { maxBodyBytes } from './content.ts';
+import type { ErrorCode } from '../answer/errors.ts';
+import { call } from './call.ts';
+import { offset, priority, streamName, tenant, writeQuery } from './common.ts';
+import { jsonAnswer, maxBodyBytes, unparsedJsonBody } from './content.ts';
 import { shownOffset } from './envelopes.ts';
+import { example } from './examples.ts';
 import { Fault } from './faults.ts';
 import * as field from './fields.ts';
 import type { Schema } from './jsonSchema.ts';
@@ -165,3 +169,63 @@ export const appendOutcome = {
     ),
   ),
 };
+
+/** The hint for a header that sets up one stream, on a call that appends to several. */
+export const hintForAppends =
+  'Set "expected", "keep" and "ttl_seconds" on each append in the body. To give a stream other settings, create it with PUT first.';
+
+/** The errors of any append, to one stream or to several. */
+export const appendErrors: readonly ErrorCode[] = [
+  'STREAM_NOT_FOUND',
+  'STREAM_CONFLICT',
+  'STREAM_FULL',
+  'STREAM_GONE',
+  'STREAM_CLOSED',
+  'OFFSET_CONFLICT',
+];
+
+const atomicWrite = field.object('An atomic write to several streams.', {
+  appends: appendList('Each stream is named once.', 1),
+});
+const transfer = [
+  { stream: 'bank/a', values: [-10] },
+  { stream: 'bank/b', expected: '-1', values: [10] },
+];
+
+/** Each part of a joint write has rights of its own, so the handler checks them. */
+export const appendToStreams = call({
+  id: 'appendToStreams',
+  method: 'POST',
+  path: '/v1/append',
+  topic: 'streams',
+  summary: { en: 'Append to several streams', es: 'Añadir a varios flujos' },
+  description:
+    'Appends to all the streams or to none. A missing stream is created, unless an offset other than `-1` is expected. An ' +
+    'error names the first stream that failed.',
+  effect: 'change',
+  query: writeQuery,
+  hintForRefused: hintForAppends,
+  body: unparsedJsonBody(shape.named('StreamAppends', atomicWrite)),
+  rights: 'scoped',
+  isKeyed: true,
+  onSocket: 'joint',
+  isTimed: true,
+  answers: [
+    jsonAnswer(
+      200,
+      'All messages are committed.',
+      shape.named('StreamOffsets', shape.object('The result of an atomic write.', appendOutcome)),
+      'Lamport-Time',
+    ),
+  ],
+  errors: [
+    ...appendErrors,
+    'STREAM_LIMIT',
+    'TIMER_LIMIT',
+    'TIMER_NOT_PENDING',
+    'QUEUE_NOT_READY',
+    'GROUP_DIFFERS',
+    'JOB_INVALID',
+  ],
+  examples: [example('/v1/append', { appends: transfer }, 200, { offsets: [offsetText(431), offsetText(433)] })],
+});

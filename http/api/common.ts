@@ -32,6 +32,12 @@ export type ReadQuery = ValuesOf<typeof readQuery>;
 /** The query of a write to them. Its default is long, because a single 503 ends an idempotent producer of the stream protocol. */
 export const writeQuery = { timeout: field.optional(timeLimit, maxTimeoutMs) };
 
+export const maxUrlBytes = 8 * 1024;
+
+/** Any text that fits into a URL, such as a prefix to search for. */
+export const queryText = (description: string): Field<string, string> =>
+  field.text(description, { maxBytes: maxUrlBytes, mayBeEmpty: true });
+
 export const lineLimit = (maximum: number, byDefault = maximum): field.Optional<number, number> =>
   field.optional(field.integer('The most lines to return.', 1, maximum), byDefault);
 
@@ -57,7 +63,7 @@ export const streamName = (description: string): Field<string, string> =>
 export function offset<const Word extends string = never>(
   description: string,
   ...words: readonly Word[]
-): Field<number | Word, string> {
+): Field<number | NoInfer<Word>, string> {
   const limits = {
     maxBytes: 33,
     pattern: new RegExp(`^(${['\\d{16}_0{16}', ...words].join('|')})$`),

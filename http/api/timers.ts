@@ -2,13 +2,15 @@
 import { oneLine } from '../../actors/protocol/formats/json.ts';
 import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
-import { wallTime } from './common.ts';
-import { maxBodyBytes } from './content.ts';
+import { call } from './call.ts';
+import { lineLimit, queryText, readQuery, wallTime } from './common.ts';
+import { linesAnswer, maxBodyBytes, mediaTypes } from './content.ts';
 import { envelopePlace } from './envelopes.ts';
 import type { Field } from './fields.ts';
 import * as field from './fields.ts';
 import { atLeastOne, atMostOne, excludes, needs } from './rules.ts';
 import * as shape from './shapes.ts';
+import { nameInPath } from './streamPath.ts';
 
 /** The name of a timer, a cron pattern or a time zone. */
 export const timerText = (description: string): Field<string, string> =>
@@ -64,3 +66,49 @@ export const listedTimer = shape.named(
   }),
 );
 export type ListedTimer = shape.TypeOf<typeof listedTimer>;
+
+export const maxListedTimers = 1_000;
+
+const listing = { method: 'GET', topic: 'streams', effect: 'read', rights: 'scoped' } as const;
+
+export const listTimers = call({
+  ...listing,
+  id: 'listTimers',
+  path: '/v1/timers/*name',
+  summary: { en: 'List timers', es: 'Listar los temporizadores' },
+  description:
+    'Returns the pending timers and the schedules of a stream, sorted by name. Set them with `POST /v1/append`.',
+  params: { name: nameInPath },
+  query: {
+    after: field.optional(queryText('Return only names that sort after this one, to get the next page.'), ''),
+    limit: lineLimit(maxListedTimers),
+    ...readQuery,
+  },
+  needs: ({ name }) => [`read=${name}`],
+  answers: [linesAnswer('One line per timer.', listedTimer)],
+  errors: ['STREAM_NAME_INVALID', 'STREAM_NOT_FOUND', 'STREAM_GONE'],
+  examples: [{ path: '/v1/timers/chat/tea', status: 200, type: mediaTypes.ndjson, answer: '' }],
+});
+
+export const listSchedules = call({
+  ...listing,
+  id: 'listSchedules',
+  path: '/v1/schedules',
+  summary: { en: 'List schedules', es: 'Listar los horarios' },
+  description:
+    'Returns the schedules of all streams that the caller may read, sorted by stream and then by name. A page with fewer lines than `limit` is the last.',
+  query: {
+    prefix: field.optional(queryText('Return only the schedules of streams whose names begin with this.'), ''),
+    after: field.optional(
+      queryText('Start after this stream. To get the next page, pass the `stream` of the last line.'),
+    ),
+    after_timer: field.optional(
+      queryText('Start within the stream `after`, after this name. Pass the `timer` of the last line.'),
+    ),
+    limit: lineLimit(maxListedTimers),
+    ...readQuery,
+  },
+  answers: [linesAnswer('One line per schedule.', listedTimer)],
+  errors: [],
+  examples: [{ path: '/v1/schedules?prefix=chat/', status: 200, type: mediaTypes.ndjson, answer: '' }],
+});

@@ -4,6 +4,7 @@ import { elementsOf, membersOf, objectIn, parsed } from '../../actors/protocol/f
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { folderOf, queueNameOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
+import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
 import { maxStreamsInWrite, maxTextBytes, nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import { scheduleLimits } from '../../actors/protocol/streams/schedules.ts';
@@ -32,9 +33,8 @@ const fields = [
   'unique',
 ];
 
-export const isTtl = (value: unknown): value is number | null =>
+const isTtl = (value: unknown): value is number | null =>
   value === null || (Number.isSafeInteger(value) && (value as number) >= 0);
-export const ttlRule = '"ttl_seconds" must be a whole number of seconds, or null';
 
 export function appendsIn(body: Buffer): Appends | HttpError {
   const json = checkedJson(body);
@@ -88,7 +88,7 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
   if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
   if (typeof keep !== 'boolean') return '"keep" must be true or false';
   const ttlSeconds = parsed(members.get('ttl_seconds')) ?? null;
-  if (!isTtl(ttlSeconds)) return ttlRule;
+  if (!isTtl(ttlSeconds)) return '"ttl_seconds" must be a whole number of seconds, or null';
   const timers = members.has('timers') ? timersIn(members.get('timers') as string, crons) : noTimers;
   if (typeof timers === 'string') return timers;
   const expectedTimers = members.has('expected_timers')
@@ -97,7 +97,7 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
   if (typeof expectedTimers === 'string') return expectedTimers;
   const routing = routingOf(parsed(members.get('tenant')), parsed(members.get('priority')));
   if (typeof routing === 'string') return routing;
-  const finish = members.has('finish') ? finishLimitsOf(parsed(members.get('finish'))) : undefined;
+  const finish = members.has('finish') ? finishIn(members.get('finish') as string) : undefined;
   if (typeof finish === 'string') return finish;
   const isJson = !members.has('base64');
   if (timers.length > 0 && !isJson) return 'only a JSON stream can have timers';
@@ -135,8 +135,14 @@ function appendIn(element: string, crons: CronBudget): Step<AppendRequest> | str
   };
 }
 
+const hasFieldTwice = (json: string): boolean => json[0] === '{' && membersOf(json) === undefined;
+
+const finishIn = (json: string): FinishLimits | string =>
+  hasFieldTwice(json) ? '"finish" must not have a field twice' : finishLimitsOf(parsed(json));
+
 /** The job's message must have the key too, because a backup has only that. */
 function uniqueIn(json: string, stream: string, messages: readonly Buffer[]): AppendRequest['unique'] | string {
+  if (hasFieldTwice(json)) return '"unique" must not have a field twice';
   const { key, replace = false, ...others } = objectIn(json);
   const isKey = typeof key === 'string' && key !== '' && Buffer.byteLength(key) <= maxTextBytes && !/\p{Cs}/u.test(key);
   if (!isKey || typeof replace !== 'boolean' || Object.keys(others).length > 0)

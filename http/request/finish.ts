@@ -1,9 +1,9 @@
 /** Parses the `finish` of an append, and shows it in the same form. Pure. */
 import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
-import { streamLimits, timerLimits } from '../../actors/protocol/streams/limits.ts';
+import { type finishLimits, maxKeepSeconds, maxKeepStreams } from '../api/appends.ts';
+import type { TypeOf } from '../api/shapes.ts';
 
-export const maxKeepSeconds = timerLimits.delayMs / 1000;
-export const maxKeepStreams = streamLimits.streams;
+export { maxKeepSeconds, maxKeepStreams };
 
 const isUpTo = (value: unknown, max: number): value is number | undefined =>
   value === undefined || (Number.isInteger(value) && (value as number) >= 0 && (value as number) <= max);
@@ -18,7 +18,7 @@ export function finishLimitsOf(json: unknown): FinishLimits | string {
   return { keepSeconds: keepSeconds ?? null, keepStreams: keepStreams ?? null };
 }
 
-export const finishJsonOf = ({ keepSeconds, keepStreams }: FinishLimits): object => ({
+export const finishJsonOf = ({ keepSeconds, keepStreams }: FinishLimits): TypeOf<typeof finishLimits> => ({
   keep_seconds: keepSeconds ?? undefined,
   keep_streams: keepStreams ?? undefined,
 });

@@ -10,7 +10,7 @@ import { nameIn } from './query.ts';
 const keys = ['Idempotency-Key', 'Key-Since'];
 const forks = ['Stream-Forked-From', 'Stream-Fork-Offset', 'Stream-Fork-Sub-Offset'];
 /** These create a stream. On a later write they are a condition: the stream must already have these settings. */
-export const settingHeaders = ['Stream-Keep', 'Stream-TTL', 'Stream-Expires-At', ...forks];
+const settingHeaders = ['Stream-Keep', 'Stream-TTL', 'Stream-Expires-At', ...forks];
 const appending = ['Stream-Expected-Offset', 'Stream-Seq', 'Producer-Id', 'Producer-Epoch', 'Producer-Seq'];
 const all = [...keys, ...settingHeaders, ...appending, 'Stream-Closed'];
 

@@ -17,9 +17,6 @@ const headersOf = ({ isKeyed, headers = [] }: Call): readonly string[] =>
 const options = [
   ...new Set([
     ...calls.flatMap(headersOf).filter((name) => /^(?:Stream|Producer)-/.test(name)),
-    ...['Stream-Keep', 'Stream-TTL', 'Stream-Expires-At', 'Stream-Forked-From', 'Stream-Fork-Offset'],
-    ...['Stream-Fork-Sub-Offset', 'Stream-Expected-Offset', 'Stream-Seq', 'Producer-Id', 'Producer-Epoch'],
-    ...['Producer-Seq', 'Stream-Closed'],
     ...keyHeaders.map(({ name }) => name),
   ]),
 ];

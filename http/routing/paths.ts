@@ -17,7 +17,11 @@ export function pathMatcherOf({ path: pattern }: Call): PathMatcher {
   const textIn = (path: string): string => path.slice(before.length, path.length - after.length);
   return {
     matches: (path) => paths.test(path),
-    // In the name of a group or a queue, clients escape only the `@`.
-    textsIn: (path) => ({ [name]: sign === '*' ? textIn(path) : textIn(path).replaceAll('%40', '@') }),
+    textsIn(path) {
+      // In the name of a group or a queue, clients escape only the `@`.
+      if (sign === ':') return { [name]: textIn(path).replaceAll('%40', '@') };
+      // Koa's router also finds a path in another case. That stays whole, and so is refused as the name of a stream.
+      return { [name]: path.startsWith(before) ? textIn(path) : path };
+    },
   };
 }

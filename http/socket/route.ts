@@ -11,14 +11,9 @@ import type { Edge } from '../edge.ts';
 import { groupCalls, inGroup } from '../groups/routes.ts';
 import { inQueue, queueCalls } from '../queues/routes.ts';
 import { optionCheck } from '../request/options.ts';
-import { parseQuery } from '../request/query.ts';
 import { dispatcherOf } from '../routing/dispatch.ts';
 import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
 import type { Route } from '../routing/route.ts';
-import { getStream } from '../streams/reads.ts';
-import { named, streamRoute } from '../streams/routes.ts';
-import { postAppend } from '../streams/transactions.ts';
-import { deleteStream } from '../streams/writes.ts';
 import { CallSocket, type ServeCall } from './callSocket.ts';
 import { maxParts } from './frames.ts';
 
@@ -50,21 +45,10 @@ export interface SocketRoute {
   readonly handle: Handler;
 }
 
-/** Only a page of envelopes has a bounded size and is always JSON. */
-const readPage: typeof getStream = async (edge, ctx, name) => {
-  const query = parseQuery(ctx.req.url ?? '');
-  if (query instanceof HttpError) return refuse(ctx, query);
-  if (query.get('envelope') === 'true' && query.get('live') !== 'sse') return getStream(edge, ctx, name);
-  return refuse(ctx, invalid('a read on a socket needs envelope=true, and cannot use live=sse'));
-};
-
 /** Returns the name of the group or queue. Clients escape only the `@` in a name. */
 const nameIn = (path: string): string => (path.split('/')[3] ?? '').replaceAll('%40', '@');
 
 const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
-  ['POST', '/v1/append', postAppend],
-  ['GET', streamRoute, (edge, ctx, path) => named(edge, ctx, path, readPage)],
-  ['DELETE', streamRoute, (edge, ctx, path) => named(edge, ctx, path, deleteStream)],
   ...groupCalls.map(([method, pattern, handle]): [string, string, Handler] => [
     method,
     pattern,

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isError, type NodeFacade, type StreamsView } from '../../actors/facade.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
-import { HttpError } from '../answer/errors.ts';
-import { settingHeaders } from '../request/options.ts';
+import { HttpError, orThrow } from '../answer/errors.ts';
+import { settingHeaders } from '../api/streamHeaders.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import type { Result } from './calls.ts';
 import { createRequestOf } from './headers.ts';
@@ -19,23 +19,22 @@ export async function tableAfter(node: NodeFacade, { at }: Result): Promise<Stre
   return view instanceof HttpError ? undefined : view.table;
 }
 
-const lowerSettingHeaders = settingHeaders.map((name) => name.toLowerCase());
+const settingNames = settingHeaders.map(({ name }) => name);
+const lowerSettingNames = settingNames.map((name) => name.toLowerCase());
 export const hasSettings = (headers: IncomingHttpHeaders): boolean =>
-  lowerSettingHeaders.some((name) => headers[name] !== undefined);
+  lowerSettingNames.some((name) => headers[name] !== undefined);
 
 /** Refuses a write whose headers ask for settings that the stream does not have. The leader reports a missing stream. */
-export async function settingsConflict(
+export async function requireSettings(
   node: NodeFacade,
   name: string,
   headers: IncomingHttpHeaders,
   timeoutMs: number,
-): Promise<HttpError | undefined> {
-  const wanted = createRequestOf(name, { ...headers, 'content-type': undefined });
-  if (wanted instanceof HttpError) return wanted;
-  const view = await viewAt(node, { linearizable: true, timeoutMs });
-  if (view instanceof HttpError) return view;
+): Promise<void> {
+  const wanted = orThrow(createRequestOf(name, { ...headers, 'content-type': undefined }));
+  const view = orThrow(await viewAt(node, { linearizable: true, timeoutMs }));
   const row = view.table.named(name);
-  if (!row || row.isDeleted) return undefined;
+  if (!row || row.isDeleted) return;
   const { keep, ttlSeconds, expiresAt, fork } = row.settings;
   const matches: Record<string, boolean> = {
     'Stream-Keep': wanted.keep === keep,
@@ -45,10 +44,10 @@ export async function settingsConflict(
     'Stream-Fork-Offset': wanted.fork?.offset === fork?.offset,
     'Stream-Fork-Sub-Offset': wanted.fork?.subOffset === fork?.subOffset,
   };
-  const header = settingHeaders.find((each) => headers[each.toLowerCase()] !== undefined && !matches[each]);
-  if (header === undefined) return undefined;
+  const header = settingNames.find((each) => headers[each.toLowerCase()] !== undefined && !matches[each]);
+  if (header === undefined) return;
   const detail = `the stream ${JSON.stringify(name)} does not have this ${header}, and only PATCH changes its settings`;
-  return new HttpError('STREAM_CONFLICT', detail, { stream: name });
+  throw new HttpError('STREAM_CONFLICT', detail, { stream: name });
 }
 
 const firstRequestWaitMs = 5_000;

@@ -1,7 +1,7 @@
-/** Parses the name and the headers of a stream call into requests for the leader. Pure. */
+/** Parses the headers of a stream call into requests for the leader. Pure. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import {
   type AppendRequest,
   type CreateRequest,
@@ -10,27 +10,12 @@ import {
 } from '../../actors/protocol/streams/requests.ts';
 import type { Producer } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
+import { decodedName } from '../api/streamPath.ts';
 import { parsePosition } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
 import { normalizeTime } from '../request/times.ts';
 
-export const streamsPath = '/v1/stream/';
-
-/** `path` is still percent-encoded. A prefix is `*`, or a name followed by `/*`. */
-export function nameOf(path: string, { allowsPrefix = false } = {}): string | HttpError {
-  if (!path.startsWith(streamsPath))
-    return new HttpError('STREAM_NAME_INVALID', `the path must begin with ${streamsPath}`);
-  try {
-    const text = path.slice(streamsPath.length);
-    const name = /[%\x80-\xff]/.test(text) ? decodeURIComponent(text.replace(/[\x80-\xff]/g, escapeByte)) : text;
-    const error = allowsPrefix && name === '*' ? null : nameError(allowsPrefix ? name.replace(/\/\*$/, '') : name);
-    return error === null ? name : new HttpError('STREAM_NAME_INVALID', error);
-  } catch {
-    return new HttpError('STREAM_NAME_INVALID', 'a stream name must be percent-encoded UTF-8');
-  }
-}
-/** Node presents raw bytes as Latin-1. */
-const escapeByte = (byte: string): string => `%${byte.charCodeAt(0).toString(16)}`;
+const streamsPath = '/v1/stream/';
 
 /** Reads headers, and remembers the first error. */
 class Headers {
@@ -93,7 +78,8 @@ function forkOf(headers: Headers): ForkRequest | null {
   const subOffset = headers.integer('Stream-Fork-Sub-Offset');
   if (path === null)
     return offset === null && subOffset === null ? null : headers.fail('a fork needs Stream-Forked-From');
-  const source = nameOf(path);
+  if (!path.startsWith(streamsPath)) return headers.fail(`Stream-Forked-From must begin with ${streamsPath}`);
+  const source = decodedName(path.slice(streamsPath.length));
   if (source instanceof HttpError) return headers.fail(`Stream-Forked-From is invalid: ${source.detail}`);
   return { source, offset, subOffset: subOffset ?? 0, resolved: null };
 }

@@ -2,68 +2,45 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { StreamsView } from '../../actors/facade.ts';
-import { parsed } from '../../actors/protocol/formats/json.ts';
 import { finishOf } from '../../actors/protocol/streams/finish.ts';
 import { isIdle } from '../../actors/protocol/streams/lifetime.ts';
 import { formatOfTimers, streamSizes } from '../../actors/protocol/streams/limits.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import { type NameRange, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
-import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/streams.ts';
-import { isTtl, ttlRule } from '../request/appends.ts';
-import { checkedJson } from '../request/json.ts';
-import { routingOf } from '../request/routing.ts';
-import { callOf, type WriteOptions } from '../request/writes.ts';
+import type { WriteOptions } from '../request/writes.ts';
 import { answered, route } from '../routing/route.ts';
 import { answer, type FailureReason, failureOf, setHeaders } from './answers.ts';
-import { submit, type WriteNeeds, write } from './calls.ts';
+import { commit, type WriteNeeds, write } from './calls.ts';
 import { messagesBefore } from './scrollback.ts';
 import { rowIn, viewAt } from './views.ts';
 
 /** One call to delete by prefix ends after a step that reaches either of these numbers of streams. */
 const deleteLimits = { examined: 100_000, deleted: 1_000 } as const;
 
-/** Reads a call whose body is an object with no other fields than these. If that fails, it answers the client. */
-async function callWith(edge: WriteNeeds, ctx: Exchange, names: readonly string[]) {
-  const call = await callOf(edge, ctx);
-  if (!call) return undefined;
-  const json = checkedJson(call.body);
-  if (json instanceof HttpError) return void refuse(ctx, json);
-  const fields = parsed(json) as Readonly<Record<string, unknown>>;
-  if (json.trimStart().startsWith('{') && Object.keys(fields).every((name) => names.includes(name)))
-    return { call, fields };
-  return void refuse(ctx, invalid(`the body must be an object with no other fields than ${names.join(', ')}`));
-}
-
 /** Makes a write that has no result, and answers the client. */
 export async function carryOut(
   edge: WriteNeeds,
   ctx: Exchange,
-  head: StreamRequest,
-  call: WriteOptions,
-): Promise<void> {
-  const result = await submit(edge, ctx, [{ head, messages: [] }], call);
-  if (result?.head?.kind === 'refused') refuse(ctx, failureOf(result.head.reason as FailureReason, result.head.name));
-  else if (result) answer(ctx, 204, {});
+  request: StreamRequest,
+  options: WriteOptions,
+): Promise<typeof answered> {
+  const { head } = await commit(edge, ctx, [{ head: request, messages: [] }], options);
+  if (head?.kind === 'refused') throw failureOf(head.reason as FailureReason, head.name);
+  answer(ctx, 204, {});
+  return answered;
 }
 
-export async function patchStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
-  const given = await callWith(edge, ctx, ['keep', 'ttl_seconds', 'tenant', 'priority']);
-  if (!given) return;
-  const { keep, ttl_seconds: seconds } = given.fields;
-  const routing = routingOf(given.fields.tenant, given.fields.priority);
-  if (typeof routing === 'string') return refuse(ctx, invalid(routing));
-  if (keep === undefined && seconds === undefined && !routing)
-    return refuse(ctx, invalid('give "keep", "ttl_seconds", "tenant" or "priority"'));
-  if (keep !== undefined && typeof keep !== 'boolean') return refuse(ctx, invalid('"keep" must be true or false'));
-  if (seconds !== undefined && !isTtl(seconds)) return refuse(ctx, invalid(ttlRule));
+export const changeStream = route(api.changeStream, ({ edge, ctx, params: { name }, body, write: options }) => {
+  const { keep = null, ttl_seconds: seconds, tenant, priority } = body;
   const ttl = seconds === undefined ? null : { seconds };
-  await carryOut(edge, ctx, { kind: 'change', name, keep: keep ?? null, ttl, ...(routing && { routing }) }, given.call);
-}
+  const routing = { ...(tenant && { tenant }), ...(priority && { priority }) };
+  return carryOut(edge, ctx, { kind: 'change', name, keep, ttl, ...((tenant || priority) && { routing }) }, options);
+});
 
 export const truncateStream = route(api.truncateStream, async ({ edge, ctx, body, write: options }) => {
   const { stream: name, before } = body;
@@ -78,8 +55,7 @@ export const truncateStream = route(api.truncateStream, async ({ edge, ctx, body
   // If the earlier messages are gone already, the write changes nothing.
   if (found instanceof HttpError && found.code !== 'OFFSET_GONE') throw found;
   const [{ offset, count } = row.cut] = found instanceof HttpError ? [] : found;
-  await carryOut(edge, ctx, { kind: 'truncate', name, id: row.id, cut: { offset, count } }, options);
-  return answered;
+  return carryOut(edge, ctx, { kind: 'truncate', name, id: row.id, cut: { offset, count } }, options);
 });
 
 /** Each stream is deleted by a write of its own. After an error some may be gone, and a repeat deletes the rest. */

@@ -9,6 +9,7 @@ import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { HttpError } from '../answer/errors.ts';
+import type { Envelope } from '../api/envelopes.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { pieceBytes } from './reader.ts';
 
@@ -37,4 +38,4 @@ const lineOf = ({ row, offset, time, value }: StreamMessage): string =>
     stream: row.name,
     time: time > 0 ? timeText(time) : undefined,
     base64: value.toString('base64'),
-  })}\n`;
+  } satisfies Envelope)}\n`;

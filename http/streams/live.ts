@@ -4,9 +4,8 @@ import { isError } from '../../actors/facade.ts';
 import { isJson, offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
-import { refuse } from '../answer/answer.ts';
 import { withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
@@ -90,8 +89,7 @@ export function longPoll(
   const response = new ResponseStream(edge, ctx);
   const after = reader.offset;
   return follow(edge, response, reader, { forMs: edge.limits.longPollMs, touches }, async (next) => {
-    const messages = await next();
-    if (messages instanceof HttpError) return refuse(ctx, messages);
+    const messages = orThrow(await next());
     const etag = offset === 'now' ? null : etagOf(ctx, reader.row, after, reader.offset);
     const headers = {
       ...pieceHeaders(ctx, reader),
@@ -149,14 +147,10 @@ export function sendEvents(
     return edge.liveReaders.hold(events.length, response.write(events), () => response.fail());
   };
   // Each piece is sent by a call of its own, so that an idle reader keeps no reference to the previous one.
-  const sendFirst = async (): Promise<boolean> => {
-    const first = await read(() => nextPiece(edge, response, reader));
-    if (first instanceof HttpError) refuse(ctx, first);
-    else {
-      beginAnswer(ctx, 200, { ...headers, ...(first.length === 0 && reader.isAtEnd && pieceHeaders(ctx, reader)) });
-      await send(first);
-    }
-    return !(first instanceof HttpError);
+  const sendFirst = async (): Promise<void> => {
+    const first = orThrow(await read(() => nextPiece(edge, response, reader)));
+    beginAnswer(ctx, 200, { ...headers, ...(first.length === 0 && reader.isAtEnd && pieceHeaders(ctx, reader)) });
+    await send(first);
   };
   const sendNext = async (next: NextNews): Promise<boolean> => {
     const messages = await read(next);
@@ -165,7 +159,7 @@ export function sendEvents(
     return messages.length > 0;
   };
   return follow(edge, response, reader, { forMs: eventsMs, touches }, async (next) => {
-    if (!(await sendFirst())) return;
+    await sendFirst();
     for (let goesOn = true; goesOn && !reader.isAtEnd; ) goesOn = await sendNext(next);
     response.end('');
   });

@@ -1,10 +1,8 @@
-/** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
+/** Checks which parameters of a stream read go together. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
-import { parsePosition } from '../request/offsets.ts';
-import { booleanOf, integerOf, type Query } from '../request/query.ts';
-import { aTime, parseTime, restoreZonePlus } from '../request/times.ts';
+import { invalid } from '../answer/errors.ts';
+import type { QueryOf } from '../api/call.ts';
+import type { readStream } from '../api/streamReads.ts';
 
 export interface ReadQuery {
   readonly offset: Lamport | 'first' | 'last' | 'now';
@@ -21,44 +19,27 @@ export interface ReadQuery {
   readonly until: number | undefined;
 }
 
-const maxLast = 1_000;
-
-export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpError {
-  const text = query.get('offset') ?? '-1';
-  const offset = text === '-1' ? 0 : text === 'first' || text === 'last' || text === 'now' ? text : parsePosition(text);
-  if (offset === undefined)
-    return invalid('offset must be -1, first, last, now, or an offset from an earlier response');
-  const live = query.get('live');
-  if (live !== undefined && live !== 'long-poll' && live !== 'sse') return invalid('live must be long-poll or sse');
-  const [since, until] = ['since', 'until'].map((name) => parseTime(restoreZonePlus(query.get(name))));
-  if ((query.has('since') && since === undefined) || (query.has('until') && until === undefined))
-    return invalid(`since and until must each be ${aTime}`);
-  if (since !== undefined && (query.has('offset') || query.has('last')))
-    return invalid('since excludes offset and last');
-  if (until !== undefined && (live || query.has('last') || offset === 'last'))
-    return invalid('until excludes live and last');
-  if ((since ?? 0) > (until ?? Number.POSITIVE_INFINITY)) return invalid('since must not be later than until');
-  if (live && !query.has('offset') && since === undefined) return invalid('a live read needs an offset');
-  const [hasEnvelopes, touches] = [booleanOf(query, 'envelope', false), booleanOf(query, 'touch', true)];
-  if (hasEnvelopes instanceof HttpError) return hasEnvelopes;
-  if (touches instanceof HttpError) return touches;
-  const count = integerOf(query, 'last', { min: 1, max: maxLast, otherwise: 0 });
-  if (count instanceof HttpError) return count;
-  const before = query.has('before') ? parseOffset(query.get('before') ?? '') : Number.POSITIVE_INFINITY;
-  if (before === undefined || (query.has('before') && count === 0))
-    return invalid('before must be an offset from an earlier response, and needs last');
-  if (isPrefix && offset === 'last') return invalid('offset=last needs a single stream; for a prefix, use last=1');
-  if (isPrefix && query.get('touch') === 'true') return invalid('a prefix read cannot restart a time to live');
-  if (count > 0 && (!(hasEnvelopes || isPrefix) || query.has('offset')))
-    return invalid('last needs envelope=true, and no offset');
+export function readQueryOf(query: QueryOf<typeof readStream>, isPrefix: boolean): ReadQuery {
+  const { offset, live, cursor, envelope: hasEnvelopes, touch, last, before, since, until } = query;
+  if (since !== undefined && (offset !== undefined || last !== undefined))
+    throw invalid('since excludes offset and last');
+  if (until !== undefined && (live || last !== undefined || offset === 'last'))
+    throw invalid('until excludes live and last');
+  if ((since ?? 0) > (until ?? Number.POSITIVE_INFINITY)) throw invalid('since must not be later than until');
+  if (live && offset === undefined && since === undefined) throw invalid('a live read needs an offset');
+  if (before !== undefined && last === undefined) throw invalid('before needs last');
+  if (isPrefix && offset === 'last') throw invalid('offset=last needs a single stream; for a prefix, use last=1');
+  if (isPrefix && touch === true) throw invalid('a prefix read cannot restart a time to live');
+  if (last !== undefined && (!(hasEnvelopes || isPrefix) || offset !== undefined))
+    throw invalid('last needs envelope=true, and no offset');
   return {
-    offset,
+    offset: offset ?? 0,
     live,
-    cursor: query.get('cursor'),
+    cursor,
     hasEnvelopes,
-    touches,
-    last: count || undefined,
-    before,
+    touches: touch ?? true,
+    last,
+    before: before ?? Number.POSITIVE_INFINITY,
     since,
     until,
   };

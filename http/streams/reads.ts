@@ -5,12 +5,12 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { refuse } from '../answer/answer.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
-import { parseQuery, timeoutOf } from '../request/query.ts';
+import * as api from '../api/streamReads.ts';
+import { answered, route } from '../routing/route.ts';
 import {
   answer,
   beginAnswer,
@@ -28,34 +28,37 @@ import { type ReadQuery, readQueryOf } from './readQuery.ts';
 import { messagesBefore, prefixMessagesBefore } from './scrollback.ts';
 import { offsetBefore } from './timeSearch.ts';
 import { bodyOf, envelopes, type Form } from './values.ts';
-import { rowIn, viewFor } from './views.ts';
+import { rowIn, viewToRead } from './views.ts';
+
+export const readStream = route(api.readStream, async ({ edge, ctx, params: { name }, query }) => {
+  // Only a page of envelopes has a bounded size and is always JSON.
+  if (ctx.isOnSocket && (!query.envelope || query.live === 'sse'))
+    throw invalid('a read on a socket needs envelope=true, and cannot use live=sse');
+  const wanted = readQueryOf(query, name.endsWith('*'));
+  const offset = typeof wanted.offset === 'number' ? wanted.offset : 0;
+  const view = await viewToRead(edge.node, ctx, query, offset);
+  if (offset > view.commit) throw invalid(`the log has not reached the offset ${offsetText(offset)}`);
+  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(query.timeout));
+  await answerRead(edge, ctx, streams, view, name, wanted);
+  return answered;
+});
 
 /** `name` may end in `*`. */
-export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string): Promise<void> {
-  const query = parseQuery(ctx.req.url ?? '');
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const isPrefix = name.endsWith('*');
-  const wanted = readQueryOf(query, isPrefix);
-  if (wanted instanceof HttpError) return refuse(ctx, wanted);
-  const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof HttpError) return refuse(ctx, timeoutMs);
-  const { offset } = wanted;
-  const view = await viewFor(edge.node, ctx, query, typeof offset === 'number' ? offset : 0);
-  if (view instanceof HttpError) return refuse(ctx, view);
-  if (typeof offset === 'number' && offset > view.commit)
-    return refuse(ctx, invalid(`the log has not reached the offset ${offsetText(offset)}`));
-  const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
-  const row = isPrefix ? null : rowIn(view, name);
-  if (row instanceof HttpError) return refuse(ctx, row);
+async function answerRead(
+  edge: LiveNeeds,
+  ctx: LiveExchange,
+  streams: StreamsFacade,
+  view: StreamsView,
+  name: string,
+  wanted: ReadQuery,
+): Promise<void> {
+  const row = name.endsWith('*') ? null : orThrow(rowIn(view, name));
   if (row && ctx.req.method === 'HEAD') return describe(ctx, row);
-  const range = await rangeOf(streams, view, row, wanted);
-  if (range instanceof HttpError) return refuse(ctx, range);
-  const { offset: start = offset, upTo } = range;
+  const { offset: start = wanted.offset, upTo } = await rangeOf(streams, view, row, wanted);
   // Nodes of 0.8.0 ignore `since` and `until`, so a client needs a sign that they were applied.
   if ((wanted.since ?? wanted.until) !== undefined) setHeaders(ctx, { 'Stream-Time-Range': 'true' });
   if (!row && wanted.last !== undefined) {
-    const found = await prefixMessagesBefore(streams, view, name.slice(0, -1), wanted.before, wanted.last);
-    if (found instanceof HttpError) return refuse(ctx, found);
+    const found = orThrow(await prefixMessagesBefore(streams, view, name.slice(0, -1), wanted.before, wanted.last));
     setHeaders(ctx, { 'Stream-Previous-Offset': found.previous && offsetText(found.previous) });
     return sendLast(ctx, null, found.messages, Math.min(view.commit, wanted.before - 1));
   }
@@ -65,12 +68,10 @@ export async function getStream(edge: LiveNeeds, ctx: LiveExchange, name: string
   }
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
-    const messages = await messagesBefore(streams, view, row, wanted.before, wanted.last);
-    if (messages instanceof HttpError) return refuse(ctx, messages);
+    const messages = orThrow(await messagesBefore(streams, view, row, wanted.before, wanted.last));
     return sendLast(ctx, row, messages, Math.min(row.tail, wanted.before - 1));
   }
   const after = await startOf(streams, view, row, start);
-  if (after instanceof HttpError) return refuse(ctx, after);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
   return read(edge, ctx, new StreamReader(streams, view, part, after), form, wanted);
@@ -83,10 +84,8 @@ function sendLast(ctx: LiveExchange, row: StreamRow | null, messages: readonly S
 
 /** The offsets that `since` and `until` stand for. */
 async function rangeOf(streams: StreamsFacade, view: StreamsView, row: StreamRow | null, { since, until }: ReadQuery) {
-  const offset = since === undefined ? undefined : await offsetBefore(streams, view, row, since);
-  if (offset instanceof HttpError) return offset;
-  const end = until === undefined ? undefined : await offsetBefore(streams, view, row, until);
-  if (end instanceof HttpError) return end;
+  const offset = since === undefined ? undefined : orThrow(await offsetBefore(streams, view, row, since));
+  const end = until === undefined ? undefined : orThrow(await offsetBefore(streams, view, row, until));
   // Nobody knows the times of trimmed messages, so a range that may have some must run into them.
   return { offset, upTo: end === 0 && !row?.settings.keep ? firstIn(view) : end };
 }
@@ -98,11 +97,11 @@ async function startOf(
   view: StreamsView,
   row: StreamRow,
   offset: ReadQuery['offset'],
-): Promise<Lamport | HttpError> {
+): Promise<Lamport> {
   if (offset === 'first') return Math.max(row.settings.keep ? 0 : firstIn(view), cutOf(view.table, row));
   if (offset !== 'last') return offset === 'now' ? row.tail : offset;
-  const newest = await messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 1);
-  return newest instanceof HttpError ? newest : newest[0] ? newest[0].offset - 1 : row.tail;
+  const [newest] = orThrow(await messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 1));
+  return newest ? newest.offset - 1 : row.tail;
 }
 
 function describe(ctx: LiveExchange, row: StreamRow): void {
@@ -119,13 +118,12 @@ async function read(edge: LiveNeeds, ctx: LiveExchange, reader: Reader, form: Fo
   const { maxLiveReaders } = edge.limits;
   if (wanted.live && ctx.req.method === 'GET') {
     if (edge.liveCalls.counts.readers >= maxLiveReaders)
-      return refuse(ctx, new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`));
+      throw new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`);
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
   }
   if (reader.row && !form.hasEnvelopes) return sendAll(edge, ctx, reader, reader.row, form, wanted.offset === 'now');
   const after = reader.offset;
-  const messages = await reader.next();
-  if (messages instanceof HttpError) return refuse(ctx, messages);
+  const messages = orThrow(await reader.next());
   const etag = wanted.offset === 'now' ? null : etagOf(ctx, reader.row, after, reader.offset);
   const headers = { ...streamHeaders(reader.row, form), ...pieceHeaders(ctx, reader), ETag: etag };
   if (isUnchanged(ctx, etag)) answer(ctx, 304, headers);
@@ -149,8 +147,7 @@ async function sendAll(
     ...(!isFromNow && { ETag: etag, 'Cache-Control': 'private, no-cache' }),
   };
   if (isUnchanged(ctx, etag)) return answer(ctx, 304, headers);
-  const first = await reader.next();
-  if (first instanceof HttpError) return refuse(ctx, first);
+  const first = orThrow(await reader.next());
   if (reader.isUpToDate) return answer(ctx, 200, headers, bodyOf(form, first));
   beginAnswer(ctx, 200, headers);
   const response = new ResponseStream(edge, ctx);

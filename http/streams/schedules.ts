@@ -7,15 +7,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { SortedMap } from '../../actors/protocol/packedMap.ts';
 import { type Timer, timerKeyOf } from '../../actors/protocol/streams/timers.ts';
-import { refuse, send } from '../answer/answer.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
-import type { LiveExchange } from '../answer/exchange.ts';
-import type { Edge } from '../edge.ts';
-import { integerOf, parametersOf } from '../request/query.ts';
-import { maxListedTimers, timerLineOf } from './timers.ts';
-import { viewFor } from './views.ts';
+import { send } from '../answer/answer.ts';
+import { invalid } from '../answer/errors.ts';
+import { mediaTypes } from '../api/content.ts';
+import * as api from '../api/timers.ts';
+import { answered, route } from '../routing/route.ts';
+import { timerLineOf } from './timers.ts';
+import { viewToRead } from './views.ts';
 
-const parameters = ['prefix', 'after', 'after_timer', 'limit', 'consistency', 'timeout'];
 const turnMs = 5;
 /** With more schedules than this, each call searches again. */
 const maxRememberedKeys = 100_000;
@@ -58,18 +57,11 @@ type Named = { readonly stream: string; readonly timer: Timer };
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
 const byName = (a: Named, b: Named): number => compare(a.stream, b.stream) || compare(a.timer.name, b.timer.name);
 
-export async function listSchedules({ node, access }: Pick<Edge, 'node' | 'access'>, ctx: LiveExchange): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', parameters);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const limit = integerOf(query, 'limit', { min: 1, max: maxListedTimers, otherwise: maxListedTimers });
-  if (limit instanceof HttpError) return refuse(ctx, limit);
-  if (query.has('after_timer') && !query.has('after')) return refuse(ctx, invalid('after_timer needs after'));
-  const view = await viewFor(node, ctx, query);
-  if (view instanceof HttpError) return refuse(ctx, view);
+export const listSchedules = route(api.listSchedules, async ({ edge: { node, access }, ctx, query }) => {
+  const { prefix, after = '', after_timer: afterTimer, limit } = query;
+  if (afterTimer !== undefined && query.after === undefined) throw invalid('after_timer needs after');
+  const view = await viewToRead(node, ctx, query);
 
-  const prefix = query.get('prefix') ?? '';
-  const after = query.get('after') ?? '';
-  const afterTimer = query.get('after_timer');
   const isWanted = ({ stream, timer }: Named): boolean =>
     stream.startsWith(prefix) &&
     (stream > after || (stream === after && afterTimer !== undefined && timer.name > afterTimer)) &&
@@ -89,12 +81,13 @@ export async function listSchedules({ node, access }: Pick<Edge, 'node' | 'acces
       if (page.length === 2 * limit) page = page.sort(byName).slice(0, limit);
       if (performance.now() < turnEndsAt) continue;
       await nextTurn();
-      if (ctx.res.closed) return;
+      if (ctx.res.closed) return answered;
       turnEndsAt = performance.now() + turnMs;
     }
   } finally {
     snapshot.release();
   }
   page = page.sort(byName).slice(0, limit);
-  send(ctx, 200, 'application/x-ndjson', page.map(({ stream, timer }) => timerLineOf(stream, timer)).join(''));
-}
+  send(ctx, 200, mediaTypes.ndjson, page.map(({ stream, timer }) => timerLineOf(stream, timer)).join(''));
+  return answered;
+});

@@ -3,34 +3,35 @@
 import { timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { nextAfter } from '../../actors/protocol/streams/streamMap.ts';
 import { type Repetition, type Timer, timersOf } from '../../actors/protocol/streams/timers.ts';
-import { refuse, send } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
-import type { Edge } from '../edge.ts';
-import { integerOf, parametersOf } from '../request/query.ts';
-import { rowIn, viewFor } from './views.ts';
+import { send } from '../answer/answer.ts';
+import { orThrow } from '../answer/errors.ts';
+import { mediaTypes } from '../api/content.ts';
+import * as api from '../api/timers.ts';
+import { answered, route } from '../routing/route.ts';
+import { rowIn, viewToRead } from './views.ts';
 
-export const maxListedTimers = 1_000;
+/** The value is added as it was stored. */
+export function timerLineOf(stream: string, { name, dueAt, value, repeats }: Timer): string {
+  const line: Omit<api.ListedTimer, 'value'> = {
+    stream,
+    timer: name,
+    at: timeText(dueAt),
+    ...(repeats && fieldsOf(repeats)),
+  };
+  return `${JSON.stringify(line).slice(0, -1)},"value":${value}}\n`;
+}
 
-export const timerLineOf = (stream: string, { name, dueAt, value, repeats }: Timer): string =>
-  `${JSON.stringify({ stream, timer: name, at: timeText(dueAt), ...(repeats && fieldsOf(repeats)) }).slice(0, -1)},"value":${value}}\n`;
-
-const fieldsOf = ({ schedule, lastAt }: Repetition): object => ({
+const fieldsOf = ({ schedule, lastAt }: Repetition): Partial<api.ListedTimer> => ({
   ...('cron' in schedule ? { cron: schedule.cron, time_zone: schedule.timeZone } : { every_ms: schedule.everyMs }),
   last_at: lastAt > 0 ? timeText(lastAt) : undefined,
 });
 
-export async function listTimers({ node }: Pick<Edge, 'node'>, ctx: Exchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['after', 'limit', 'consistency', 'timeout']);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const limit = integerOf(query, 'limit', { min: 1, max: maxListedTimers, otherwise: maxListedTimers });
-  if (limit instanceof HttpError) return refuse(ctx, limit);
-  const view = await viewFor(node, ctx, query);
-  if (view instanceof HttpError) return refuse(ctx, view);
-  const row = rowIn(view, name);
-  if (row instanceof HttpError) return refuse(ctx, row);
+export const listTimers = route(api.listTimers, async ({ edge, ctx, params: { name }, query }) => {
+  const view = await viewToRead(edge.node, ctx, query);
+  const row = orThrow(rowIn(view, name));
   const lines: string[] = [];
-  for (const timer of timersOf(view.table.timers.all, row.id, nextAfter(query.get('after') ?? '')))
-    if (lines.push(timerLineOf(name, timer)) === limit) break;
-  send(ctx, 200, 'application/x-ndjson', lines.join(''));
-}
+  for (const timer of timersOf(view.table.timers.all, row.id, nextAfter(query.after)))
+    if (lines.push(timerLineOf(name, timer)) === query.limit) break;
+  send(ctx, 200, mediaTypes.ndjson, lines.join(''));
+  return answered;
+});

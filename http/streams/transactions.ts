@@ -6,8 +6,10 @@ import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import * as api from '../api/appends.ts';
+import type { AnswerOf } from '../api/call.ts';
 import { type Appends, appendsIn } from '../request/appends.ts';
-import { callOf } from '../request/writes.ts';
+import { answered, directRoute } from '../routing/route.ts';
 import { type FailureReason, failureOf } from './answers.ts';
 import type { Result, WriteNeeds } from './calls.ts';
 import { tableAfter } from './conditions.ts';
@@ -16,20 +18,19 @@ import { firstMessageAt } from './replies.ts';
 
 type Table = StreamsView['table'] | undefined;
 
-export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void> {
-  const call = await callOf(edge, ctx, { isKeyed: true });
-  if (!call) return;
-  const parts = partsIn(edge, ctx, call, (body, key) => {
+export const appendToStreams = directRoute(api.appendToStreams, async ({ edge, ctx, write }) => {
+  const parts = partsIn(edge, ctx, write, (body, key) => {
     const steps = appendsIn(body);
     return steps instanceof HttpError ? steps : (denialToAppend(edge, ctx, steps) ?? { steps, key });
   });
-  const written = mapParts(await writeParts(edge, ctx, parts, call), (result, i) => {
+  const written = mapParts(await writeParts(edge, ctx, parts, write), (result, i) => {
     const { head } = result;
     if (head?.kind === 'refused') return failureOf(head.reason as FailureReason, head.name, head.stream);
     return { appends: (parts[i] as { readonly steps: Appends }).steps, result };
   });
-  answerParts(ctx, await outcomesOf(edge, written), ctx.parts !== undefined || call.key !== undefined);
-}
+  answerParts(ctx, await outcomesOf(edge, written), ctx.parts !== undefined || write.key !== undefined);
+  return answered;
+});
 
 export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
   if (!access.isNeeded) return undefined;
@@ -68,6 +69,8 @@ export interface Written {
 }
 const nothingEarlier = { steps: 0, contents: 0 };
 
+const outcomeText = (outcome: AnswerOf<typeof api.appendToStreams>): string => JSON.stringify(outcome);
+
 /** The answers to the parts, as JSON. */
 export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>): Promise<Each<string>> {
   const view = edge.node.streams.view();
@@ -85,10 +88,10 @@ export async function outcomesOf(edge: WriteNeeds, parts: Each<Written>): Promis
   return mapParts(parts, (part) => {
     const offsets = offsetsOf(part, table);
     const dropped = duplicates.get(part);
-    if (dropped) return dropped instanceof HttpError ? dropped : JSON.stringify({ offsets, duplicates: dropped });
+    if (dropped) return dropped instanceof HttpError ? dropped : outcomeText({ offsets, duplicates: dropped });
     const unkept = mayIgnoreKeep ? notKept(edge, part.appends, table) : undefined;
     return unkept
-      ? JSON.stringify({ offsets, not_kept: unkept })
+      ? outcomeText({ offsets, not_kept: unkept })
       : `{"offsets":[${offsets.map((offset) => `"${offset}"`)}]}`;
   });
 }

@@ -33,6 +33,7 @@ function parametersOf(call: Call): readonly Parameter[] {
 function impliedErrorsOf(call: Call): readonly ErrorCode[] {
   const isScoped = call.rights === 'scoped';
   const readsJson = call.body?.contents[mediaTypes.json] !== undefined;
+  const takesAnyParameter = call.ignoresOtherParameters && !call.refusedParameters;
   return [
     ...(call.params || call.query || call.body || call.refusedParameters ? ofParameters : []),
     ...(hasConsistency(call) || (isScoped && writesToLog(call)) ? ofReads : []),
@@ -41,7 +42,7 @@ function impliedErrorsOf(call: Call): readonly ErrorCode[] {
     ...(call.body || writesToLog(call) ? (['BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED'] as const) : []),
     ...(readsJson ? (['MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'] as const) : []),
     ...(call.isWebSocket ? (['UPGRADE_REQUIRED', 'FOREIGN_ORIGIN'] as const) : []),
-  ];
+  ].filter((code) => !(takesAnyParameter && code === 'UNKNOWN_PARAMETER'));
 }
 
 function rightsOf(call: Call): readonly Right[] {

@@ -18,14 +18,12 @@ import { readOperations } from './reads.ts';
 import { schemas } from './schemas.ts';
 import { sessionOperations } from './session.ts';
 import { statusOperations } from './status.ts';
-import { streamOperations } from './streams.ts';
 import type { Operation } from './vocabulary.ts';
 import { writeOperations } from './writes.ts';
 
 const undeclared: readonly Operation[] = [
   ...writeOperations,
   ...readOperations,
-  ...streamOperations,
   socketOperation,
   ...groupOperations,
   ...controlOperations,

@@ -13,7 +13,6 @@ import { leaseSchemas } from './leaseSchemas.ts';
 import { enumOf, fields, nodeId, object, type Properties, positive, ref, type Schema, whole } from './legacySchema.ts';
 import { queueSchemas } from './queueSchemas.ts';
 import { spaceSchema } from './spaceSchema.ts';
-import { streamSchemas } from './streamSchemas.ts';
 
 const id = positive('The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.');
 const lamport = positive('The Lamport time, which increases along the log.');
@@ -326,7 +325,6 @@ export const schemas = {
     },
   }),
   ...incidentSchemas,
-  ...streamSchemas,
   ...groupSchemas,
   ...leaseSchemas,
   ...queueSchemas,
