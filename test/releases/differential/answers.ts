@@ -43,9 +43,14 @@ function bodyOf(url: string, { status, headers, body }: Answer): string {
 function headerLines({ headers, body }: Answer): readonly string[] {
   const isWhole = (length: unknown): boolean =>
     body === '' || body.includes('\ufffd') || Number(length) === Buffer.byteLength(body);
+  const textOf = (name: string, value: unknown): string => {
+    if (name === 'content-length' && isWhole(value)) return 'LENGTH';
+    // The allowed methods are a set, whose order means nothing (RFC 9110 §10.2.1).
+    return name === 'allow' ? `${value}`.split(', ').sort().join(', ') : `${value}`;
+  };
   return Object.entries(headers)
     .filter(([name]) => name !== 'date' && name !== 'last-modified')
-    .map(([name, value]) => `${name}: ${name === 'content-length' && isWhole(value) ? 'LENGTH' : value}`)
+    .map(([name, value]) => `${name}: ${textOf(name, value)}`)
     .sort();
 }
 

@@ -27,6 +27,7 @@ export const corrections: readonly Correction[] = [
   {
     reason: 'All calls check in the same order, so a request with two faults may be refused for the other one.',
     operations: [
+      'listStreams',
       'getQueue',
       'getJob',
       'listJobs',
@@ -38,5 +39,11 @@ export const corrections: readonly Correction[] = [
     ],
     label: /: (?:an? (?:bad|unknown|unsupported) [\w-]+|bad JSON)(?: and |, token )/,
     is: /^40[03] /,
+  },
+  {
+    reason: 'Of a repeated field, the last value counted, so `"dry_run":true,"dry_run":false` deleted streams.',
+    operations: ['changeStream', 'truncateStream', 'deleteStreams', 'appendToStreams'],
+    label: /: body\.\S+ twice/,
+    is: /^400 PARAMETER_INVALID/,
   },
 ];
