@@ -19,7 +19,7 @@ import { anHttpWorld, type HttpWorld, httpSuite, inWorld } from '../../support/h
 import { slow } from '../../support/seeds.ts';
 
 const base = 'http://127.0.0.1:8001';
-const documentOf = (chaos: boolean): OpenApi => openApiOf({ chaos, base }) as unknown as OpenApi;
+const documentOf = (chaos: boolean): OpenApi => JSON.parse(JSON.stringify(openApiOf({ chaos, base })));
 const textOf = (path: string): string =>
   readFileSync(fileURLToPath(new URL(`../../../../${path}`, import.meta.url)), 'utf8');
 

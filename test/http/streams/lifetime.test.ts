@@ -88,7 +88,7 @@ test('bad input is refused with its cause, and changes nothing', async ([node]) 
   await append(node, { stream: 'safe', values: [1] });
   const before = await get(node, 'streams');
   for (const [answer, error] of [
-    [patch(node, 'safe', {}), /^400 give "keep"/],
+    [patch(node, 'safe', {}), /^400 the body needs "keep"/],
     [patch(node, 'safe', null), /^400 .* must be an object/],
     [patch(node, 'safe', { keep: 1 }), /^400 "keep"/],
     [patch(node, 'safe', { keep: true, ttl_seconds: 1.5 }), /^400 "ttl_seconds"/],
