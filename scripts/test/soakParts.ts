@@ -43,8 +43,8 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
   },
   releases: {
     about:
-      'rolling back to each release, its programs with all seeds, every compared request, and installing from git and with other package managers',
-    files: /\/(?:upgrade\.real|differential\.slow|programs\/programs\.real|installed\.real|managers\.soak)\./,
+      'upgrading from each release and rolling back, its programs with all seeds, every compared request, and installing from git and with other package managers',
+    files: /\/(?:upgrade\.real|differential\.slow|programs\/programs\.real|installed\.slow|managers\.soak)\./,
   },
   frameworks: { about: 'the recipes for NestJS and Next.js, in real projects', files: /\/frameworks\.soak\./ },
   cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },

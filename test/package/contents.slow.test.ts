@@ -1,4 +1,4 @@
-/** The package's contents and exports. installed.real.test.ts installs it. */
+/** The package's contents and exports. installed.slow.test.ts installs it. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,4 +1,4 @@
-/** The tests of CommonJS, Jest, older compilers and bundlers. They are part of installed.real.test.ts, to share its installation. */
+/** The tests of CommonJS, Jest, older compilers and bundlers. They are part of installed.slow.test.ts, to share its installation. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';

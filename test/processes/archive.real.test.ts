@@ -15,6 +15,7 @@ import { needs } from '../support/needs.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { freePort, longTimeouts, type RealCluster, type RealNode, until, untilTrue } from '../support/realCluster.ts';
 import { startSeaweed } from '../support/seaweed.ts';
+import { heavy } from '../support/seeds.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 import { bill, createGroup, type Envelope, type Lease, postJson, startShop } from '../support/shopLoad.ts';
 import { backwards, drain, forwards, ok, textAt, valuesOf } from '../support/wholeReads.ts';
@@ -209,7 +210,7 @@ test('after a trim, every node gives the same messages, streams and deliveries',
   }
 });
 
-test('an outage gives 503 and holds back trims, while writes and recent reads go on', async (world) => {
+heavy(test)('an outage gives 503 and holds back trims, while writes and recent reads go on', async (world) => {
   const { nodes } = world;
   const [one, two] = nodes;
   const old = await fill(one, 'outage');
@@ -249,38 +250,41 @@ test('an outage gives 503 and holds back trims, while writes and recent reads go
   mustBeSame(await drain(two, 'patient'), streams, 'what the group got');
 });
 
-test('wrong credentials and a missing bucket are named, and nothing is lost once they are corrected', async (world) => {
-  const { nodes } = world;
-  const [, , leader] = nodes;
-  const values = ['before'];
-  const append = () =>
-    ok(postJson(leader, '/v1/append', { appends: [{ stream: 'mistakes', values: values.slice(-1) }] }));
-  await append();
-  // In a log without an earlier message, the trim would remove nothing.
-  await untilArchived(world, await write(leader, 'trimmed'));
-  await trimAll(nodes);
-  const mistakes = [
-    [{ AWS_SECRET_ACCESS_KEY: wrongSecret }, /credentials|AWS_SECRET_ACCESS_KEY/],
-    [{ ARCHIVE_URL: 's3://no-such-bucket/log' }, /the bucket does not exist/],
-  ] as const;
-  for (const [mistake, why] of mistakes) {
-    await restartLeader(world, mistake);
-    values.push(`with a wrong ${Object.keys(mistake)}`);
+heavy(test)(
+  'wrong credentials and a missing bucket are named, and nothing is lost once they are corrected',
+  async (world) => {
+    const { nodes } = world;
+    const [, , leader] = nodes;
+    const values = ['before'];
+    const append = () =>
+      ok(postJson(leader, '/v1/append', { appends: [{ stream: 'mistakes', values: values.slice(-1) }] }));
     await append();
-    const id = await write(leader, 'not archived yet');
-    await untilTrue(`the log to say ${why}`, () =>
-      leader.logLines().some(({ event, msg }) => event === 'archive_failed' && why.test(msg)),
-    );
-    await mustBeUnavailable(leader, '/v1/stream/mistakes', why);
-    const url = 'ARCHIVE_URL' in mistake ? mistake.ARCHIVE_URL : world.url;
-    const verified = await command(nodes, ['archive', 'verify', url], mistake);
-    assert.equal([verified.code, why.test(verified.err)], [1, true], verified.err);
-    assert.ok((await world.bucket.lastId(world.timeline)) < id);
-  }
-  await restartLeader(world);
-  await trimAll(nodes);
-  assert.equal(await valuesOf(leader, 'mistakes'), values);
-});
+    // In a log without an earlier message, the trim would remove nothing.
+    await untilArchived(world, await write(leader, 'trimmed'));
+    await trimAll(nodes);
+    const mistakes = [
+      [{ AWS_SECRET_ACCESS_KEY: wrongSecret }, /credentials|AWS_SECRET_ACCESS_KEY/],
+      [{ ARCHIVE_URL: 's3://no-such-bucket/log' }, /the bucket does not exist/],
+    ] as const;
+    for (const [mistake, why] of mistakes) {
+      await restartLeader(world, mistake);
+      values.push(`with a wrong ${Object.keys(mistake)}`);
+      await append();
+      const id = await write(leader, 'not archived yet');
+      await untilTrue(`the log to say ${why}`, () =>
+        leader.logLines().some(({ event, msg }) => event === 'archive_failed' && why.test(msg)),
+      );
+      await mustBeUnavailable(leader, '/v1/stream/mistakes', why);
+      const url = 'ARCHIVE_URL' in mistake ? mistake.ARCHIVE_URL : world.url;
+      const verified = await command(nodes, ['archive', 'verify', url], mistake);
+      assert.equal([verified.code, why.test(verified.err)], [1, true], verified.err);
+      assert.ok((await world.bucket.lastId(world.timeline)) < id);
+    }
+    await restartLeader(world);
+    await trimAll(nodes);
+    assert.equal(await valuesOf(leader, 'mistakes'), values);
+  },
+);
 
 test('a corrupt object is named by reads and by verify, and a good copy repairs it', async (world) => {
   const { nodes, bucket } = world;

@@ -6,6 +6,7 @@ import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { printNote, until, untilTrue } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 
 const Disk = suite('a full disk');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;
@@ -68,7 +69,7 @@ Full(
   },
 );
 
-Full('frees space by itself when the log is trimmed, and its node catches up', async () => {
+heavy(Full)('frees space by itself when the log is trimmed, and its node catches up', async () => {
   await withDisks({ env: { SEGMENT_MB: '16' } }, async (cluster, disks) => {
     cluster.start();
     await cluster.ready();

@@ -1,10 +1,11 @@
-/** The dashboard's appearance (looks.ts): each page once, and each state. The soak tries every page with every reader. */
+/** The dashboard's appearance (looks.ts): each page once. The soak tries each state, and every page with every reader. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
 import { besidesLive, onPage, type World } from '../support/dashboardPage.ts';
 import { aHello, aView, type FakeFeed, fakeFeed, seen } from '../support/fakeFeed.ts';
+import { heavy } from '../support/seeds.ts';
 import { aBusyHello, judge, judgePages, pages, readers } from './looks.ts';
 
 const Looks = suite('dashboard layouts');
@@ -70,7 +71,7 @@ const states: readonly State[] = [
   },
 ];
 
-test('are right in every state', async () => {
+heavy(test)('are right in every state', async () => {
   for (const [i, { name, hello, happens }] of states.entries())
     for (const hash of name === 'many troubles' ? ['overview', 'network'] : ['overview']) {
       const look = async ({ page, feed, faults }: World): Promise<void> => {

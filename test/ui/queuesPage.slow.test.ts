@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
 import { rowsIn, see } from '../support/dashboardPage.ts';
+import { heavy } from '../support/seeds.ts';
 import { goTo, markup, owner, type QueuesWorld, withQueues } from './queuesWorld.ts';
 
 const Queues = suite('the Queues and Schedules pages');
@@ -77,7 +78,7 @@ async function checkPages({ log, open }: QueuesWorld, isFormat7: boolean): Promi
 
 test('say why each job has not run, who uses up the queue, and how a schedule has run', () =>
   withQueues((world) => checkPages(world, false)));
-test('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
+heavy(test)('say the same in log format 7', () => withQueues((world) => checkPages(world, true), 7));
 test('show the beginning of a value and a result that are nested 100,000 deep', () =>
   withQueues(async ({ cluster, open }) => {
     const deep = `${'['.repeat(100_000)}${']'.repeat(100_000)}`;

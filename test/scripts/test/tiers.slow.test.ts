@@ -41,7 +41,7 @@ Tiers(
     const certificates = { NODE_EXTRA_CA_CERTS: '/etc/proxy.pem' };
     const env = { ...certificates, ARCHIVE_URL: 's3://real', PATH: '/bin' };
     assert.equal(environmentFor('test/processes/voters.real.test.ts', env), { PATH: '/bin' });
-    for (const name of ['package/installed.real', 'image/image.soak', 'processes/windows.soak'])
+    for (const name of ['package/installed.slow', 'image/image.soak', 'processes/windows.soak'])
       assert.equal(environmentFor(`test/${name}.test.ts`, env), { ...certificates, PATH: '/bin' }, name);
   },
 );

@@ -1,4 +1,4 @@
-/** The `distributed-log` command as users run it, from this checkout. installed.real.test.ts tests a real installation. */
+/** The `distributed-log` command as users run it, from this checkout. installed.slow.test.ts tests a real installation. */
 import { spawn } from 'node:child_process';
 import {
   cpSync,

@@ -245,7 +245,8 @@ for (const [version, refused] of [
   ['5.18.2', '5.18 or earlier'],
   ['6.0.0-alpha.52', '6 or later'],
 ] as const) {
-  Installed(`installs in a project with XState ${version}, where only distributed-log/xstate refuses to load`, () => {
+  const test = version.startsWith('5.') ? Installed : heavy(Installed);
+  test(`installs in a project with XState ${version}, where only distributed-log/xstate refuses to load`, () => {
     said(folder, 'npm', 'uninstall', 'distributed-log');
     install(folder, '--save-exact', `xstate@${version}`);
     install(folder, tarball);
