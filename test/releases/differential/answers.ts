@@ -72,6 +72,8 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   const code = answer.status >= 400 ? /"code":"(\w+)"/.exec(answer.body)?.[1] : undefined;
   let text = [`${answer.status} ${code ?? ''}`.trim(), ...headerLines(answer), bodyOf(url, answer)].join('\n');
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
+  // A read by prefix ends where the log does, which may be after a chore.
+  if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text
     .replace(offsetPattern, (time) => numberOf(Number(time)))
     .replace(timeFieldPattern, (time) => numberOf(Number(time)))

@@ -6,8 +6,8 @@ import { combinations, FieldVariations } from './fieldVariations.ts';
 import type { TokenFor } from './node.ts';
 import { type Case, pathOf, type Request, type Variation, withHeaders, withParameter, withPath } from './request.ts';
 import { type Sample, samples } from './samples.ts';
-import { fitsOnSocket, isCarried, socketVariations } from './socket.ts';
-import { type TokenName, tokenNames } from './tokens.ts';
+import { fitsOnSocket, isCarried, jointWrites, socketVariations } from './socket.ts';
+import { narrowTokens, type TokenName, tokenNames } from './tokens.ts';
 import {
   bodyVariations,
   faultsFor,
@@ -17,6 +17,7 @@ import {
   parameterVariations,
   pathVariations,
   queryVariations,
+  repetitions,
 } from './variations.ts';
 
 function samplesOf({ id, examples }: Operation): readonly [Sample, ...Sample[]] {
@@ -106,6 +107,7 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
   const own = [
     ...from(examplesOf(operation)),
     ...from(methodVariations(request)),
+    ...from(repetitions(operation, request)),
     ...from(queryVariations(operation, request)),
     ...parameterCases(operation, (name) => !isCommon(name)),
     ...fieldCases(operation),
@@ -154,9 +156,17 @@ function* evasions(operation: Operation, request: Request): Generator<Variation>
 /** The two settings differ only in what reads need, so CI tries few writes where only those need a token. */
 export function casesWithTokens(operation: Operation, tokenFor: TokenFor): readonly Case[] {
   const [first] = samplesOf(operation);
-  const valid = withTokens(tokenNames, unchangedSamples(operation));
+  const unchanged = unchangedSamples(operation);
+  const valid = [
+    ...withTokens(tokenNames, unchanged.slice(0, 1)),
+    ...withTokens(isSoak ? tokenNames : narrowTokens, unchanged.slice(1)),
+  ];
   const evading = sharingScene(casesFrom(operation, first, evasions(operation, first[2])));
   const odd = withTokens(['none', 'stranger', 'worker'], evading);
-  const socketCases = isCarried(operation) ? some(7, onSocket([...valid, ...odd])) : [];
-  return some(tokenFor === 'writes' ? 5 : 1, [...valid, ...some(2, odd), ...socketCases]).filter(sparesNode);
+  const socketCases = isCarried(operation) ? some(11, onSocket([...valid, ...odd])) : [];
+  const joint = isCarried(operation) ? [...jointWrites(operation, first[2])].slice(0, 1) : [];
+  const jointCases = withTokens(['none', 'stranger', 'worker'], casesFrom(operation, first, joint));
+  return some(tokenFor === 'writes' ? 10 : 1, [...valid, ...some(3, odd), ...socketCases, ...jointCases]).filter(
+    sparesNode,
+  );
 }

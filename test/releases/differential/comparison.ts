@@ -8,7 +8,7 @@ import { pause, until } from '../../support/waiting.ts';
 import { detailsIn, type Numbering, textOf } from './answers.ts';
 import { type Answer, ComparedNode, type TokenFor } from './node.ts';
 import { type Case, get, post, type Request, requestText, send } from './request.ts';
-import { type Scene, type SceneName, type Step, scenes } from './scenes.ts';
+import { type Scene, type SceneName, type Step, scenes, targetsIn } from './scenes.ts';
 
 export const release = '0.11.0';
 
@@ -36,9 +36,11 @@ class Side {
   async listings({ listings }: Scene): Promise<string> {
     const numbering = new Map(this.#numbering);
     const texts: string[] = [];
-    for (const url of listings) {
+    const urls = [...listings];
+    for (const url of urls) {
       const answer = await this.node.send(get(url));
-      texts.push(`GET ${url} ${textOf(url, { ...answer, headers: {} }, numbering)}`);
+      urls.push(...targetsIn(answer.body));
+      texts.push(textOf(url, { ...answer, headers: {} }, numbering));
     }
     return texts.join('\n');
   }
@@ -93,8 +95,10 @@ async function startSides(tokenFor: TokenFor): Promise<Sides> {
   return [new Side(released), new Side(today)];
 }
 
-const mayHaveWritten = ({ method }: Request, { status }: Answer): boolean =>
-  !['GET', 'HEAD', 'OPTIONS'].includes(method) && (status < 400 || status >= 500);
+const mayHaveWritten = ({ method, frames, after }: Request, { status }: Answer): boolean => {
+  const isRead = ['GET', 'HEAD', 'OPTIONS'].includes(method) && !frames?.length;
+  return after !== undefined || (!isRead && (status < 400 || status >= 500));
+};
 
 export class Comparison {
   readonly differences: Difference[] = [];
@@ -183,10 +187,12 @@ export class Comparison {
     }
   }
 
-  async #abandon({ isPermanent }: Scene): Promise<void> {
+  async #abandon(scene: Scene): Promise<void> {
     this.#current = undefined;
     this.#unchecked = undefined;
-    if (!isPermanent) return;
+    if (!scene.isPermanent) return;
+    const [was, is] = await this.#both((side) => side.listings(scene));
+    if (was === is) return;
     await this.stop();
     this.#sides = await startSides(this.#tokenFor);
   }

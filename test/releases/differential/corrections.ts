@@ -15,6 +15,8 @@ export interface Correction {
    * differ, it begins with `listings`.
    */
   readonly is: RegExp;
+  /** CI sends none of the cases that need this entry. */
+  readonly onlyInSoak?: boolean;
 }
 
 export const corrections: readonly Correction[] = [

@@ -11,13 +11,14 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isSoak } from '../../support/seeds.ts';
 import { casesWithoutTokens, casesWithTokens } from './cases.ts';
 import { Comparison, type Difference, release } from './comparison.ts';
 import { type Correction, corrections } from './corrections.ts';
 import { namesIn, type Operation, operationsIn } from './description.ts';
 import type { TokenFor } from './node.ts';
 import { reportOf, rewordingsText } from './report.ts';
-import { type Case, get } from './request.ts';
+import { type Case, get, type Request } from './request.ts';
 
 const chosenIds = process.env.OPERATIONS?.split(',');
 const isChosen = (id: string): boolean => chosenIds?.includes(id) ?? true;
@@ -26,7 +27,8 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 const neededCorrections = new Set<Correction>();
 
-const hasBeenTried = ({ operations }: Correction): boolean => operations?.every(isChosen) ?? !chosenIds;
+const hasBeenTried = ({ operations, onlyInSoak }: Correction): boolean =>
+  (isSoak || !onlyInSoak) && (operations?.every(isChosen) ?? !chosenIds);
 
 function isCorrected({ operation, label, is }: Difference): boolean {
   const correction = corrections.find(
@@ -39,33 +41,49 @@ function isCorrected({ operation, label, is }: Difference): boolean {
 /** Reads come first, while the log is still short. Changes of the cluster come last, because they cannot be undone. */
 const rankOf = ({ id, method }: Operation): number => (method === 'GET' ? 0 : id === 'patchCluster' ? 2 : 1);
 
-async function compare(
-  tokenFor: TokenFor,
-  casesOf: (operation: Operation, tokenFor: TokenFor) => readonly Case[],
-): Promise<void> {
-  const comparison = await Comparison.start(tokenFor);
-  try {
-    const [released, today] = await comparison.ask(get('/openapi.json'));
-    const description = JSON.parse(released.body);
-    const operations = operationsIn(description).toSorted((a, b) => rankOf(a) - rankOf(b));
-    const unknownIds = chosenIds?.filter((chosen) => !operations.some(({ id }) => id === chosen)) ?? [];
-    assert.equal(unknownIds, [], `OPERATIONS must list ids that ${release} has.`);
-    for (const operation of operations.filter(({ id }) => isChosen(id)))
-      await comparison.run(casesOf(operation, tokenFor));
+const metrics = get('/metrics', { Accept: 'text/plain' });
 
-    print(`${comparison.caseCount} requests`);
-    if (process.env.DETAILS) print(rewordingsText(comparison.rewordings));
-    const differences = comparison.differences.filter((difference) => !isCorrected(difference));
-    if (differences.length > 0) print(reportOf(differences));
-    assert.is(differences.length, 0, 'Some answers differ; see above.');
-    const names = new Set(namesIn(JSON.parse(today.body)));
-    assert.equal(
-      namesIn(description).filter((name) => !names.has(name)),
-      [],
-      '/openapi.json has lost these names.',
-    );
+/** The names of the metrics, and the routes in their labels. */
+const namesInMetrics = (text: string): readonly string[] => text.match(/^# TYPE .*|route="[^"]*"/gm) ?? [];
+
+async function assertKeepsNames(
+  comparison: Comparison,
+  request: Request,
+  namesOf: (body: string) => readonly string[],
+): Promise<void> {
+  const [released, today] = await comparison.ask(request);
+  const names = new Set(namesOf(today.body));
+  const lost = [...new Set(namesOf(released.body))].filter((name) => !names.has(name));
+  assert.equal(lost, [], `${request.url} has lost these names.`);
+}
+
+async function chosenOperations(comparison: Comparison): Promise<readonly Operation[]> {
+  const [{ body }] = await comparison.ask(get('/openapi.json'));
+  const operations = operationsIn(JSON.parse(body));
+  const unknownIds = chosenIds?.filter((chosen) => !operations.some(({ id }) => id === chosen)) ?? [];
+  assert.equal(unknownIds, [], `OPERATIONS must list ids that ${release} has.`);
+  return operations.filter(({ id }) => isChosen(id)).sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+type CasesOf = (operation: Operation, tokenFor: TokenFor) => readonly Case[];
+
+async function compare(tokenFor: TokenFor, casesOf: CasesOf): Promise<void> {
+  const comparison = await Comparison.start(tokenFor);
+  const unexpected = (): readonly Difference[] => comparison.differences.filter((each) => !isCorrected(each));
+  try {
+    for (const operation of await chosenOperations(comparison)) {
+      // This call forgets the routes that have been counted so far.
+      if (operation.id === 'resetMetrics') await assertKeepsNames(comparison, metrics, namesInMetrics);
+      await comparison.run(casesOf(operation, tokenFor));
+    }
+    assert.is(unexpected().length, 0, 'Some answers differ; see above.');
+    await assertKeepsNames(comparison, metrics, namesInMetrics);
+    await assertKeepsNames(comparison, get('/openapi.json'), (body) => namesIn(JSON.parse(body)));
   } finally {
     await comparison.stop();
+    print(`${comparison.caseCount} requests`);
+    if (process.env.DETAILS) print(rewordingsText(comparison.rewordings));
+    if (unexpected().length > 0) print(reportOf(unexpected()));
   }
 }
 

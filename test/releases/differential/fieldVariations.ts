@@ -58,7 +58,7 @@ function valuesFor(schema: Schema, value: unknown): readonly string[] {
     if (choice.type === 'boolean') return ['"true"'];
     return choice.type ? [] : ['{"a": 1.0, "a":1e400}', '"\\ud800"', `${'['.repeat(200)}${']'.repeat(200)}`];
   });
-  return [...new Set([...anyValues, ...typed])];
+  return [...new Set([...anyValues, ...typed])].filter((json) => json !== JSON.stringify(value));
 }
 
 /** The JSON of `value`, in which `rewrite` has replaced the text of the part at `path`. */

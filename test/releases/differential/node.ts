@@ -9,7 +9,7 @@ import { freePort } from '../../support/ports.ts';
 import { everyFolder, NodeProcess } from '../../support/realNode.ts';
 import { nodeScript } from '../../support/releases.ts';
 import { until } from '../../support/waiting.ts';
-import { get, type Request } from './request.ts';
+import { get, post, type Request, requestText } from './request.ts';
 import { nodeId } from './samples.ts';
 import { secretOf, tokenFileText } from './tokens.ts';
 import { allowedOrigin } from './variations.ts';
@@ -26,6 +26,8 @@ export interface Answer {
 
 /** Both wall clocks stand still at this time, so the times in answers can be compared, and no timer fires by chance. */
 const wallClockMs = Date.parse('2030-01-31T14:05:00Z');
+
+const patienceMs = 120_000;
 
 const noAnswer = (why: string): Answer => ({ status: 0, headers: {}, body: why });
 
@@ -73,8 +75,9 @@ export class ComparedNode {
         const { status, body } = await node.send(get('/cluster'));
         return status === 200 && /"agreed":(\d+),"known":\1\b/.test(body) ? true : undefined;
       },
-      120_000,
+      patienceMs,
     );
+    if (hasTokens) await node.#signIn();
     return node;
   }
 
@@ -86,15 +89,25 @@ export class ComparedNode {
 
   async send(request: Request): Promise<Answer> {
     if (!this.#process.running) throw new Error(`a node has ended: ${this.#process.stderr}`);
-    const answer = await (request.frames
-      ? this.#talk(request)
-      : request.socket
-        ? this.#call(request)
-        : this.#http(request));
+    if (request.after) await this.send(request.after);
+    const answer = await this.#answerTo(request);
     const { 'log-id': logId, 'lamport-time': time } = answer.headers;
     if (logId) this.values.set('logId', `${logId}`);
     if (time) this.values.set('time', `${time}`);
     return answer;
+  }
+
+  #answerTo(request: Request): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => reject(new Error(`a node has not answered ${requestText(request)}`)), patienceMs);
+      const answer = request.frames ? this.#talk(request) : request.socket ? this.#call(request) : this.#http(request);
+      answer.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+  }
+
+  async #signIn(): Promise<void> {
+    const { headers } = await this.send({ ...post('/session'), token: 'worker' });
+    this.values.set('cookie', `${headers['set-cookie']}`.replace(/;.*/, ''));
   }
 
   #filled(text: string): string {
@@ -103,6 +116,7 @@ export class ComparedNode {
 
   #headersOf({ headers = {}, token = this.#hasTokens ? 'owner' : 'none' }: Request): Record<string, string | string[]> {
     const filled = JSON.parse(this.#filled(JSON.stringify(headers)));
+    if (token === 'cookie') return { Cookie: this.#filled('{{cookie}}'), ...filled };
     return token === 'none' ? filled : { Authorization: `Bearer ${secretOf(token)}`, ...filled };
   }
 

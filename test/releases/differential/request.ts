@@ -18,6 +18,8 @@ export interface Request {
   readonly socket?: Readonly<Record<string, unknown>>;
   /** Sends these frames on a WebSocket of their own to `url`, and takes one message for each as the answer. */
   readonly frames?: readonly string[];
+  /** This request is sent first, and its answer is ignored. */
+  readonly after?: Request;
   /** Reads an endless answer up to the end of this pattern. Without it, only the headers of such an answer count. */
   readonly until?: RegExp;
 }

@@ -2,6 +2,7 @@
  * Valid requests that together use every field of the released handlers. All other requests are variations of these. An operation
  * that is not listed has only the first example of its description.
  */
+import { crc32 } from 'node:zlib';
 import { get, type Headers, post, type Request, send } from './request.ts';
 import type { SceneName } from './scenes.ts';
 
@@ -20,7 +21,16 @@ const typed = (method: string, url: string, type: string, body: string): Request
 });
 const events: Headers = { Accept: 'text/event-stream' };
 
+const webSocket = (url: string, ...frames: readonly string[]): Request => ({ ...get(url), frames });
+
 const messages: Samples = {
+  appendStream: [
+    ['no upgrade', 'node', get('/append')],
+    ['handshake', 'node', webSocket('/append?format=text&session=s&from=2&since=0&sent=1&timeout=20000')],
+    ['text', 'messages', webSocket('/append', 'one', 'two')],
+    ['session', 'messages', webSocket('/append?format=ndjson&session=reserved/{{key}}', '"one"\n"two"')],
+    ['bad frame', 'messages', webSocket('/append?format=ndjson', '{')],
+  ],
   appendMessage: [
     ['object', 'messages', post('/', { message: 'hello' })],
     ['string', 'messages', post('/', 'hello')],
@@ -70,7 +80,7 @@ const streams: Samples = {
     ['values', 'streams', get(`${tea}?offset={{offset}}`)],
     ['backwards', 'streams', get(`${tea}?envelope=true&last=1&before={{tail}}`)],
     ['times', 'streams', get(`${tea}?envelope=true&since=${earlier}&until=${later}`)],
-    ['prefix', 'streams', get('/v1/stream/chat/*?envelope=true')],
+    ['prefix', 'streams', get('/v1/stream/chat/*?envelope=true&offset={{offset}}')],
     ['long poll', 'streams', get(`${tea}?envelope=true&offset={{offset}}&live=long-poll&cursor=1`)],
     ['events', 'streams', { ...get(`${tea}?offset=-1&live=sse`), until: /event: control\n.*\n\n/ }],
     ['text', 'textStream', get('/v1/stream/chat/text')],
@@ -257,10 +267,16 @@ const groups: Samples = {
 
 const mails = '/v1/queues/mails';
 const job = (fields: object): Request => post(`${mails}/jobs`, { value: { to: 'x' }, ...fields });
+/** A client may go on at a new node with the cursor that a released node gave it. */
+const cursorOf = (json: object): string => Buffer.from(JSON.stringify(json)).toString('base64url');
+const countCursor = cursorOf({ queue: 'mails', state: 'delayed', tenant: 'acme', cursor: 'jobs/mails/bob' });
+const stepCursor = (action: string): string =>
+  cursorOf({ check: crc32(JSON.stringify(['mails', action, 'dead', null, null])), upTo: 2 ** 40, after: 0 });
+
 const filterSamples = (call: string): readonly Sample[] => [
   ['state', 'stuckJobs', post(`${mails}/${call}`, { state: 'delayed' })],
-  ['ids', 'stuckJobs', post(`${mails}/${call}`, { tenant: 'acme', ids: ['bob', 'eve'], cursor: null })],
-  ['dead', 'stuckJobs', post(`${mails}/${call}`, { state: 'dead' })],
+  ['ids', 'stuckJobs', post(`${mails}/${call}`, { tenant: 'acme', ids: ['bob', 'eve'] })],
+  ['dead', 'stuckJobs', post(`${mails}/${call}`, { state: 'dead', cursor: stepCursor(call) })],
 ];
 
 const queues: Samples = {
@@ -300,6 +316,7 @@ const queues: Samples = {
   ],
   countJobs: [
     ['state', 'allJobs', get(`${mails}/count?state=delayed`)],
+    ['page', 'allJobs', get(`${mails}/count?state=delayed&tenant=acme&cursor=${countCursor}`)],
     ['tenant', 'allJobs', get(`${mails}/count?state=dead&tenant=acme`)],
   ],
   getQueueActivity: [['hour', 'allJobs', get(`${mails}/activity`)]],
@@ -337,7 +354,16 @@ export const nodeId = 7;
 const change = (name: string, json: object): Sample => [name, 'cluster', send('PATCH', '/cluster', json)];
 const fault = (path: string, json: object): readonly Sample[] => [['unknown node', 'node', post(path, json)]];
 
+const handshakes = (path: string): readonly Sample[] => [
+  ['no upgrade', 'node', get(path)],
+  ['handshake', 'node', webSocket(path)],
+  ['handshake of another site', 'node', { ...webSocket(path), headers: { Origin: 'https://other.test' } }],
+];
+
 const operations: Samples = {
+  openSocket: handshakes('/v1/socket'),
+  watchLive: handshakes('/live'),
+  inspectActors: handshakes('/inspect'),
   patchCluster: [
     change('format', { format: 8 }),
     change('voters', { voters: [nodeId] }),

@@ -11,7 +11,7 @@ export interface Step extends Request {
 
 export interface Scene {
   readonly steps: readonly Step[];
-  /** The reads that show what a request has changed. */
+  /** The reads that show what a request has changed. The streams of `targetsIn` are read as well. */
   readonly listings: readonly string[];
   /** What a request changes here cannot be undone, so nodes that disagree about it must be replaced. */
   readonly isPermanent?: boolean;
@@ -21,9 +21,19 @@ const taking = (take: RegExp, request: Request): Step => ({ ...request, take });
 const append = (...appends: readonly object[]): Request => post('/v1/append', { appends });
 
 const streamListing = '/v1/streams?timers=true';
-const streamListings = [streamListing, '/v1/stream/chat/*', '/v1/timers/chat/tea'];
+const streamListings = [streamListing, '/v1/timers/chat/tea'];
 const groupListings = [streamListing, '/v1/groups', '/v1/groups/audit', '/v1/groups/audit/dead'];
-const queueListings = [streamListing, '/v1/groups', '/v1/stream/jobs/mails/*', '/v1/queues/mails/jobs'];
+const queueListings = [streamListing, '/v1/groups', '/v1/queues/mails/jobs'];
+
+/** The URLs of the streams in a listing that samples write to. A read by prefix would scan the whole log. */
+export const targetsIn = (listing: string): readonly string[] =>
+  [
+    ...listing.matchAll(
+      /^\{"stream":"(chat\/(?:tea|text|new)|bank\/checked|jobs\/mails\/(?!ann|bob|cy|dee|eve|fay|gus)[\w-]+)","id"/gm,
+    ),
+  ]
+    .slice(0, 2)
+    .map(([, name]) => `/v1/stream/${name}`);
 
 const tenDays = 864_000_000;
 /** No lease runs out during a test. Back-offs and timers never end, because the wall clock stands still. */
@@ -78,7 +88,7 @@ export const scenes = {
   cluster: { steps: [], listings: ['/cluster'], isPermanent: true },
   messages: { steps: [post('/messages', ['a', 'b', 'c'])], listings: ['/messages?last=3'], isPermanent: true },
   streams: { steps: streams, listings: streamListings },
-  textStream: { steps: [textStream], listings: [streamListing, '/v1/stream/chat/text'] },
+  textStream: { steps: [textStream], listings: [streamListing] },
   /** A group with messages to claim. */
   group: { steps: [accounts('a', 'b'), putGroup], listings: groupListings },
   /** A worker holds bank/a. */

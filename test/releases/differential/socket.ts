@@ -1,14 +1,16 @@
-/** The requests that are special to WebSockets: joint writes, broken frames, and the frames of `/append`. */
+/** The requests that are special to `/v1/socket`: joint writes and broken frames. */
 import type { Operation } from './description.ts';
 import { get, type Request, type Variation, withHeaders, withParameter } from './request.ts';
 
 const socketHeaders = ['Content-Type', 'Idempotency-Key', 'Key-Since', 'Lamport-Time', 'Log-Id'];
 
 /** Whether the request can be written as a call at all. The node would close the socket on any other. */
-export const fitsOnSocket = ({ url, headers = {}, body = '' }: Request): boolean =>
-  /^\/[!-~]*$/.test(url) &&
-  body.length < 60_000 &&
-  Object.entries(headers).every(([name, value]) => socketHeaders.includes(name) && typeof value === 'string');
+export function fitsOnSocket({ url, headers = {}, body = '', token, frames, after, encode }: Request): boolean {
+  if (token === 'cookie' || frames || after || !/^\/[!-~]*$/.test(url)) return false;
+  if (!Object.entries(headers).every(([name, value]) => socketHeaders.includes(name) && typeof value === 'string'))
+    return false;
+  return (encode?.(body) ?? body).length < 60_000;
+}
 
 /** Other operations are tried on the socket only with their samples, to see that it refuses them. */
 export const isCarried = ({ id, template }: Operation): boolean =>
@@ -16,7 +18,7 @@ export const isCarried = ({ id, template }: Operation): boolean =>
 
 const jointOperations = ['appendToStreams', 'acknowledgeMessages', 'failMessage', 'renewLease'];
 
-function* jointWrites({ id }: Operation, request: Request): Generator<Variation> {
+export function* jointWrites({ id }: Operation, request: Request): Generator<Variation> {
   const { body = '{}' } = request;
   const joint = (lines: readonly string[], keys = lines.map((_, i) => `{{key}}-${i}`)): Request => ({
     ...request,

@@ -17,10 +17,21 @@ const rightsByToken = {
     'read:bank/,read=dead/audit,write=dead/audit,read:jobs/mails/,write:jobs/mails/,read=dead/mails,write=dead/mails',
 } as const;
 
-/** `none` sends no token, `wrong` one that the node does not know, and `owner` its API_TOKEN. */
-export type TokenName = keyof typeof rightsByToken | 'none' | 'wrong' | 'owner';
+/** `none` sends no token, `wrong` one that the node does not know, `owner` its API_TOKEN, and `cookie` a session of `worker`. */
+export type TokenName = keyof typeof rightsByToken | 'none' | 'wrong' | 'owner' | 'cookie';
 
-export const tokenNames = ['none', 'wrong', 'owner', ...Object.keys(rightsByToken)] as readonly TokenName[];
+export const tokenNames = ['none', 'wrong', 'owner', 'cookie', ...Object.keys(rightsByToken)] as readonly TokenName[];
+
+/** These have rights to some streams of the scenes, so it depends on a request's details what they may do. */
+export const narrowTokens: readonly TokenName[] = [
+  'prefix-reader',
+  'prefix-writer',
+  'prefix-owner',
+  'one-stream',
+  'consumer',
+  'letter-reader',
+  'worker',
+];
 
 export const secretOf = (name: TokenName): string => `secret-of-${name}`;
 

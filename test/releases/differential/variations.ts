@@ -7,6 +7,7 @@ import {
   type Headers,
   jsonHeaders,
   pathOf,
+  post,
   queryOf,
   type Request,
   type Variation,
@@ -193,6 +194,17 @@ export const headerVariations = (request: Request): readonly Variation[] =>
     withHeaders(request, headers),
   ]);
 
+export function repetitions({ method }: Operation, request: Request): readonly Variation[] {
+  if (method === 'GET') return [];
+  const keyed = withHeaders(request, { 'Idempotency-Key': '{{key}}' });
+  const otherWrite = post('/messages', ['other'], { 'Idempotency-Key': '{{key}}' });
+  return [
+    ['repeated', { ...request, after: request }],
+    ['repeated with a key', { ...keyed, after: keyed }],
+    ['with the key of another write', { ...keyed, after: otherWrite }],
+  ];
+}
+
 const oddBodies = [
   '',
   ' ',
@@ -219,6 +231,9 @@ const encodings: readonly (readonly [change: string, headers: Headers, encode: (
   ['that claims gzip', gzip, (body) => Buffer.from(body)],
   ['that claims Brotli', { 'Content-Encoding': 'br' }, (body) => Buffer.from(body)],
   ['in chunks', { 'Transfer-Encoding': 'chunked' }, (body) => Buffer.from(body)],
+  ...[1_100_000, 4_200_000].map(
+    (bytes) => [`that unpacks to ${bytes} bytes`, gzip, (body: string) => gzipSync(body.padEnd(bytes))] as const,
+  ),
   ...[1_025, 4_097, 70_000].map(
     (bytes) => [`padded to ${bytes} bytes`, {}, (body: string) => Buffer.from(body.padEnd(bytes))] as const,
   ),
