@@ -364,6 +364,8 @@ export class HttpError {
   readonly code: ErrorCode;
   /** Details of this particular occurrence. */
   readonly detail: string | undefined;
+  /** The detail without the value that it quotes, which may be private. Only this may be written to the node's log. */
+  readonly loggedDetail: string | undefined;
   /** Extra members for the error's JSON, such as `line` or `position`. */
   readonly fields: ErrorFields | undefined;
   readonly outcome: 'not_done' | 'unknown' = 'not_done';
@@ -379,6 +381,7 @@ export class HttpError {
   ) {
     this.code = code;
     this.detail = detail;
+    this.loggedDetail = detail;
     this.fields = fields;
     if (failure) this.outcome = failure.outcome;
     this.retryAfterMs = failure?.retryAfterMs ?? (errors[code] as ErrorEntry).retryAfterMs;
@@ -391,6 +394,12 @@ export class HttpError {
   /** The same error, for a step that does no harm if the client repeats it. */
   repeatable(): HttpError {
     return Object.assign(new HttpError(this.code, this.detail, this.fields, this), { isRepeatable: true });
+  }
+
+  /** The same error, which also tells the client what it sent instead. */
+  quoting(given: string): HttpError {
+    const { code, detail, fields } = this;
+    return Object.assign(new HttpError(code, `${detail}, not ${given}`, fields, this), { loggedDetail: detail });
   }
 
   /** The response body. A retry is safe if nothing was done, or if the write has an idempotency key. */

@@ -35,7 +35,7 @@ export class FailureLog {
       path: pathOf(ctx),
       status,
       code: refusal?.code ?? null,
-      detail: refusal?.detail ?? null,
+      detail: refusal?.loggedDetail ?? null,
       ms: Math.round(tookMs),
       ...(serverFailed && this.#leftOut > 0 && { left_out: this.#leftOut }),
     };

@@ -7,12 +7,15 @@ const maxShownLength = 60;
 export class Fault {
   /** Completes a sentence that begins with the value's name, such as "must be true or false". */
   readonly #problem: string;
+  /** A short piece of the value. Only the client gets it, because queries and bodies may be private. */
+  readonly #given: string | undefined;
   /** The names and indices that lead to the value, outermost first. */
   readonly #path: (string | number)[] = [];
   #code: ErrorCode | undefined;
 
-  constructor(problem: string) {
+  constructor(problem: string, given?: string) {
     this.#problem = problem;
+    this.#given = given;
   }
 
   within(place: string | number): this {
@@ -30,7 +33,8 @@ export class Fault {
   toHttpError(whole: string): HttpError {
     const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${shortened(step)}`));
     const subject = steps.length === 0 ? whole : JSON.stringify(steps.join('').replace(/^\./, ''));
-    return new HttpError(this.#code ?? 'PARAMETER_INVALID', `${subject} ${this.#problem}`);
+    const error = new HttpError(this.#code ?? 'PARAMETER_INVALID', `${subject} ${this.#problem}`);
+    return this.#given === undefined ? error : error.quoting(this.#given);
   }
 }
 
@@ -47,4 +51,4 @@ export function jsonTypeOf(json: string): string {
 
 /** The fault of a value that a scalar field does not accept. It repeats no list or object, which may hold private data. */
 export const mismatch = (accepted: string, json: string): Fault =>
-  new Fault(`must be ${accepted}, not ${json[0] === '{' || json[0] === '[' ? jsonTypeOf(json) : shortened(json)}`);
+  new Fault(`must be ${accepted}`, json[0] === '{' || json[0] === '[' ? jsonTypeOf(json) : shortened(json));

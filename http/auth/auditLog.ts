@@ -39,6 +39,6 @@ export function writeAuditLog(
  */
 function outcomeOf({ state, res }: Exchange): string {
   const { refusal } = state;
-  if (refusal) return refusal.detail === undefined ? refusal.code : `${refusal.code}, ${refusal.detail}`;
+  if (refusal) return refusal.loggedDetail === undefined ? refusal.code : `${refusal.code}, ${refusal.loggedDetail}`;
   return res.headersSent ? 'done' : 'unknown';
 }
