@@ -13,73 +13,18 @@ import { HttpError } from './answer/errors.ts';
 import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './answer/exchange.ts';
 import { FailureLog, pathOf } from './answer/failureLog.ts';
 import { createGuard } from './auth/guards.ts';
-import { rightsFor } from './auth/rights.ts';
 import { type AddRoute, routeRights } from './auth/routeRights.ts';
-import { endSession, getSession, postSession } from './auth/session.ts';
-import { cut, heal, killNode, pause, revive } from './chaosRoutes.ts';
-import { getArchiveProgress } from './cluster/archiveRoute.ts';
-import { getCluster, patchCluster } from './cluster/clusterRoutes.ts';
-import { readinessRoute } from './cluster/readiness.ts';
-import { getSpace } from './cluster/space/route.ts';
-import { getHealth, getLamportTime, getLeader, getLive, getState } from './cluster/status.ts';
-import { Docs } from './docs/page.ts';
 import type { Edge } from './edge.ts';
 import { addGroupRoutes } from './groups/routes.ts';
-import { getIncidents } from './incidents/route.ts';
 import { dashboard } from './live/dashboard.ts';
-import { openInspect } from './live/inspectRoute.ts';
-import { openLive } from './live/route.ts';
-import { openAppend } from './messages/appendRoute.ts';
-import { getMessage, getMessages, getRelation } from './messages/reads.ts';
-import { postMessage, postMessages } from './messages/writes.ts';
-import { getMetrics, resetMetrics } from './metrics/metrics.ts';
 import { addQueueRoutes } from './queues/routes.ts';
 import { discardRest } from './request/body.ts';
-import { optionCheck } from './request/options.ts';
 import { routes } from './routes.ts';
 import { dispatcherOf } from './routing/dispatch.ts';
 import { pathMatcherOf } from './routing/paths.ts';
 import type { Route } from './routing/route.ts';
 import type { ServeCall } from './socket/callSocket.ts';
-import { openSocket, socketRouterOf } from './socket/route.ts';
-
-type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
-
-type Routes = readonly (readonly [path: string, handler: Handler])[];
-
-const gets: Routes = [
-  ['/append', openAppend],
-  ['/live', openLive],
-  ['/inspect', openInspect],
-  ['/messages', getMessages],
-  ['/messages/:id', getMessage],
-  ['/messages/:a/relation/:b', getRelation],
-  ['/metrics', getMetrics],
-  ['/health', getHealth],
-  ['/health/live', getLive],
-  ['/leader', getLeader],
-  ['/state', getState],
-  ['/lamport_time', getLamportTime],
-  ['/cluster', getCluster],
-  ['/cluster/archive', getArchiveProgress],
-  ['/cluster/space', getSpace],
-  ['/incidents', getIncidents],
-  ['/session', getSession],
-];
-const posts: Routes = [
-  ['/', postMessage],
-  ['/messages', postMessages],
-  ['/session', postSession],
-  ['/session/end', endSession],
-];
-const chaosPosts: Routes = [
-  ['/kill', killNode],
-  ['/metrics/reset', resetMetrics],
-  ['/chaos/pause', pause],
-  ['/chaos/cut', cut],
-  ['/chaos/revive', revive],
-  ['/chaos/heal', heal],
-];
+import { socketRouterOf } from './socket/route.ts';
 
 const withoutQuery = (url: string): string => (url.includes('?') ? url.slice(0, url.indexOf('?')) : url);
 
@@ -94,15 +39,6 @@ export interface Handlers {
 export function createHandlers(edge: Edge): Handlers {
   const wrap = createRequestWrapper(edge);
   const answerByKoa = createApp(edge, wrap).callback();
-  const needs = rightsFor('POST', '/');
-  const optionErrorOf = optionCheck('POST', '/');
-  const root: DirectRoute = {
-    pattern: '/',
-    handle: (exchange) => {
-      const refusal = edge.access.refusalOf(exchange.req, needs) ?? optionErrorOf(exchange.req);
-      return refusal ? refuse(exchange, refusal) : postMessage(edge, exchange);
-    },
-  };
   const directRoutes = routes
     .filter(({ isDirect }) => isDirect)
     .map((route) => {
@@ -117,9 +53,7 @@ export function createHandlers(edge: Edge): Handlers {
   const directRouteOf: Handlers['directRouteOf'] = (url) => {
     const path = withoutQuery(url);
     if (path.includes('#')) return undefined; // Only the router knows how to drop a fragment.
-    const declared = directRoutes.find(({ matches }) => matches(path));
-    if (declared) return declared.to(path);
-    return path === '/' ? root : undefined;
+    return directRoutes.find(({ matches }) => matches(path))?.to(path);
   };
   const post: Handlers['post'] = ({ pattern, handle }, req, res, whole) =>
     void wrap(new DirectExchange(req, res, edge.node, whole), handle, () => pattern);
@@ -138,11 +72,6 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   for (const route of routes) if (edge.kill || route.call.topic !== 'chaos') register(router, edge, route);
   const add: AddRoute = (method, path, handle) =>
     void router.register(path, [method], [routeRights(edge, method, path), handle]);
-  for (const [path, handler] of edge.kill ? [...posts, ...chaosPosts] : posts)
-    add('POST', path, (ctx) => handler(edge, ctx));
-  add('PATCH', '/cluster', (ctx) => patchCluster(edge, ctx));
-  for (const [path, handler] of gets) add('GET', path, (ctx) => handler(edge, ctx));
-  add('GET', '/health/ready', readinessRoute(edge.node));
   const socketRouteOf = socketRouterOf(routes);
   const serveCall: ServeCall = (req, res, { body, parts }) => {
     const path = withoutQuery(req.url ?? '');
@@ -155,12 +84,9 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
       () => pattern,
     );
   };
-  add('GET', '/v1/socket', (ctx) => openSocket(edge, ctx, serveCall));
+  app.context.serveCall = serveCall;
   addGroupRoutes(add, edge);
   addQueueRoutes(add, edge);
-  const docs = new Docs(edge);
-  add('GET', '/openapi.json', (ctx) => docs.openApi(ctx));
-  add('GET', '/docs', (ctx) => docs.page(ctx));
 
   app.use((ctx, next) =>
     wrap(

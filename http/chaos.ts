@@ -1,10 +1,10 @@
 /**
  * Requests for fault injection. The faults themselves are implemented behind the `Chaos` interface.
  *
- * Every fault heals by itself within `faultMsMax`. The exception is `POST /kill` without a body, after which the node stays down.
+ * Every fault heals by itself within `faultMsMax` (api/chaos.ts). The exception is `POST /kill` without a body, after
+ * which the node stays down.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { HttpError, invalid } from './answer/errors.ts';
 import type { ActiveFault } from './live/protocol.ts';
 
 export type ChaosOrder =
@@ -30,46 +30,4 @@ export interface Chaos {
   onChange(listener: () => void): () => void;
   /** Resolves to undefined on success, or to the reason why the request was refused. */
   order(order: ChaosOrder): Promise<string | undefined>;
-}
-
-export const faultMsByDefault = 30_000;
-export const faultMsMin = 100;
-export const faultMsMax = 300_000;
-const faultId = /^[\w:>-]{1,60}$/;
-
-/** The fields of each request. `node` and `peer` are required where listed; the others have defaults. */
-const membersOf = {
-  kill: ['node', 'ms'],
-  revive: ['node'],
-  pause: ['node', 'ms'],
-  cut: ['node', 'peer', 'ms', 'oneWay'],
-  heal: ['id'],
-} as const satisfies Record<ChaosOrder['what'], readonly string[]>;
-
-export type Given = Readonly<Record<string, unknown>>;
-
-/** Validates a request. Pure. */
-export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly NodeId[]): ChaosOrder | HttpError {
-  const known: readonly string[] = membersOf[what];
-  const surplus = Object.keys(given).find((name) => !known.includes(name));
-  if (surplus !== undefined)
-    return new HttpError(
-      'UNKNOWN_PARAMETER',
-      `${JSON.stringify(surplus.slice(0, 40))}; this endpoint accepts ${known.join(', ')}`,
-    );
-  const { node, peer, ms = faultMsByDefault, oneWay = false, id = null } = given;
-  const isNode = (value: unknown): value is NodeId => nodes.includes(value as NodeId);
-  if (what === 'heal') {
-    if (id !== null && !(typeof id === 'string' && faultId.test(id)))
-      return invalid('id must be the id of an active fault');
-    return { what, id };
-  }
-  if (!isNode(node)) return invalid('node must be the id of a node in this cluster');
-  if (what === 'revive') return { what, node };
-  if (!Number.isInteger(ms) || (ms as number) < faultMsMin || (ms as number) > faultMsMax)
-    return invalid(`ms must be an integer from ${faultMsMin} to ${faultMsMax}`);
-  if (what !== 'cut') return { what, node, ms: ms as number };
-  if (!isNode(peer) || peer === node) return invalid('peer must be the id of another node');
-  if (typeof oneWay !== 'boolean') return invalid('oneWay must be true or false');
-  return { what, node, peer, ms: ms as number, oneWay };
 }

@@ -1,66 +1,63 @@
 /**
  * `POST /kill` and `POST /chaos/…`.
  *
- * These routes exist only if chaos is enabled, and only for callers on this machine. Other callers get 404. Pages from other
- * sites have already been refused by auth/guards.ts.
+ * These routes exist only if chaos is enabled. The dispatcher has already answered 404 to callers on other machines, and
+ * auth/guards.ts has refused pages from other sites.
  */
-import type { Context } from 'koa';
-import type { NodeId } from '../actors/protocol/epoch.ts';
-import type { NodeStatus } from '../actors/status.ts';
-import { abandon, refuse, sendJson } from './answer/answer.ts';
-import { HttpError } from './answer/errors.ts';
+import { HttpError, invalid } from './answer/errors.ts';
+import type { Exchange } from './answer/exchange.ts';
+import type { AnswerOf } from './api/call.ts';
+import * as api from './api/chaos.ts';
+import { parseBody } from './api/parse.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
-import { isLocal } from './auth/guards.ts';
-import { type ChaosOrder, orderOf } from './chaos.ts';
+import type { ChaosOrder } from './chaos.ts';
 import type { Edge } from './edge.ts';
 import { hasBody } from './request/body.ts';
-import { objectIn } from './request/objectBody.ts';
+import { JsonText, route } from './routing/route.ts';
 
-type Needs = Pick<Edge, 'incidentHistory' | 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;
+/** Former members that this node was started with count too, because they may have to be revived. */
+function checkNodes({ node }: Edge, order: ChaosOrder): void {
+  if (order.what === 'heal') return;
+  const { nodeId, peers, voters } = node.status();
+  const known = [nodeId, ...peers.map(({ id }) => id), ...voters];
+  if (!known.includes(order.node)) throw invalid('"node" must be the id of a node in this cluster');
+  if (order.what === 'cut' && (!known.includes(order.peer) || order.peer === order.node))
+    throw invalid('"peer" must be the id of another node');
+}
 
-const bodyBytesMax = 1024;
-
-/** Includes former members that this node was started with, because they may have to be revived. */
-const nodesOf = ({ nodeId, peers, voters }: NodeStatus): readonly NodeId[] => [
-  nodeId,
-  ...peers.map(({ id }) => id),
-  ...voters,
-];
-
-async function giveOrder(edge: Needs, ctx: Context, what: ChaosOrder['what']): Promise<void> {
-  if (!isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
-  const { limits, bodyRoom: room } = edge;
-  const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });
-  if (given === undefined) return abandon(ctx);
-  const order = given instanceof HttpError ? given : orderOf(what, given, nodesOf(edge.node.status()));
-  if (order instanceof HttpError) return refuse(ctx, order);
+async function give(edge: Edge, ctx: Exchange, order: ChaosOrder): Promise<AnswerOf<typeof api.pauseNode>> {
   const { chaos, log } = edge;
+  const { what, ...asked } = order;
+  checkNodes(edge, order);
   log.write('warn', 'chaos_ordered', `chaos request: ${what}`, { ...order });
-  const { what: _, ...asked } = order;
   ctx.state.asked = JSON.stringify(asked);
   if (what === 'kill') await auditKill(edge, ctx);
-  const why = chaos ? await chaos.order(order) : 'this node can only kill itself';
-  if (why === undefined) sendJson(ctx, 200, { active: chaos?.active() ?? [] });
-  else refuse(ctx, new HttpError('CHAOS_REFUSED', why));
+  if (!chaos) throw new HttpError('CHAOS_REFUSED', 'this node can only kill itself');
+  const why = await chaos.order(order);
+  if (why !== undefined) throw new HttpError('CHAOS_REFUSED', why);
+  return { active: chaos.active() };
 }
 
 /** A call that may kill this process is recorded beforehand. */
-function auditKill(edge: Needs, ctx: Context): Promise<void> {
+function auditKill(edge: Edge, ctx: Exchange): Promise<void> {
   writeAuditLog(edge, ctx, 'begun');
   return edge.incidentHistory.flush();
 }
 
-type Ordered = (edge: Needs, ctx: Context) => Promise<void>;
-export const pause: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'pause');
-export const cut: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'cut');
-export const revive: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'revive');
-export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
+export const pauseNode = route(api.pauseNode, ({ edge, ctx, body }) => give(edge, ctx, { what: 'pause', ...body }));
+
+export const cutLink = route(api.cutLink, ({ edge, ctx, body }) => give(edge, ctx, { what: 'cut', ...body }));
+
+export const reviveNode = route(api.reviveNode, ({ edge, ctx, body }) => give(edge, ctx, { what: 'revive', ...body }));
+
+export const healFaults = route(api.healFaults, ({ edge, ctx, body }) =>
+  give(edge, ctx, { what: 'heal', id: body.id ?? null }),
+);
 
 /** With a body, this can kill any node. Without one, it kills this node at once. */
-export async function killNode(edge: Needs, ctx: Context): Promise<void> {
-  if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
-  if (!isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
+export const killNode = route(api.killNode, async ({ edge, ctx, body }) => {
+  if (hasBody(ctx.req)) return give(edge, ctx, { what: 'kill', ...parseBody(api.killOrder, body) });
   await auditKill(edge, ctx);
-  edge.kill?.(); // This only returns in tests.
-  sendJson(ctx, 200, { killed: true });
-}
+  edge.kill?.();
+  return new JsonText('{"killed":true}'); // A real node is dead by now, so this answer is no part of the API.
+});

@@ -4,10 +4,12 @@ import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { HealthNeeds } from '../diagnosis/cluster/problems.ts';
 import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
+import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
 import type { Access } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
+import type { Readiness } from './cluster/readiness.ts';
 import type { AdmissionControl } from './connections/admissionControl.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
@@ -60,6 +62,9 @@ export interface Edge extends HealthNeeds {
   readonly callSockets: Set<CallSocket>;
   readonly callWebSockets: WebSockets;
   readonly admission: Pick<AdmissionControl, 'enter' | 'leave'>;
+  /** The pages of the API reference that have been built so far. */
+  readonly docs: Map<string, FixedAnswer>;
+  readonly readiness: Readiness;
   readonly feed: Feed;
   readonly liveSockets: WebSockets;
   readonly inspector: Inspector | undefined;

@@ -1,5 +1,18 @@
 /** The handlers of all calls. Every route that one of these files exports is served. */
+
 import { calls } from './api/calls.ts';
+import * as session from './auth/session.ts';
+import * as chaos from './chaosRoutes.ts';
+import * as cluster from './cluster/clusterRoutes.ts';
+import * as incidents from './cluster/incidents.ts';
+import * as status from './cluster/status.ts';
+import * as docs from './docs/page.ts';
+import * as inspect from './live/inspectRoute.ts';
+import * as live from './live/route.ts';
+import * as appendRoute from './messages/appendRoute.ts';
+import * as messageReads from './messages/reads.ts';
+import * as messageWrites from './messages/writes.ts';
+import * as metrics from './metrics/metrics.ts';
 import * as jobActions from './queues/actions.ts';
 import * as queueActivity from './queues/activity.ts';
 import * as jobAdding from './queues/adding.ts';
@@ -8,6 +21,7 @@ import * as jobListing from './queues/listing.ts';
 import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
 import { Route } from './routing/route.ts';
+import * as socket from './socket/route.ts';
 import * as streamLifetime from './streams/lifetime.ts';
 import * as streamListing from './streams/listing.ts';
 import * as streamReads from './streams/reads.ts';
@@ -18,6 +32,9 @@ import * as streamWrites from './streams/writes.ts';
 
 const files: readonly object[] = [
   // Plain messages.
+  appendRoute,
+  messageReads,
+  messageWrites,
   // Named streams.
   streamWrites,
   streamTransactions,
@@ -36,6 +53,16 @@ const files: readonly object[] = [
   jobOutcomes,
   jobStatus,
   // The node.
+  socket,
+  status,
+  cluster,
+  incidents,
+  live,
+  inspect,
+  session,
+  metrics,
+  docs,
+  chaos,
 ];
 
 const exported = files.flatMap((file) => Object.values(file)).filter((value) => value instanceof Route);

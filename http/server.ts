@@ -23,6 +23,7 @@ import { LiveCalls } from './answer/liveCalls.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
+import { Readiness } from './cluster/readiness.ts';
 import { AdmissionControl, isHealth } from './connections/admissionControl.ts';
 import type { Certificate } from './connections/certificate.ts';
 import { ClientResponse, Connections } from './connections/connections.ts';
@@ -150,6 +151,8 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     callSockets: new Set(),
     callWebSockets: createWebSockets({ maxFrameBytes, stallMs: limits.stallMs }),
     admission,
+    docs: new Map(),
+    readiness: new Readiness(options.node),
     feed: new Feed({
       node: options.node,
       release: version,

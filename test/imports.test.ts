@@ -91,7 +91,8 @@ const rules: readonly Rule[] = [
     of: 'http/api/',
     may: [
       ...['http/api/', 'http/answer/errors.ts', 'http/auth/covers.ts', 'http/auth/rights.ts', 'diagnosis/', ...edge],
-      ...['json', 'offsets', 'query', 'times'].map((name) => `http/request/${name}.ts`),
+      ...['json', 'offsets', 'query', 'span', 'times'].map((name) => `http/request/${name}.ts`),
+      'http/live/protocol.ts',
     ],
   },
   { of: 'http/', may: ['http/', 'diagnosis/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },

@@ -3,7 +3,7 @@ import { judge } from '../../diagnosis/incidents/judge.ts';
 import { byHarm } from '../../diagnosis/incidents/outages.ts';
 import type { IncidentsView, NodePast } from '../../diagnosis/incidents/view.ts';
 import { causeWords, duration, factsOf, sentence } from '../../diagnosis/incidents/words.ts';
-import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
+import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/request/span.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

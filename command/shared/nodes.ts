@@ -1,4 +1,5 @@
 /** Asks each node for its `/health`, and turns the answers into advice for the operator. */
+
 import {
   absentVoters,
   adviceForAbsent,
@@ -9,27 +10,13 @@ import {
 } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../diagnosis/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { AnswerOf } from '../../http/api/call.ts';
+import type { getHealth } from '../../http/api/health.ts';
 import { called } from './called.ts';
 import { ExitError } from './exitError.ts';
 import { callNode } from './nodeCall.ts';
 
-export interface Health {
-  readonly status: 'healthy' | 'unhealthy';
-  readonly node_id: number;
-  readonly leader_id: number | null;
-  readonly is_leader: boolean;
-  readonly uptime: number;
-  readonly erasure_age_seconds?: number;
-  /** Present while the node is unhealthy. */
-  readonly role?: string;
-  /** The problems that the node reports. */
-  readonly troubles?: readonly {
-    readonly code: string;
-    readonly nodes?: readonly number[];
-    readonly stream_id?: number;
-    readonly hint: string;
-  }[];
-}
+export type Health = AnswerOf<typeof getHealth>;
 export interface NodeAnswer {
   readonly url: string;
   readonly health?: Health;
@@ -65,13 +52,15 @@ export const reports = ({ health }: NodeAnswer, code: string): boolean =>
 
 const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 
+const isStarting = (health: Health): boolean => health.status === 'unhealthy' && health.role === 'starting';
+
 /** Describes a node's state in a few words. */
 export function stateOf(node: NodeAnswer): string {
   const { health, reason = '' } = node;
   if (health === undefined) return `down: ${reason}`;
   if (health.is_leader) return 'leads';
   if (health.leader_id !== null) return `follows ${health.leader_id}`;
-  if (health.role === 'starting') return 'starting';
+  if (isStarting(health)) return 'starting';
   return isLeftBehind(node) ? 'refused after a rescue' : 'knows no leader';
 }
 
@@ -141,7 +130,7 @@ function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): reado
     view.nodes.some((node) => node.id === id && node.is_up) ||
     nodes.some((node) => node.health?.node_id === id && reports(node, 'IDENTITY_LOST'));
   const running = absentVoters(view).filter((id) => !hasOtherFolder(id) && (answers(nodes, id) || isRefused(id)));
-  const starting = nodes.flatMap(({ health }) => (health?.role === 'starting' ? [health.node_id] : []));
+  const starting = nodes.flatMap(({ health }) => (health && isStarting(health) ? [health.node_id] : []));
   const cutOff = running.filter((id) => !isRefused(id) && !starting.includes(id));
   const rest = {
     ...view,

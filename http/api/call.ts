@@ -84,7 +84,7 @@ export interface Call<
   /** Without it, the query is not even parsed. A call that writes to the log must have `timeout`. */
   readonly query?: Query;
   /** Whether unknown parameters are ignored, as the stream protocol asks. By default, they are refused. */
-  readonly ignoresOtherParameters?: boolean;
+  readonly ignoresOtherParameters?: boolean | 'evenMalformed';
   /** Parameters that are refused although others are ignored, because their sender relies on them: `name`, or `name=value`. */
   readonly refusedParameters?: readonly string[];
   /** The headers that the handler reads. A write refuses those of our own headers that it does not list. */
@@ -103,6 +103,9 @@ export interface Call<
   /** These are checked before the body is read. */
   needs?(params: ValuesOf<Params>): readonly Need[];
   needsForInput?(input: { params: ValuesOf<Params>; query: ValuesOf<Query>; body: Value }): readonly Need[];
+
+  /** Whether it exists only for callers on this machine. Others get 404 before anything else is checked. */
+  readonly isLocalOnly?: boolean;
 
   /** Whether it takes an `Idempotency-Key`. */
   readonly isKeyed?: boolean;

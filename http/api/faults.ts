@@ -38,6 +38,9 @@ export class Fault {
   }
 }
 
+/** The fault of an object that has a field which is not declared. */
+export class UnknownField extends Fault {}
+
 const shortened = (text: string): string =>
   text.length > maxShownLength ? `${text.slice(0, maxShownLength).replace(/\p{Cs}$/u, '')}…` : text;
 

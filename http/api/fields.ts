@@ -8,7 +8,7 @@
 import { elementsOf, membersOf, parsed } from '../../actors/protocol/formats/json.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { nameIn, parseInteger } from '../request/query.ts';
-import { Fault, jsonTypeOf, mismatch } from './faults.ts';
+import { Fault, jsonTypeOf, mismatch, UnknownField } from './faults.ts';
 import { type JsonType, orNull, resolved, type Scalar, type Schema } from './jsonSchema.ts';
 import type { Rule } from './rules.ts';
 import { described, type ObjectOf, object as objectShape, type Shape, type TypeOf } from './shapes.ts';
@@ -208,7 +208,7 @@ export function object<M extends Fields>(
   return inBody(schema, 'an object', (given) => {
     const found = membersIn(given);
     for (const name of found.keys())
-      if (!Object.hasOwn(members, name)) throw new Fault(`has the unknown field ${nameIn(name)}; ${known}`);
+      if (!Object.hasOwn(members, name)) throw new UnknownField(`has the unknown field ${nameIn(name)}; ${known}`);
     const values: Record<string, unknown> = {};
     for (const [name, field] of entries) {
       const member = found.get(name);
@@ -293,13 +293,13 @@ export const verbatim = <Sent>(field: Field<unknown, Sent>): Field<string, Sent>
     return given;
   });
 
-/** Reports the field's faults with this code, instead of `PARAMETER_INVALID`. */
-export function withCode<F extends Field>(code: ErrorCode, field: F): F {
+/** Reports the field's faults, or only those of one kind, with this code instead of `PARAMETER_INVALID`. */
+export function withCode<F extends Field>(code: ErrorCode, field: F, kind = Fault): F {
   const recoding = (parse: (given: string) => unknown) => (given: string) => {
     try {
       return parse(given);
     } catch (error) {
-      throw error instanceof Fault ? error.withCode(code) : error;
+      throw error instanceof kind ? error.withCode(code) : error;
     }
   };
   return { ...field, fromJson: recoding(field.fromJson), fromText: recoding(field.fromText) };

@@ -1,32 +1,27 @@
 /** The routes for signing a browser in and out. */
-import type { Context } from 'koa';
-import { jsonType, refuse, send, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
-import type { Edge } from '../edge.ts';
+import * as api from '../api/session.ts';
+import { route } from '../routing/route.ts';
 
-type Needs = Pick<Edge, 'access'>;
-
-/** `GET /session`: tells a page whether it must sign in before it can show anything. */
-export function getSession({ access }: Needs, ctx: Context): void {
+/** Tells a page whether it must sign in before it can show anything. */
+export const getSession = route(api.getSession, ({ edge: { access }, ctx }) => {
   const caller = access.callerOf(ctx.req);
-  sendJson(ctx, 200, {
-    token_for: access.isNeeded ? access.tokenFor : 'nothing',
+  return {
+    token_for: access.isNeeded ? access.tokenFor : ('nothing' as const),
     signed_in: !access.isNeeded || caller !== undefined,
     ...(caller && { name: caller.name, may: caller.may }),
-  });
-}
+  };
+});
 
-/** `POST /session`: exchanges a bearer token for a cookie. A cookie cannot be used to get a new one. */
-export function postSession({ access }: Needs, ctx: Context): void {
+/** Exchanges a bearer token for a cookie. A cookie cannot be used to get a new one. */
+export const postSession = route(api.postSession, ({ edge: { access }, ctx }) => {
   const caller = access.bearerOf(ctx.req);
-  if (access.isNeeded && caller === undefined) return refuse(ctx, new HttpError('TOKEN_REQUIRED'));
-  sendSession(ctx, true, caller && access.cookie(ctx.req, caller));
-}
+  if (access.isNeeded && caller === undefined) throw new HttpError('TOKEN_REQUIRED');
+  if (caller) ctx.res.setHeader('Set-Cookie', access.cookie(ctx.req, caller));
+  return { signed_in: true };
+});
 
-/** `POST /session/end`. */
-export const endSession = ({ access }: Needs, ctx: Context): void => sendSession(ctx, false, access.cookie(ctx.req));
-
-function sendSession(ctx: Context, signedIn: boolean, cookie: string | undefined): void {
-  const body = `${JSON.stringify({ signed_in: signedIn })}\n`;
-  send(ctx, 200, jsonType, body, cookie === undefined ? [] : ['Set-Cookie', cookie]);
-}
+export const endSession = route(api.endSession, ({ edge: { access }, ctx }) => {
+  ctx.res.setHeader('Set-Cookie', access.cookie(ctx.req));
+  return { signed_in: false };
+});

@@ -1,71 +1,64 @@
 /**
- * `GET /cluster` shows the membership and settings, and `PATCH /cluster` changes them (R28).
+ * `GET /cluster` shows the membership and settings, and `PATCH /cluster` changes them (R28). The routes below that path report on
+ * the archive and on disk space.
  *
  * The leader decides which changes are allowed, and when (actors/protocol/membership/changes.ts).
  */
-import type { Context } from 'koa';
 import { isError, type OrderOutcome, type RequestError } from '../../actors/facade.ts';
-import { changeIn } from '../../actors/protocol/membership/changes.ts';
-import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
+import { archiveProgressOf } from '../../diagnosis/cluster/archiveProgress.ts';
 import { leaderTooOld } from '../../diagnosis/cluster/clusterAdvice.ts';
 import { viewOf } from '../../diagnosis/cluster/clusterView.ts';
-import { abandon, refuse, sendJson } from '../answer/answer.ts';
-import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
-import { isLocal } from '../auth/guards.ts';
-import type { Edge } from '../edge.ts';
+import { spaceViewOf } from '../../diagnosis/cluster/space/facts.ts';
+import type { MayRead } from '../../diagnosis/cluster/space/keptPrefixes.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import * as api from '../api/cluster.ts';
+import type { Access } from '../auth/access.ts';
+import { covers, grantFor } from '../auth/covers.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
-import { objectIn } from '../request/objectBody.ts';
 import { parseInteger } from '../request/query.ts';
-
-type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'limits' | 'bodyRoom'>;
-
-const bodyBytesMax = 4096;
+import { route } from '../routing/route.ts';
 
 /** The ETag is the revision, so a client can make a change conditional with `If-Match`. */
-export function getCluster({ node }: Needs, ctx: Context): void {
-  const view = viewOf(node.cluster());
-  sendJson(ctx, 200, view, ['ETag', `"${view.revision}"`]);
+export const getCluster = route(api.getCluster, ({ edge, ctx }) => {
+  const view = viewOf(edge.node.cluster());
+  ctx.res.setHeader('ETag', `"${view.revision}"`);
+  return view;
+});
+
+export const getArchiveProgress = route(api.getArchiveProgress, ({ edge }) => archiveProgressOf(edge.node));
+
+export const getSpaceAdvice = route(api.getSpaceAdvice, ({ edge, ctx }) =>
+  spaceViewOf(edge.node, readableBy(edge.access, ctx)),
+);
+
+/** This also works for /health, which needs no token. */
+export function readableBy(access: Access, { req }: Exchange): MayRead {
+  if (!access.isNeeded || access.tokenFor !== 'all') return () => true;
+  return (streams) => access.callerOf(req)?.may.some((held) => covers(held, grantFor('read', streams))) ?? false;
 }
 
-export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
-  const { node, log, limits, bodyRoom: room, access } = edge;
-  // If tokens are configured, auth/guards.ts has already checked this one. Without tokens, only local callers are allowed.
-  if (!access.isNeeded && !isLocal(ctx)) return refuse(ctx, onlyHere());
-  const token = lamportTimeOf(node, ctx.req); // A change that is meant for another log must not apply to this one.
-  if (token instanceof HttpError) return refuse(ctx, token);
+export const patchCluster = route(api.patchCluster, async ({ edge: { node, log }, ctx, body: change }) => {
+  orThrow(lamportTimeOf(node, ctx.req)); // A change that is meant for another log must not apply to this one.
   const revision = revisionIn(ctx.req.headers['if-match']);
-  if (revision instanceof HttpError) return refuse(ctx, revision);
-  const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });
-  if (given === undefined) return abandon(ctx);
-  if (given instanceof HttpError) return refuse(ctx, given);
-  const change = changeIn(given);
-  if (change === null) return refuse(ctx, invalid(accepted));
   ctx.state.asked = JSON.stringify(change);
   log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
   const tooOld = leaderTooOld(viewOf(node.cluster()));
-  if (tooOld !== null) return refuse(ctx, new HttpError('CLUSTER_REFUSED', tooOld));
+  if (tooOld !== null) throw new HttpError('CLUSTER_REFUSED', tooOld);
   const before = node.cluster().revision;
   const outcome = await node.order({ revision, change });
-  if (outcome.kind !== 'done') return refuse(ctx, refusalIn(outcome));
+  if (outcome.kind !== 'done') throw refusalIn(outcome);
   ctx.state.result = { revision: outcome.revision, changed: outcome.revision !== before };
-  sendJson(ctx, 200, { revision: outcome.revision });
-}
-
-const accepted =
-  `the body must be {"voters": [8001, {"id": 8002, "disk": "…"}, …]} with up to ${maxVoters} nodes, {"format": 3}, ` +
-  '{"first_id": 1200000}, {"keep": {"bytes": 50000000000, "seconds": 604800}}, {"next_id": 1200000}, ' +
-  '{"archive": {"seconds": 2592000}}, or {"archive": "off"}';
-
-const onlyHere = (): HttpError =>
-  new HttpError('TOKEN_REQUIRED', 'this node has no API token, so only its own machine may change the cluster', {
-    hint: 'Send the request from the machine that runs the node, or give all nodes an API_TOKEN.',
-  });
+  return { revision: outcome.revision };
+});
 
 /** Parses `If-Match`. Returns null if the change is unconditional. */
-function revisionIn(header: string | undefined): number | null | HttpError {
+function revisionIn(header: string | undefined): number | null {
   if (header === undefined || header === '*') return null;
   const revision = parseInteger(/^"(\d+)"$/.exec(header.trim())?.[1] ?? '');
-  return revision ?? new HttpError('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
+  if (revision === undefined)
+    throw new HttpError('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
+  return revision;
 }
 
 export function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): HttpError {

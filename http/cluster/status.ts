@@ -1,14 +1,15 @@
 /** The routes that report the node's own status: health, leader, state and Lamport time. */
-import type { Context } from 'koa';
 import type { NodeStatus } from '../../actors/status.ts';
 import { rescueView, roundedLag } from '../../diagnosis/cluster/clusterView.ts';
-import { type HealthNeeds, type HealthProblem, problemsOf } from '../../diagnosis/cluster/problems.ts';
-import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
-import type { Edge } from '../edge.ts';
-import { readableBy } from './space/route.ts';
+import type { HealthProblem } from '../../diagnosis/cluster/healthProblem.ts';
+import { problemsOf } from '../../diagnosis/cluster/problems.ts';
+import { send, textType } from '../answer/answer.ts';
+import * as api from '../api/health.ts';
+import { answered, route, WithStatus } from '../routing/route.ts';
+import { readableBy } from './clusterRoutes.ts';
 
 /** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */
-export function getHealth(edge: HealthNeeds & Pick<Edge, 'access'>, ctx: Context): void {
+export const getHealth = route(api.getHealth, ({ edge, ctx }) => {
   const status = edge.node.status();
   const { nodeId, leaderId, identityTrouble, role } = status;
   const { access } = edge;
@@ -26,20 +27,20 @@ export function getHealth(edge: HealthNeeds & Pick<Edge, 'access'>, ctx: Context
     uptime: status.uptimeSeconds,
     ...(lag !== null && { archive_lag_seconds: lag }),
     ...(status.erasureAgeSeconds !== null && { erasure_age_seconds: status.erasureAgeSeconds }),
-    ...(status.diskFull && { disk_full: true }),
+    ...(status.diskFull && { disk_full: true as const }),
     ...(strangers && { wrong_secret: strangers }),
     ...(problems.length > 0 && { troubles: problems }),
     ...(rescue && { rescue }),
   };
-  const token = ['Lamport-Time', String(status.lastLamport)];
+  ctx.res.setHeader('Lamport-Time', String(status.lastLamport));
   const reason = unhealthyReason(status, problems);
-  if (reason === null) return sendJson(ctx, 200, { status: 'healthy', ...common }, token);
+  if (reason === null) return { status: 'healthy' as const, ...common };
   const hint = problems[0] && { hint: problems[0].hint };
   const trouble = identityTrouble !== null && { trouble: identityTrouble };
-  sendJson(ctx, 503, { status: 'unhealthy', reason, ...trouble, ...hint, role, ...common }, token);
-}
+  return new WithStatus(503, { status: 'unhealthy' as const, reason, ...trouble, ...hint, role, ...common });
+});
 
-function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[]): string | null {
+function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[]): api.UnhealthyReason | null {
   if (status.identityTrouble !== null) return 'no_id';
   if (!status.serving || status.leaderId === null) return 'no_leader';
   return problems.some(({ code }) => code === 'CERTIFICATE_INVALID') ? 'certificate' : null;
@@ -48,19 +49,25 @@ function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[])
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;
 
 /** The check for load balancers: 200 while this node can serve committed messages, with or without a leader. */
-export function getLive({ node }: Pick<Edge, 'node'>, ctx: Context): void {
-  const { serving, nodeId } = node.status();
-  if (serving) sendJson(ctx, 200, { status: 'live', node_id: nodeId });
-  else sendJson(ctx, 503, { status: 'unhealthy', reason: 'starting', node_id: nodeId });
-}
+export const getLive = route(api.getLive, ({ edge }) => {
+  const { serving, nodeId } = edge.node.status();
+  if (serving) return { status: 'live', node_id: nodeId } as const;
+  return new WithStatus(503, { status: 'unhealthy', reason: 'starting', node_id: nodeId } as const);
+});
 
-export const getLeader = ({ node }: Pick<Edge, 'node'>, ctx: Context): void =>
-  send(ctx, 200, jsonType, `${node.status().leaderId}\n`);
+export const getReady = route(api.getReady, async ({ edge, query }) => {
+  const { nodeId } = edge.node.status();
+  const reason = await edge.readiness.check({ requiresLeader: query.leader === 'required' });
+  if (reason === null) return { status: 'ready', node_id: nodeId } as const;
+  return new WithStatus(503, { status: 'not_ready', reason, node_id: nodeId } as const);
+});
 
-export function getState({ node }: Pick<Edge, 'node'>, ctx: Context): void {
-  const { nodeId, leaderId } = node.status();
+export const getLeader = route(api.getLeader, ({ edge }) => edge.node.status().leaderId);
+
+export const getState = route(api.getState, ({ edge, ctx }) => {
+  const { nodeId, leaderId } = edge.node.status();
   send(ctx, 200, textType, `${nodeId} ${leaderId ?? 'none'}\n`);
-}
+  return answered;
+});
 
-export const getLamportTime = ({ node }: Pick<Edge, 'node'>, ctx: Context): void =>
-  sendJson(ctx, 200, { time: node.status().lamportTime });
+export const getLamportTime = route(api.getLamportTime, ({ edge }) => ({ time: edge.node.status().lamportTime }));

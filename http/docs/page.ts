@@ -5,13 +5,13 @@
  * other files or other hosts, and its Content-Security-Policy allows only its own style sheet.
  */
 import type { Context } from 'koa';
-import { jsonType, refuse } from '../answer/answer.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { jsonType } from '../answer/answer.ts';
 import { type FixedAnswer, fixedAnswer, policyForData, policyForStyle, sendFixed } from '../answer/fixedAnswer.ts';
+import * as api from '../api/description.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import type { Edge } from '../edge.ts';
 import { languageOf } from '../request/language.ts';
-import { parametersOf } from '../request/query.ts';
+import { answered, koaRoute } from '../routing/route.ts';
 import { html, Markup } from './markup.ts';
 import { openApiOf, version } from './openapi/document.ts';
 import { allErrors, everyCall, everyWrite, ofNoCall } from './openapi/errorAnswers.ts';
@@ -50,10 +50,13 @@ function languagesPart({ words, language }: Reader): Markup {
   return html`<nav aria-label="${words.otherLanguages}"><ul>${links}</ul></nav>`;
 }
 
-export function pageOf(
-  language: Language,
-  { chaos, base }: { readonly chaos: boolean; readonly base: string },
-): string {
+/** `base` is the node's address, for the example commands. */
+interface Settings {
+  readonly chaos: boolean;
+  readonly base: string;
+}
+
+export function pageOf(language: Language, { chaos, base }: Settings): string {
   const reader: Reader = { language, base, words: words[language] };
   const { words: said } = reader;
   const operations = operationsOf(chaos);
@@ -101,38 +104,28 @@ ${Object.entries(schemasOf(chaos)).map(([name, schema]) => schemaPart(name, sche
 }
 
 /** Builds each response on first use and caches it, because the node's port is not known earlier. */
-export class Docs {
-  readonly #chaos: boolean;
-  readonly #made = new Map<string, FixedAnswer>();
-
-  constructor({ kill }: Pick<Edge, 'kill'>) {
-    this.#chaos = kill !== undefined;
-  }
-
-  readonly openApi = (ctx: Context): void => {
-    const make = (): FixedAnswer =>
-      fixedAnswer(jsonType, `${JSON.stringify(openApiOf(this.#settings(ctx)))}\n`, policyForData);
-    sendFixed(ctx, this.#once('openapi', make));
-  };
-
-  readonly page = (ctx: Context): void => {
-    const query = parametersOf(ctx.req.url ?? '', ['lang']);
-    if (query instanceof HttpError) return refuse(ctx, query);
-    const asked = query.get('lang') ?? languageOf(ctx.req.headers['accept-language'], languages);
-    const language = languages.find((one) => one === asked);
-    if (language === undefined) return refuse(ctx, invalid(`lang must be ${languages.join(' or ')}`));
-    const make = (): FixedAnswer =>
-      fixedAnswer('text/html; charset=utf-8', pageOf(language, this.#settings(ctx)), policyForStyle(style), language);
-    sendFixed(ctx, this.#once(language, make));
-  };
-
-  #settings({ req }: Context): { readonly chaos: boolean; readonly base: string } {
-    return { chaos: this.#chaos, base: `${isEncrypted(req) ? 'https' : 'http'}://127.0.0.1:${req.socket.localPort}` };
-  }
-
-  #once(name: string, make: () => FixedAnswer): FixedAnswer {
-    const made = this.#made.get(name) ?? make();
-    this.#made.set(name, made);
-    return made;
-  }
+function sendOnceMade(
+  { kill, docs }: Edge,
+  ctx: Context,
+  name: string,
+  make: (settings: Settings) => FixedAnswer,
+): typeof answered {
+  const base = `${isEncrypted(ctx.req) ? 'https' : 'http'}://127.0.0.1:${ctx.req.socket.localPort}`;
+  const made = docs.get(name) ?? make({ chaos: kill !== undefined, base });
+  docs.set(name, made);
+  sendFixed(ctx, made);
+  return answered;
 }
+
+export const getDescription = koaRoute(api.getDescription, ({ edge, ctx }) =>
+  sendOnceMade(edge, ctx, 'openapi', (settings) =>
+    fixedAnswer(jsonType, `${JSON.stringify(openApiOf(settings))}\n`, policyForData),
+  ),
+);
+
+export const getDocs = koaRoute(api.getDocs, ({ edge, ctx, query }) => {
+  const language = query.lang ?? languageOf(ctx.req.headers['accept-language'], languages);
+  return sendOnceMade(edge, ctx, language, (settings) =>
+    fixedAnswer('text/html; charset=utf-8', pageOf(language, settings), policyForStyle(style), language),
+  );
+});

@@ -2,25 +2,21 @@
  * The WebSocket at `GET /inspect`. It exists only if inspection is enabled, and only for callers on this machine. Other callers
  * get 404.
  */
-import type { Context } from 'koa';
-import { refuse } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
-import { isLocal } from '../auth/guards.ts';
+import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
-import type { Edge } from '../edge.ts';
+import { answered, koaRoute } from '../routing/route.ts';
 import { brokenBy, outletOf } from './route.ts';
 
-type Needs = Pick<Edge, 'inspector' | 'liveSockets' | 'limits'>;
-
 /** Resolves when the listener has disconnected. */
-export async function openInspect(edge: Needs, ctx: Context): Promise<void> {
+export const inspectActors = koaRoute(api.inspectActors, async ({ edge, ctx }) => {
   const { inspector, limits } = edge;
-  if (!inspector || !isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
-  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
-  if (inspector.isFull) return refuse(ctx, new HttpError('TOO_MANY_VIEWERS', 'too many inspectors'));
+  if (!inspector) throw new HttpError('NOT_FOUND');
+  if (!opensReads(ctx.req)) throw new HttpError('UPGRADE_REQUIRED');
+  if (inspector.isFull) throw new HttpError('TOO_MANY_VIEWERS', 'too many inspectors');
   const webSocket: ServerSocket | undefined = acceptWebSocket(edge.liveSockets, ctx);
-  if (!webSocket) return;
+  if (!webSocket) return answered;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));
   const leave = inspector.enter(outletOf(webSocket), () => webSocket.end(1001, 'the node is stopping'));
   const end = (code: number, reason: string): void => {
@@ -36,4 +32,5 @@ export async function openInspect(edge: Needs, ctx: Context): Promise<void> {
   leave();
   ctx.state.tail = true; // The duration of the connection must not count as latency.
   ctx.state.status = 101;
-}
+  return answered;
+});

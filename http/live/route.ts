@@ -1,13 +1,11 @@
 /** The WebSocket at `GET /live`: turns a handshake into a viewer, and validates what the viewer sends. */
-import type { Context } from 'koa';
-import { refuse } from '../answer/answer.ts';
+
 import { HttpError } from '../answer/errors.ts';
+import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
-import type { Edge } from '../edge.ts';
+import { answered, koaRoute } from '../routing/route.ts';
 import { parseWant } from './want.ts';
-
-type Needs = Pick<Edge, 'feed' | 'liveSockets' | 'limits'>;
 
 /** Close codes from RFC 6455 §7.4.1. */
 const closeCodes = {
@@ -22,13 +20,12 @@ const closeCodes = {
 const maxWantsPerSecond = 20;
 
 /** Resolves when the viewer has disconnected. */
-export async function openLive(edge: Needs, ctx: Context): Promise<void> {
+export const watchLive = koaRoute(api.watchLive, async ({ edge, ctx }) => {
   const { feed, limits } = edge;
-  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
-  if (feed.size >= limits.maxViewers)
-    return refuse(ctx, new HttpError('TOO_MANY_VIEWERS', `this node has ${feed.size} open`));
+  if (!opensReads(ctx.req)) throw new HttpError('UPGRADE_REQUIRED');
+  if (feed.size >= limits.maxViewers) throw new HttpError('TOO_MANY_VIEWERS', `this node has ${feed.size} open`);
   const webSocket = acceptWebSocket(edge.liveSockets, ctx);
-  if (!webSocket) return;
+  if (!webSocket) return answered;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));
   const viewer = feed.enter(outletOf(webSocket), () => webSocket.end(closeCodes.stopping, 'the node is stopping'));
   const refuseIt = (code: number, reason: string): void => {
@@ -57,7 +54,8 @@ export async function openLive(edge: Needs, ctx: Context): Promise<void> {
   ctx.state.tail = true; // The duration of the connection must not count as latency.
   ctx.state.refusal = goneFor;
   ctx.state.status = goneFor?.status ?? 101;
-}
+  return answered;
+});
 
 export const outletOf = (webSocket: ServerSocket): { readonly bufferedAmount: number; send(frame: Buffer): void } => ({
   get bufferedAmount() {

@@ -14,11 +14,12 @@ import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
+import { maxMessageBytes } from '../api/messageShapes.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
 import { utf8Of } from '../request/text.ts';
-import { maxMessageBytes, parseBatch } from './requests.ts';
+import { parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<
   Edge,

@@ -9,7 +9,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
-import { integerOf, parseInteger, type Query } from '../request/query.ts';
+import type { QueryOf } from '../api/call.ts';
+import type { listMessages } from '../api/messages.ts';
+import { parseInteger } from '../request/query.ts';
 import type { Range } from './encode.ts';
 import { idAhead, idBeforeLast } from './ids.ts';
 
@@ -21,43 +23,32 @@ export interface TailPlace extends Range {
   readonly isFromEnd: boolean;
 }
 
+type Query = QueryOf<typeof listMessages>;
+
 const without = (names: string): HttpError => invalid(`${names} cannot be combined`);
 const noLimit = Number.MAX_SAFE_INTEGER;
 
 /** Without `after` or `last`, a read starts at the oldest retained message. */
 export function rangeOf(
   node: NodeFacade,
-  query: Query,
+  { after, last, limit = noLimit }: Query,
   { lastId }: ReadPoint,
-): (Range & { readonly limit: number }) | HttpError {
-  const after = integerOf(query, 'after', { otherwise: 0 });
-  if (after instanceof HttpError) return after;
-  const last = integerOf(query, 'last', { otherwise: 0 });
-  if (last instanceof HttpError) return last;
-  const limit = integerOf(query, 'limit', { otherwise: noLimit });
-  if (limit instanceof HttpError) return limit;
-  if (query.has('last') && query.has('after')) return without('last and after');
-  const first = query.has('last') ? idBeforeLast(node, lastId, last) : node.idsAfter(0).first - 1;
-  const afterId = query.has('after') ? after : first;
+): Range & { readonly limit: number } {
+  if (last !== undefined && after !== undefined) throw without('last and after');
+  const afterId = after ?? (last === undefined ? node.idsAfter(0).first - 1 : idBeforeLast(node, lastId, last));
   return { afterId, upToId: idAhead(node, afterId, limit), limit };
 }
 
-export function tailPlaceOf(
-  node: NodeFacade,
-  query: Query,
-  point: ReadPoint,
-  { headers }: IncomingMessage,
-): TailPlace | HttpError {
+export function tailPlaceOf(node: NodeFacade, query: Query, point: ReadPoint, { headers }: IncomingMessage): TailPlace {
   const range = rangeOf(node, query, point);
-  if (range instanceof HttpError) return range;
+  const isFromEnd = query.last !== undefined;
   // After a reconnect, we could not tell where the tail had started, so we could not count `limit` from there.
-  if (query.has('last') && query.has('limit')) return without('in a live tail, last and limit');
+  if (isFromEnd && query.limit !== undefined) throw without('in a live tail, last and limit');
   const said = headers['last-event-id'];
-  const isFromEnd = query.has('last');
   if (typeof said !== 'string' || said === '') return { ...range, logId: undefined, isFromEnd };
   const [id = '', logId] = said.split('@', 2);
   const afterId = parseInteger(id);
-  if (afterId === undefined) return new HttpError('HEADER_INVALID', 'Last-Event-ID must be a message id');
+  if (afterId === undefined) throw new HttpError('HEADER_INVALID', 'Last-Event-ID must be a message id');
   const { limit } = range;
   const isBack = afterId >= range.afterId && afterId <= range.upToId; // The client is resuming a tail of this URL.
   return { afterId, upToId: isBack ? range.upToId : idAhead(node, afterId, limit), limit, logId, isFromEnd };

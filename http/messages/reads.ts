@@ -2,26 +2,26 @@
 import type { Context } from 'koa';
 import { isError, type Message, type NodeFacade, type ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { refuse, sendMessages, sendNothing } from '../answer/answer.ts';
+import { sendMessages } from '../answer/answer.ts';
 import { archiveRead, archiveWaitFor } from '../answer/archiveWait.ts';
-import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import type { AnswerOf } from '../api/call.ts';
+import type { ReadQuery } from '../api/common.ts';
+import * as api from '../api/messages.ts';
 import { isEventSource, negotiate } from '../request/accept.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from '../request/lamportTime.ts';
-import { consistencyOf, parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
+import { answered, koaRoute, route } from '../routing/route.ts';
 import { encodeMessage, jsonArray, ndjson } from './encode.ts';
 import { gapAfter, newestUpTo } from './ids.ts';
-import { rangeOf, tailPlaceOf } from './place.ts';
+import { rangeOf, type TailPlace, tailPlaceOf } from './place.ts';
 import { sendList } from './stream.ts';
 import { sendTail, type TailNeeds } from './tail.ts';
 
 const listTypes = ['application/json', 'application/x-ndjson', 'text/event-stream'] as const;
 
-const readParameters = ['timeout', 'consistency'] as const;
-const listParameters = ['after', 'last', 'limit', ...readParameters] as const;
-
 /** A read whose consistency conditions are met. `point` is how far it may read, and `tokenOf` makes its Lamport token. */
 interface Opened {
-  readonly query: Query;
   readonly point: ReadPoint;
   /** How long a read may wait for the archive. */
   readonly waitMs: number;
@@ -29,68 +29,63 @@ interface Opened {
 }
 
 async function open(
-  edge: TailNeeds,
-  ctx: Context,
-  parameters: readonly string[] = readParameters,
-): Promise<Opened | HttpError> {
-  const query = parametersOf(ctx.req.url ?? '', parameters);
-  if (query instanceof HttpError) return query;
-  const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof HttpError) return timeoutMs;
-  const linearizable = consistencyOf(query);
-  if (linearizable instanceof HttpError) return linearizable;
-  const lamportTime = lamportTimeOf(edge.node, ctx.req);
-  if (lamportTime instanceof HttpError) return lamportTime;
-  const point = await edge.node.readPoint({
+  node: NodeFacade,
+  { req }: Exchange,
+  { timeout: timeoutMs, consistency }: ReadQuery,
+): Promise<Opened> {
+  const linearizable = consistency === 'linearizable';
+  const lamportTime = orThrow(lamportTimeOf(node, req));
+  const point = await node.readPoint({
     timeoutMs,
     ...(lamportTime !== undefined && { lamportTime }),
     ...(linearizable && { linearizable }),
   });
-  if (isError(point)) return refusalOf(await checkForReplacedLog(edge.node, lamportTime, point));
+  if (isError(point)) throw refusalOf(await checkForReplacedLog(node, lamportTime, point));
   return {
-    query,
     point,
     waitMs: archiveWaitFor(timeoutMs),
     tokenOf: (newestShown) => nextToken(lamportTime, newestShown),
   };
 }
 
-export async function getMessages(edge: TailNeeds, ctx: Context): Promise<void> {
-  const type = negotiate(ctx.req.headers.accept, listTypes);
-  if (type === undefined) return refuse(ctx, new HttpError('NOT_ACCEPTABLE', listTypes.join(', ')));
-  const opened = await open(edge, ctx, listParameters);
-  if (opened instanceof HttpError) return refuse(ctx, opened, true);
-  const { query, point, waitMs, tokenOf } = opened;
+export const listMessages = koaRoute(api.listMessages, async ({ edge, ctx, query }) => {
   const { node } = edge;
+  const type = negotiate(ctx.req.headers.accept, listTypes);
+  if (type === undefined) throw new HttpError('NOT_ACCEPTABLE', listTypes.join(', '));
+  const opened = await open(node, ctx, query);
+  const { point } = opened;
   if (type === 'text/event-stream') {
     const place = tailPlaceOf(node, query, point, ctx.req);
-    if (place instanceof HttpError) return refuse(ctx, place);
-    if (place.afterId >= place.upToId) return sendNothing(ctx); // The limit is reached. A 204 stops an `EventSource` for good.
-    // An `EventSource` gives up on an error status, so tail.ts reports a gap to it as an event instead.
-    const isOther = place.logId !== undefined && place.logId !== node.logId();
-    const gone = isOther || isEventSource(ctx.req.headers) ? null : gapAfter(node, place.afterId);
-    if (gone) return refuse(ctx, gone);
-    // Once the headers are out, it is too late for a 503. The node caches what this reads.
-    const startsInArchive = !isOther && node.isArchived(place.afterId + 1) && !gapAfter(node, place.afterId);
-    const first = startsInArchive && (await find(node, place.afterId + 1, waitMs));
-    if (first instanceof HttpError) return refuse(ctx, first);
-    const { tails } = edge.liveCalls.counts;
-    if (tails >= edge.limits.maxTails) return refuse(ctx, new HttpError('TOO_MANY_TAILS', `${tails} are open`));
-    return sendTail(edge, ctx, { place, point, token: tokenOf(point.lastLamport) });
+    if (place.afterId >= place.upToId) return undefined; // The limit is reached. A 204 stops an `EventSource` for good.
+    await follow(edge, ctx, place, opened);
+    return answered;
   }
-  const range = rangeOf(node, query, point);
-  if (range instanceof HttpError) return refuse(ctx, range);
-  const gone = gapAfter(node, range.afterId);
-  if (gone) return refuse(ctx, gone);
+  const { afterId, upToId } = rangeOf(node, query, point);
+  orThrow(gapAfter(node, afterId));
   const form = type === 'application/json' ? jsonArray : ndjson;
   // A list is a snapshot: it ends at the read point that was taken when the request began.
-  return sendList(edge, ctx, {
-    range: { afterId: range.afterId, upToId: Math.min(range.upToId, newestUpTo(node, point.lastId)) },
-    form,
-    point,
-    waitMs,
-    tokenOf,
-  });
+  const range = { afterId, upToId: Math.min(upToId, newestUpTo(node, point.lastId)) };
+  await sendList(edge, ctx, { ...opened, range, form });
+  return answered;
+});
+
+/** Resolves when the live tail has ended. */
+async function follow(
+  edge: TailNeeds,
+  ctx: Context,
+  place: TailPlace,
+  { point, waitMs, tokenOf }: Opened,
+): Promise<void> {
+  const { node } = edge;
+  const isOther = place.logId !== undefined && place.logId !== node.logId();
+  const gone = isOther ? null : gapAfter(node, place.afterId);
+  // An `EventSource` gives up on an error status, so tail.ts reports a gap to it as an event instead.
+  if (gone && !isEventSource(ctx.req.headers)) throw gone;
+  // Once the headers are out, it is too late for a 503. The node caches what this reads.
+  if (!isOther && !gone && node.isArchived(place.afterId + 1)) await find(node, place.afterId + 1, waitMs);
+  const { tails } = edge.liveCalls.counts;
+  if (tails >= edge.limits.maxTails) throw new HttpError('TOO_MANY_TAILS', `${tails} are open`);
+  return sendTail(edge, ctx, { place, point, token: tokenOf(point.lastLamport) });
 }
 
 interface Found {
@@ -99,10 +94,10 @@ interface Found {
   readonly writeId: number;
 }
 
-async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found | HttpError | undefined> {
+async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found | undefined> {
   const read = node.read(id - 1, id, 1);
   const batches = await (node.isArchived(id) ? archiveRead(read, waitMs) : read);
-  if ('kind' in batches) return refusalOf(batches);
+  if ('kind' in batches) throw refusalOf(batches);
   for (const batch of batches) {
     if (id < batch.firstId || id >= batch.nextId) continue;
     for (const { write, firstId, firstLamport } of batch.writes()) {
@@ -122,28 +117,25 @@ async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found
   return undefined;
 }
 
-async function lookUp(edge: TailNeeds, { point, waitMs }: Opened, text: string): Promise<Found | HttpError> {
-  const id = parseInteger(text);
-  if (id === undefined) return invalid('a message id must be a whole number');
+async function lookUp(node: NodeFacade, { point, waitMs }: Opened, id: number): Promise<Found> {
   // Check for a gap first, because a trimmed message may still be on disk.
-  const gone = id >= 1 && gapAfter(edge.node, id - 1);
-  if (gone) return gone;
-  const found = id >= 1 && id <= point.lastId ? await find(edge.node, id, waitMs) : undefined;
-  return found ?? new HttpError('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
+  if (id >= 1) orThrow(gapAfter(node, id - 1));
+  const found = id >= 1 && id <= point.lastId ? await find(node, id, waitMs) : undefined;
+  if (!found) throw new HttpError('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
+  return found;
 }
 
-export async function getMessage(edge: TailNeeds, ctx: Context): Promise<void> {
-  const opened = await open(edge, ctx);
-  if (opened instanceof HttpError) return refuse(ctx, opened, true);
-  const found = await lookUp(edge, opened, ctx.params.id);
-  if (found instanceof HttpError) return refuse(ctx, found);
-  sendMessages(ctx, `${encodeMessage(found.message)}\n`, opened.tokenOf(found.message.lamport));
-}
+export const getMessage = route(api.getMessage, async ({ edge: { node }, ctx, params, query }) => {
+  const opened = await open(node, ctx, query);
+  const { message } = await lookUp(node, opened, params.id);
+  sendMessages(ctx, `${encodeMessage(message)}\n`, opened.tokenOf(message.lamport));
+  return answered;
+});
 
-export type Relation = 'before' | 'after' | 'concurrent' | 'same';
+type Relation = AnswerOf<typeof api.getRelation>['relation'];
 
 /** Happened-before (Lamport 1978): a is before b iff b's origin had seen a, or both came in one write, a first. */
-export function relationOf(a: Found, b: Found): Relation {
+function relationOf(a: Found, b: Found): Relation {
   const [x, y] = [a.message, b.message];
   if (x.id === y.id) return 'same';
   if (x.id <= y.seen || (a.writeId === b.writeId && x.id < y.id)) return 'before';
@@ -151,13 +143,11 @@ export function relationOf(a: Found, b: Found): Relation {
   return 'concurrent';
 }
 
-export async function getRelation(edge: TailNeeds, ctx: Context): Promise<void> {
-  const opened = await open(edge, ctx);
-  if (opened instanceof HttpError) return refuse(ctx, opened, true);
-  const a = await lookUp(edge, opened, ctx.params.a);
-  if (a instanceof HttpError) return refuse(ctx, a);
-  const b = await lookUp(edge, opened, ctx.params.b);
-  if (b instanceof HttpError) return refuse(ctx, b);
+export const getRelation = route(api.getRelation, async ({ edge: { node }, ctx, params, query }) => {
+  const opened = await open(node, ctx, query);
+  const a = await lookUp(node, opened, params.a);
+  const b = await lookUp(node, opened, params.b);
   const newest = Math.max(a.message.lamport, b.message.lamport);
-  sendMessages(ctx, `{"relation":"${relationOf(a, b)}"}\n`, opened.tokenOf(newest));
-}
+  ctx.res.setHeader('Lamport-Time', String(opened.tokenOf(newest)));
+  return { relation: relationOf(a, b) };
+});

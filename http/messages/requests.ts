@@ -6,16 +6,14 @@
  * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
+
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorFields, HttpError } from '../answer/errors.ts';
+import { maxBodyBytes } from '../api/content.ts';
+import { maxMessageBytes } from '../api/messageShapes.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
 import { loneSurrogate, utf8Of } from '../request/text.ts';
-import { maxBatchBodyBytes } from '../request/writes.ts';
-
-export const maxMessageBytes = 1024 * 1024;
-/** A message of 1 MiB can be larger as JSON: "é" takes two bytes, but six as "\u00e9". */
-export const maxSingleBodyBytes = 3 * maxMessageBytes + 1024;
 
 /** Roughly the number of JSON values allowed in a body. It is enough for 10,000 messages with a few extra members each. */
 const maxMarks = 100_000;
@@ -84,8 +82,8 @@ const tooManyValues = (): HttpError =>
 export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | HttpError {
   const bytes = utf8Of(body);
   if (bytes instanceof HttpError) return bytes;
-  if (bytes.length > maxBatchBodyBytes)
-    return new HttpError('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBatchBodyBytes} bytes`);
+  if (bytes.length > maxBodyBytes)
+    return new HttpError('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBodyBytes} bytes`);
   const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
   if (plain) return plain;
   if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();

@@ -1,91 +1,60 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
 import { type Appended, isError } from '../../actors/facade.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
-import { abandon, refuse, sendMessages } from '../answer/answer.ts';
-import { HttpError, invalid, refusalOf } from '../answer/errors.ts';
+import { refuse, sendMessages } from '../answer/answer.ts';
+import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import { maxBodyBytes } from '../api/content.ts';
+import { maxMessageBytes, maxSingleBodyBytes } from '../api/messageShapes.ts';
+import * as api from '../api/messages.ts';
 import type { Edge } from '../edge.ts';
-import { type BodyBounds, hasBody, readBody } from '../request/body.ts';
+import { hasBody, readBody } from '../request/body.ts';
 import { checkForReplacedLog, nextToken } from '../request/lamportTime.ts';
-import { type Query, timeouts } from '../request/query.ts';
-import { maxBatchBodyBytes, type WriteOptions, writeHeadOf } from '../request/writes.ts';
-import {
-  type BodyType,
-  bodyTypeOf,
-  maxMessageBytes,
-  maxSingleBodyBytes,
-  messageOfField,
-  parseBatch,
-  parseMessage,
-} from './requests.ts';
+import type { WriteOptions } from '../request/writes.ts';
+import { answered, directRoute, route } from '../routing/route.ts';
+import { bodyTypeOf, messageOfField, parseBatch, parseMessage } from './requests.ts';
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'bodyRoom' | 'turns'>;
 
-const batchRules = { timeouts, isKeyed: true };
-const singleRules = { ...batchRules, parameters: ['message', 'timeout'] };
-
-/** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */
-export async function postMessage(edge: Needs, ctx: Exchange): Promise<void> {
-  const head = writeHeadOf(edge.node, ctx.req, singleRules);
-  if (head instanceof HttpError) return refuse(ctx, head);
-  const found = head.query.has('message') ? messageOfQuery(ctx, head.query) : messageOfBody(edge, ctx);
-  const contents = found instanceof Promise ? await found : found;
-  if (contents === undefined) return abandon(ctx);
-  if (contents instanceof HttpError) return refuse(ctx, contents);
-  await append(edge, ctx, head, contents, encodeAppended);
-}
+/**
+ * Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. This is the hottest path of a node, so it makes no promise
+ * of its own unless the body has yet to arrive.
+ */
+export const appendMessage = directRoute(api.appendMessage, ({ edge, ctx, query, write }) => {
+  const appendOne = (content: Buffer | HttpError) => append(edge, ctx, write, [orThrow(content)], encodeAppended);
+  if (query.message !== undefined) {
+    if (hasBody(ctx.req)) throw invalid('send the message in the query or in the body, not both');
+    return appendOne(messageOfField(query.message));
+  }
+  const type = orThrow(bodyTypeOf(ctx.req.headers['content-type']));
+  if (ctx.whole) return appendOne(parseMessage(type, ctx.whole));
+  const maxBytes = type === 'text' ? maxMessageBytes : maxSingleBodyBytes;
+  return bodyOf(edge, ctx, maxBytes).then((body) => (body ? appendOne(parseMessage(type, orThrow(body))) : answered));
+});
 
 /** Accepts a JSON array or NDJSON, and appends it as one atomic write with consecutive ids. */
-export async function postMessages(edge: Needs, ctx: Exchange): Promise<void> {
-  const head = writeHeadOf(edge.node, ctx.req, batchRules);
-  if (head instanceof HttpError) return refuse(ctx, head);
-  const type = bodyTypeOf(ctx.req.headers['content-type']);
-  if (type instanceof HttpError) return refuse(ctx, type);
-  if (type !== 'json' && type !== 'ndjson') return refuse(ctx, new HttpError('MEDIA_TYPE_UNSUPPORTED'));
-  const body = await readBody(ctx.req, ctx.res, boundsOf(edge, maxBatchBodyBytes));
-  if (body === undefined) return abandon(ctx);
-  const contents = body instanceof HttpError ? body : parseBatch(type, body);
-  if (contents instanceof HttpError) return refuse(ctx, contents);
-  await append(edge, ctx, head, contents, encodeAppendedBatch);
-}
-
-function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | HttpError {
-  if (hasBody(ctx.req)) return invalid('send the message in the query or in the body, not both');
-  const content = messageOfField(query.get('message') ?? '');
-  return content instanceof HttpError ? content : [content];
-}
-
-/** Undefined if the client has disconnected. */
-type Found = readonly Buffer[] | HttpError | undefined;
-
-/** Returns a promise only if the body has not arrived yet. */
-function messageOfBody(edge: Needs, { req, res, whole }: Exchange): Found | Promise<Found> {
-  const type = bodyTypeOf(req.headers['content-type']);
-  if (type instanceof HttpError) return type;
-  if (whole) return messageIn(type, whole);
-  return readBody(req, res, boundsOf(edge, maxBytesOf(type))).then((body) => messageIn(type, body));
-}
-
-function messageIn(type: BodyType, body: Buffer | HttpError | undefined): Found {
-  if (body === undefined || body instanceof HttpError) return body;
-  const content = parseMessage(type, body);
-  return content instanceof HttpError ? content : [content];
-}
-
-const boundsOf = ({ limits, bodyRoom }: Needs, maxBytes: number): BodyBounds => ({
-  maxBytes,
-  stallMs: limits.stallMs,
-  room: bodyRoom,
+export const appendMessages = route(api.appendMessages, async ({ edge, ctx, write }) => {
+  const type = orThrow(bodyTypeOf(ctx.req.headers['content-type']));
+  if (type !== 'json' && type !== 'ndjson') throw new HttpError('MEDIA_TYPE_UNSUPPORTED');
+  const body = orThrow(await bodyOf(edge, ctx, maxBodyBytes));
+  return body ? append(edge, ctx, write, orThrow(parseBatch(type, body)), encodeAppendedBatch) : answered;
 });
-const maxBytesOf = (type: BodyType): number => (type === 'text' ? maxMessageBytes : maxSingleBodyBytes);
 
+/** Resolves to undefined if the client has disconnected. */
+const bodyOf = (
+  { limits, bodyRoom }: Needs,
+  { req, res }: Exchange,
+  maxBytes: number,
+): Promise<Buffer | HttpError | undefined> => readBody(req, res, { maxBytes, stallMs: limits.stallMs, room: bodyRoom });
+
+/** It answers by itself, because thousands of writes can commit at once, and their answers must take turns with other work. */
 async function append(
   edge: Needs,
   ctx: Exchange,
   { timeoutMs, lamportTime, key, keySince }: WriteOptions,
   contents: readonly Buffer[],
   encode: (done: Appended) => string,
-): Promise<void> {
+): Promise<typeof answered> {
   const { node } = edge;
   const said = await node.append({
     contents,
@@ -95,12 +64,14 @@ async function append(
     keySince,
   });
   const outcome = isError(said) ? await checkForReplacedLog(node, lamportTime, said) : said;
-  return edge.turns.run(() => {
+  const deferred = edge.turns.run(() => {
     if (isError(outcome)) {
       // An idempotency key makes a retry safe even if the outcome is unknown.
       refuse(ctx, refusalOf(outcome), outcome.outcome === 'not_done' || key !== undefined);
     } else sendMessages(ctx, encode(outcome), nextToken(lamportTime, outcome.firstLamport + outcome.count - 1));
   });
+  if (deferred) await deferred;
+  return answered;
 }
 
 const encodeAppended = (done: Appended): string =>

@@ -1,15 +1,18 @@
 /** `GET /metrics`, as the JSON of the original plan or as text for Prometheus, and `POST /metrics/reset` for tests. */
-import type { Context } from 'koa';
 import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
 import { roundedLag } from '../../diagnosis/cluster/clusterView.ts';
 import type { Validity } from '../../diagnosis/cluster/validity.ts';
-import { refuse, send, sendJson } from '../answer/answer.ts';
+import { send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
-import { isLocal } from '../auth/guards.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import type { AnswerOf } from '../api/call.ts';
+import * as chaosApi from '../api/chaos.ts';
+import * as api from '../api/metrics.ts';
 import { isLeader } from '../cluster/status.ts';
 import type { Edge } from '../edge.ts';
 import { negotiate } from '../request/accept.ts';
+import { answered, route } from '../routing/route.ts';
 import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
 import { queueFamilies } from './queueMetrics.ts';
@@ -30,14 +33,15 @@ type Needs = Pick<
 
 const types = ['application/json', 'text/plain', 'application/openmetrics-text'] as const;
 
-export function getMetrics(edge: Needs, ctx: Context): void {
+export const getMetrics = route(api.getMetrics, ({ edge, ctx }) => {
   const type = negotiate(ctx.req.headers.accept, types);
-  if (type === undefined) refuse(ctx, new HttpError('NOT_ACCEPTABLE', types.join(', ')));
-  else if (type === 'application/json') sendJson(ctx, 200, planOf(edge.node.metrics()));
-  else sendText(edge, ctx, type);
-}
+  if (type === undefined) throw new HttpError('NOT_ACCEPTABLE', types.join(', '));
+  if (type === 'application/json') return planOf(edge.node.metrics());
+  sendText(edge, ctx, type);
+  return answered;
+});
 
-function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void {
+function sendText(edge: Needs, ctx: Exchange, type: (typeof types)[number]): void {
   const { node, eventLoop } = edge;
   const status = node.status();
   const reading = node.metrics();
@@ -62,7 +66,7 @@ function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void
   send(ctx, 200, `${type}; version=${version}; charset=utf-8`, exposition(families, openMetrics));
 }
 
-const planOf = (reading: MetricsReading): object => ({
+const planOf = (reading: MetricsReading): AnswerOf<typeof api.getMetrics> => ({
   uptime_seconds: reading.uptimeSeconds,
   messages_sent: reading.messagesSent,
   messages_received: reading.messagesReceived,
@@ -280,10 +284,8 @@ const certificateFamilies = (validity: Validity | null): Family[] => [
   ),
 ];
 
-export function resetMetrics({ node, metrics }: Needs, ctx: Context): void {
-  if (isLocal(ctx)) {
-    node.resetMetrics();
-    metrics.reset();
-    sendJson(ctx, 200, { reset: true });
-  } else refuse(ctx, new HttpError('NOT_FOUND'));
-}
+export const resetMetrics = route(chaosApi.resetMetrics, ({ edge }) => {
+  edge.node.resetMetrics();
+  edge.metrics.reset();
+  return { reset: true } as const;
+});

@@ -52,6 +52,12 @@ export function parseQuery(url: string): Query | HttpError {
   return parseForm(bytes.toString('utf8'));
 }
 
+/** Returns the URL's query with only these parameters. The others are dropped without being decoded. */
+export function withOnly(names: readonly string[], url: string): string {
+  const pairs = url.slice(url.indexOf('?') + 1).split('&');
+  return `?${pairs.filter((pair) => names.includes(pair.split('=', 1)[0] as string)).join('&')}`;
+}
+
 /** The hint for a parameter name that is really the rest of a message, after an unescaped ampersand. */
 export const ampersandAdvice = 'encode & in a message as %26, as curl --data-urlencode does';
 

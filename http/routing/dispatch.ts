@@ -1,10 +1,11 @@
 /**
  * Runs one call by its declaration, whether it came through Koa, past Koa or over a socket. Every call is checked in this order:
  *
- *   plain rights > options > path > rights to the path > state of the node > query > headers > body > rights to the input > handler
+ *   local only > plain rights > options > path > rights to the path > state of the node > query > headers > body > rights to the input > handler
  *
  * So a caller who lacks a right that follows from the path cannot make the node read a body.
  */
+
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
 import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -12,10 +13,11 @@ import { type Call, writesToLog } from '../api/call.ts';
 import { maxBodyBytes } from '../api/content.ts';
 import { parseParameters } from '../api/parse.ts';
 import { writeAuditLog } from '../auth/auditLog.ts';
+import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { readBody } from '../request/body.ts';
-import { parametersOf, parseQuery } from '../request/query.ts';
+import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
 import { optionCheck } from './options.ts';
 import { answered, JsonText, type Route, WithStatus } from './route.ts';
@@ -31,7 +33,7 @@ const noBytes = Buffer.alloc(0);
 
 export function dispatcherOf({ call, handle }: Route): Dispatch {
   const plainRights = typeof call.rights === 'string' ? [] : call.rights;
-  const isAudited = call.effect === 'control' && plainRights.includes('admin');
+  const isAdmin = call.effect === 'control' && plainRights.includes('admin');
   const checkOptions = optionCheck(call);
   const queryIn = queryParserOf(call);
   // A write that takes no body still reads it, so that it is not carried out before the request is complete.
@@ -39,7 +41,9 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
   return async (edge, ctx, texts) => {
     let options: WriteOptions | undefined;
     try {
+      if (call.isLocalOnly && !isLocal(ctx)) throw new HttpError('NOT_FOUND');
       if (call.rights !== 'none') orThrow(requireRights(edge, ctx, plainRights));
+      if (isAdmin && !edge.access.isNeeded && !isLocal(ctx)) throw onlyFromThisMachine();
       checkOptions(ctx.req);
       const params = call.params ? parseParameters(call.params, { get: (name) => texts[name] }) : none;
       if (call.needs && edge.access.isNeeded) requireNeeds(edge, ctx, call.needs(params));
@@ -59,16 +63,24 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
         call.effect === 'read' || call.isRepeatable || error.isRepeatable || options?.key !== undefined;
       refuse(ctx, error, isHarmless || error.outcome === 'not_done');
     } finally {
-      if (isAudited) writeAuditLog(edge, ctx);
+      if (isAdmin) writeAuditLog(edge, ctx);
     }
   };
 }
 
-function queryParserOf({ query: fields, ignoresOtherParameters }: Call): (url: string) => Values {
-  if (!fields) return () => none;
+const onlyFromThisMachine = (): HttpError =>
+  new HttpError('TOKEN_REQUIRED', 'this node has no API token, so only its own machine may change the cluster', {
+    hint: 'Send the request from the machine that runs the node, or give all nodes an API_TOKEN.',
+  });
+
+function queryParserOf({ query: fields = {}, ignoresOtherParameters }: Call): (url: string) => Values {
   const names = Object.keys(fields);
-  const parse = (url: string): Values =>
-    parseParameters(fields, orThrow(ignoresOtherParameters ? parseQuery(url) : parametersOf(url, names)));
+  if (names.length === 0) return () => none;
+  const textsIn = (url: string): Query | HttpError => {
+    if (!ignoresOtherParameters) return parametersOf(url, names);
+    return parseQuery(ignoresOtherParameters === 'evenMalformed' ? withOnly(names, url) : url);
+  };
+  const parse = (url: string): Values => parseParameters(fields, orThrow(textsIn(url)));
   // Most hot calls have no query.
   const defaults = Object.values(fields).every(({ isOptional }) => isOptional) ? parse('') : undefined;
   return (url) => (defaults && !url.includes('?') ? defaults : parse(url));

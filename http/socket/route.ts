@@ -1,10 +1,10 @@
 /** The WebSocket route `GET /v1/socket`, and the calls that it carries. */
 
 import type { IncomingMessage } from 'node:http';
-import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
 import { HttpError, invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
+import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -13,19 +13,26 @@ import { inQueue, queueCalls } from '../queues/routes.ts';
 import { optionCheck } from '../request/options.ts';
 import { dispatcherOf } from '../routing/dispatch.ts';
 import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
-import type { Route } from '../routing/route.ts';
+import { answered, koaRoute, type Route } from '../routing/route.ts';
 import { CallSocket, type ServeCall } from './callSocket.ts';
 import { maxParts } from './frames.ts';
 
+declare module 'koa' {
+  interface ExtendableContext {
+    /** Serves one call of a socket. The application provides it, because it needs all routes, including the one below. */
+    serveCall: ServeCall;
+  }
+}
+
 /** Resolves when the socket has closed. The handshake needs no token, because each call carries its own. */
-export async function openSocket(edge: Edge, ctx: Context, serve: ServeCall): Promise<void> {
+export const openSocket = koaRoute(api.openSocket, async ({ edge, ctx }) => {
   const { callSockets: sockets, limits } = edge;
-  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
+  if (!opensReads(ctx.req)) throw new HttpError('UPGRADE_REQUIRED');
   if (sockets.size >= limits.maxSockets)
-    return refuse(ctx, new HttpError('TOO_MANY_CONNECTIONS', `this node has ${sockets.size} sockets open; use HTTP`));
+    throw new HttpError('TOO_MANY_CONNECTIONS', `this node has ${sockets.size} sockets open; use HTTP`);
   const webSocket = acceptWebSocket(edge.callWebSockets, ctx);
-  if (!webSocket) return;
-  const socket = new CallSocket(edge, webSocket, ctx.req, serve);
+  if (!webSocket) return answered;
+  const socket = new CallSocket(edge, webSocket, ctx.req, ctx.serveCall);
   const unwatch = watch(webSocket, ctx.req.socket, limits, {
     onGone: () => socket.terminate(),
     onStalled: (detail) => socket.end(new HttpError('REQUEST_TIMEOUT', detail)),
@@ -37,7 +44,8 @@ export async function openSocket(edge: Edge, ctx: Context, serve: ServeCall): Pr
   ctx.state.tail = true; // The lifetime of a socket must not count as request latency.
   ctx.state.refusal = socket.refusal;
   ctx.state.status = 101;
-}
+  return answered;
+});
 
 type Handler = (edge: Edge, ctx: LiveExchange, path: string) => Promise<void> | void;
 export interface SocketRoute {

@@ -6,10 +6,13 @@ import { adviceFor, type Health } from '../../command/shared/nodes.ts';
 const Advice = suite('advice of the command');
 
 Advice("passes on an old learner's hint to change the voters only if there is a leader to do that", () => {
-  const troubles = [{ code: 'IDENTITY_LOST', hint: 'To let it vote: distributed-log voters LIST' }];
+  const troubles = [{ code: 'IDENTITY_LOST', hint: 'To let it vote: distributed-log voters LIST' }] as const;
   const adviceWith = (leaderId: number | null): string => {
     const health: Health = {
       status: 'unhealthy',
+      reason: 'no_id',
+      role: 'follower',
+      lamport_time: 1,
       node_id: 2,
       leader_id: leaderId,
       is_leader: false,

@@ -1,6 +1,7 @@
 /** The chaos (fault injection) routes: when they exist, who may call them, and what they accept. */
 import * as assert from 'uvu/assert';
-import { type Chaos, type ChaosOrder, faultMsMax } from '../../http/chaos.ts';
+import { faultMsMax } from '../../http/api/chaos.ts';
+import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 import { paths } from '../../ui/chaos/orders.ts';
 import { httpSuite, until } from '../support/httpWorld.ts';
@@ -68,6 +69,8 @@ Chaotic(
       ];
       for (const [headers, status] of strangers)
         assert.is((await post(port, path, { node: 1 }, headers)).status, status, path);
+      // An error about the query or the body would reveal that the route exists.
+      assert.is((await post(port, `${path}?x=1`, '{', { 'X-Forwarded-For': '10.0.0.1' })).status, 404, path);
     }
     assert.equal(chaos.orders, []);
     const home = { Origin: `http://127.0.0.1:${port}` };

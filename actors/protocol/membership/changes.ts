@@ -293,7 +293,7 @@ export const settled = (configuration: Configuration): Configuration =>
   });
 
 /** Keeps a mistyped id from using up the safe integers. */
-const maxId = 2 ** 52;
+export const maxId = 2 ** 52;
 /** Leaves most of the Lamport times that peers accept. */
 export const maxFirstOffset = 2 ** 50;
 

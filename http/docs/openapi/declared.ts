@@ -41,6 +41,7 @@ function impliedErrorsOf(call: Call): readonly ErrorCode[] {
     ...(isScoped ? (['FORMAT_TOO_OLD'] as const) : []),
     ...(call.body || writesToLog(call) ? (['BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED'] as const) : []),
     ...(readsJson ? (['MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE'] as const) : []),
+    ...(call.isLocalOnly ? (['NOT_FOUND'] as const) : []),
     ...(call.isWebSocket ? (['UPGRADE_REQUIRED', 'FOREIGN_ORIGIN'] as const) : []),
   ].filter((code) => !(takesAnyParameter && code === 'UNKNOWN_PARAMETER'));
 }

@@ -6,6 +6,8 @@
  */
 import { type ErrorCode, errors } from '../../answer/errors.ts';
 import { answerHeaders } from '../../api/answerHeaders.ts';
+import { errorShape } from '../../api/errorShape.ts';
+import type { Schema } from '../../api/jsonSchema.ts';
 import { curlOf, streamCommandOf } from './commands.ts';
 import {
   allErrors,
@@ -17,7 +19,6 @@ import {
   ofNoCall,
   rightsOf,
 } from './errorAnswers.ts';
-import { ref, type Schema } from './legacySchema.ts';
 import { operationsOf, schemasOf } from './operations.ts';
 import { type Answer, type Content, type Example, groups, json, type Operation, type Parameter } from './vocabulary.ts';
 
@@ -172,7 +173,7 @@ function answerOf({ status, description, headers = [], content }: Answer, exampl
 /** `said` is the operation's own response with the same status, if it has one that is not an error. */
 function errorAnswer(codes: readonly ErrorCode[], said?: Answer): Json {
   const error: Schema = {
-    allOf: [ref('Error'), { type: 'object', properties: { code: { type: 'string', enum: codes } } }],
+    allOf: [errorShape.schema, { type: 'object', properties: { code: { type: 'string', enum: codes } } }],
   };
   const own = said?.content?.[json]?.schema;
   const headers = headersOf(codes);

@@ -2,42 +2,18 @@
  * All operations of this API. When you add a route, add its `Operation` to the list for its topic, or add a new list here.
  * test/http/docs/openapi.test.ts reports any that are missing.
  */
-import { calls } from '../../api/calls.ts';
-import { namedSchemasIn, type Properties } from '../../api/jsonSchema.ts';
-import { chaosOperations } from './chaos.ts';
-import { clusterOperations } from './cluster.ts';
-import { operationOf } from './declared.ts';
-import { descriptionOperations } from './description.ts';
-import { groupDeletion, groupOperations } from './groups.ts';
-import { incidentOperations } from './incidents.ts';
-import { controlOperations } from './jobControl.ts';
-import { liveOperations, socketOperation } from './live.ts';
-import { metricsOperations } from './metrics.ts';
-import { queueOperations } from './queues.ts';
-import { readOperations } from './reads.ts';
-import { schemas } from './schemas.ts';
-import { sessionOperations } from './session.ts';
-import { statusOperations } from './status.ts';
-import type { Operation } from './vocabulary.ts';
-import { writeOperations } from './writes.ts';
 
-const undeclared: readonly Operation[] = [
-  ...writeOperations,
-  ...readOperations,
-  socketOperation,
-  ...groupOperations,
-  ...controlOperations,
-  groupDeletion,
-  ...queueOperations,
-  ...statusOperations,
-  ...clusterOperations,
-  ...incidentOperations,
-  ...liveOperations,
-  ...sessionOperations,
-  ...metricsOperations,
-  ...descriptionOperations,
-  ...chaosOperations,
-];
+import { calls } from '../../api/calls.ts';
+import { errorShape } from '../../api/errorShape.ts';
+import { namedSchemasIn, type Properties } from '../../api/jsonSchema.ts';
+import { operationOf } from './declared.ts';
+import { groupDeletion, groupOperations } from './groups.ts';
+import { controlOperations } from './jobControl.ts';
+import { queueOperations } from './queues.ts';
+import { schemas } from './schemas.ts';
+import type { Operation } from './vocabulary.ts';
+
+const undeclared: readonly Operation[] = [...groupOperations, ...controlOperations, groupDeletion, ...queueOperations];
 
 const order: readonly string[] = [
   'appendMessage',
@@ -123,7 +99,7 @@ const operations = order.flatMap((id) => [...declared, ...undeclared].find((each
 
 export const schemasOf = (chaos: boolean): Properties => ({
   ...schemas,
-  ...namedSchemasIn([schemas, operationsOf(chaos)]),
+  ...namedSchemasIn([schemas, errorShape, operationsOf(chaos)]),
 });
 
 /** The operations that a node serves with chaos enabled or disabled. */

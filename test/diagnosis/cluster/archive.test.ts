@@ -6,7 +6,7 @@ import { ChangeLines } from '../../../actors/observer/changeLines.ts';
 import { Configuration } from '../../../actors/protocol/membership/configuration.ts';
 import { Configurations } from '../../../actors/protocol/membership/configurations.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
-import type { HealthProblem } from '../../../diagnosis/cluster/problems.ts';
+import type { HealthProblem } from '../../../diagnosis/cluster/healthProblem.ts';
 import { changesIn } from '../../../diagnosis/incidents/changes.ts';
 import { eventOfLogLine } from '../../../diagnosis/incidents/logTap.ts';
 import type { NodePast, PastEvent } from '../../../diagnosis/incidents/view.ts';

@@ -38,7 +38,7 @@ for (const [name, value] of [
 
 Preconditions('PATCH /cluster evaluates If-Match and refuses the others', async ({ port }) => {
   const detailFor = async (headers: Record<string, string>): Promise<string> =>
-    String((await call(port, '/cluster', { method: 'PATCH', body: '{}', headers })).json.detail);
+    String((await call(port, '/cluster', { method: 'PATCH', body: '{"format":3}', headers })).json.detail);
   assert.match(await detailFor({ 'If-Match': '7' }), 'such as "7"');
   assert.match(await detailFor({ 'If-None-Match': '*' }), 'If-None-Match is not supported');
   assert.match(await detailFor({ 'If-Unmodified-Since': date }), 'If-Unmodified-Since is not supported');

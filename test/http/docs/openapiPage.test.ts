@@ -4,8 +4,7 @@ import * as assert from 'uvu/assert';
 import { errors } from '../../../http/answer/errors.ts';
 import { html, prose } from '../../../http/docs/markup.ts';
 import { templateOf } from '../../../http/docs/openapi/document.ts';
-import { operationsOf } from '../../../http/docs/openapi/operations.ts';
-import { schemas } from '../../../http/docs/openapi/schemas.ts';
+import { operationsOf, schemasOf } from '../../../http/docs/openapi/operations.ts';
 import { languages } from '../../../http/docs/openapi/vocabulary.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { languageOf } from '../../../http/request/language.ts';
@@ -30,7 +29,7 @@ Page('lists every operation, error and schema in every language', () => {
       assert.ok(unescaped(page).includes(`<h3><a href="#${id}">${summary[language]}</a></h3>`), id);
     }
     for (const code of Object.keys(errors)) assert.ok(ids.includes(`error-${code}`), code);
-    for (const name of Object.keys(schemas)) assert.ok(ids.includes(`schema-${name}`), name);
+    for (const name of Object.keys(schemasOf(true))) assert.ok(ids.includes(`schema-${name}`), name);
     for (const [, target = ''] of page.matchAll(/href="#([^"]*)"/g)) assert.ok(ids.includes(target), `#${target}`);
   }
 });

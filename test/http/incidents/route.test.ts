@@ -88,11 +88,11 @@ Route(
     const day = await asked(port, `?from=${Date.now() - 60_000}`);
     assert.ok(Math.abs(day.to - day.from - 60_000) < 10_000);
     for (const [query, words] of [
-      ['since=soon', /^since is a number with s, min, h or d/],
-      ['since=-3h', /^since is/],
-      ['since=3h&to=2026-03-01T15:00:00Z', /stands alone/],
-      ['from=yesterday', /^from is a time such as/],
-      ['from=2026-03-01T15:00', /^from is a time such as/],
+      ['since=soon', /^since must be a number with s, min, h or d/],
+      ['since=-3h', /^since must be/],
+      ['since=3h&to=2026-03-01T15:00:00Z', /^since cannot be combined/],
+      ['from=yesterday', /^from must be a time such as/],
+      ['from=2026-03-01T15:00', /^from must be a time such as/],
       ['from=2999-03-01T15:00:00Z', /before now/],
       ['last=3h', /not a parameter of this endpoint, which accepts from, to, since/],
     ] as const) {

@@ -44,8 +44,36 @@ export const corrections: readonly Correction[] = [
   },
   {
     reason: 'Of a repeated field, the last value counted, so `"dry_run":true,"dry_run":false` deleted streams.',
-    operations: ['changeStream', 'truncateStream', 'deleteStreams', 'appendToStreams'],
+    operations: [
+      'changeStream',
+      'truncateStream',
+      'deleteStreams',
+      'appendToStreams',
+      'patchCluster',
+      'reviveNode',
+      'healFaults',
+    ],
     label: /: body\.\S+ twice/,
     is: /^400 PARAMETER_INVALID/,
+  },
+  {
+    reason:
+      'The path is checked before the query and the headers, and the body before the headers of a change of the cluster.',
+    operations: ['getMessage', 'getRelation', 'patchCluster'],
+    label:
+      /: (?:an unknown name and a bad Lamport-Time|a bad name and an unknown parameter|a bad Lamport-Time and bad JSON)/,
+    is: /^400 (?:PARAMETER_INVALID|MALFORMED_JSON)/,
+  },
+  {
+    reason: 'A request that has a bad query and is no WebSocket handshake either is refused for its query.',
+    operations: ['appendStream'],
+    label: /: (?:query |an? (?:bad|unknown) [\w-]+ and )/,
+    is: /^400 (?:PARAMETER_INVALID|UNKNOWN_PARAMETER|MALFORMED_URL)/,
+  },
+  {
+    reason: 'With a trailing slash or in upper case, these paths asked for a right to see what they show to anyone.',
+    operations: ['getHealth', 'getLive', 'getReady', 'getSession'],
+    label: /: path (?:with a trailing slash|in upper case), token /,
+    is: /^200/,
   },
 ];

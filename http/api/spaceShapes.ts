@@ -1,0 +1,63 @@
+/** The answer to `GET /cluster/space`. Pure. */
+import type * as space from '../../diagnosis/cluster/space/spaceView.ts';
+import { nodeIds } from './nodeShapes.ts';
+import { about, flag, integer, list, named, nullable, oneOf, text } from './shapes.ts';
+import { view } from './views.ts';
+
+const command = text('The arguments to `distributed-log`.');
+
+const limit = view<space.LimitStep>()('A size limit to set.', {
+  command,
+  bytes: integer('The limit.'),
+  plain_messages: integer('The number of plain messages. The limit removes the oldest ones.'),
+  has_unkept_streams: flag('Whether some streams would lose their oldest messages too.'),
+});
+
+const removal = view<space.Removal>()('', {
+  kind: oneOf('', ['see', 'cancel', 'clean', 'discard', 'truncate', 'delete']),
+  command,
+});
+
+const prefix = view<space.KeptPrefix>()('One of the largest parts of the kept data that the caller may read.', {
+  prefix: text('A prefix that ends in a slash, or the name of one stream.'),
+  bytes: integer('Its size. With thousands of streams, this is an estimate.'),
+  steps: list('', removal),
+});
+
+const room = view<space.RoomAdvice>()('How to make room on disks that are full or nearly full.', {
+  needs_upgrade: flag('Whether the log format is too old to remove anything.'),
+  limit: nullable(limit),
+  limit_fits: flag('Whether retention makes room by itself.'),
+  trim: nullable(text('The command that removes the older half of a log of plain messages.')),
+  missing_bytes: integer('With this much more free space, each full disk accepts writes again. 0 if unknown.'),
+});
+
+const kept = view<space.KeptAdvice>()('The kept data is too large for the size limit, or for the disks.', {
+  bytes: integer('The size of the kept streams, the timers and the stream table.'),
+  log_bytes: integer('The size at which retention can hold the log.'),
+  fills_disks: flag('Whether it is too large for the disks.'),
+  raise: nullable(text('The command that sets a limit which is high enough, if one fits the disks.')),
+  largest: list('', prefix),
+});
+
+const deleted = view<space.DeletedAdvice>()('Most of a log of over 1 GiB is deleted data, and no limit is set.', {
+  bytes: integer('A low estimate of the deleted data.'),
+  log_bytes: integer('The size of the log.'),
+  limit,
+});
+
+export const spaceAdvice = named(
+  'SpaceAdvice',
+  view<space.SpaceView>()('What to do about disk space. Advice that does not apply is null.', {
+    full_nodes: nodeIds(),
+    room: nullable(room),
+    needed_bytes: integer(
+      'The free space to add on each full disk before a trim can finish, or 0. Only the leader knows it.',
+    ),
+    kept: nullable(kept),
+    deleted: nullable(deleted),
+    instead_of_trim: nullable(about('What frees space in a log without plain messages.', limit)),
+    start_index: integer('The index of the first entry on the disks. It grows while a trim makes progress.'),
+    commit_index: integer('The index of the last committed entry.'),
+  }),
+);
