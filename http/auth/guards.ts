@@ -13,6 +13,8 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { HttpError } from '../answer/errors.ts';
 import type { Answer } from '../answer/exchange.ts';
+import { calls } from '../api/calls.ts';
+import { keyHeaders, sessionHeaders } from '../api/headers.ts';
 import { opensReads } from '../connections/upgrades.ts';
 import { type Access, isWrite } from './access.ts';
 
@@ -131,11 +133,12 @@ function namesTwoHosts({ rawHeaders }: IncomingMessage): boolean {
   return hosts > 1;
 }
 
+const declaredHeaders = [...sessionHeaders, ...keyHeaders, ...calls.flatMap(({ headers = [] }) => headers)];
 const allowedHeaders = [
-  'Authorization, Content-Encoding, Content-Type, Idempotency-Key, If-Match, If-None-Match, Key-Since, Lamport-Time, Last-Event-ID, Log-Id',
-  'Producer-Epoch, Producer-Id, Producer-Seq, Stream-Closed, Stream-Expected-Offset, Stream-Expires-At, Stream-Fork-Offset',
-  'Stream-Fork-Sub-Offset, Stream-Forked-From, Stream-Keep, Stream-Seq, Stream-TTL',
-].join(', ');
+  ...new Set(['Authorization', 'Content-Encoding', 'Content-Type', ...declaredHeaders.map(({ name }) => name)]),
+]
+  .sort()
+  .join(', ');
 const exposedHeaders = [
   'ETag, Lamport-Time, Log-Id, Last-Id, Log-Format, Retry-After, Location',
   'Producer-Epoch, Producer-Expected-Seq, Producer-Received-Seq, Producer-Seq, Stream-Closed, Stream-Cursor, Stream-Expires-At',
