@@ -348,8 +348,8 @@ const queues: Samples = {
   resumeQueue: [['queue', 'pausedQueue', post(`${mails}/resume`)]],
 };
 
-/** This is no bound of a schema, so no variation of another id can pause or kill the node by accident. */
-export const nodeId = 7;
+/** No variation tries this number, so none can pause or kill the node by accident. */
+export const nodeId = 9;
 
 const change = (name: string, json: object): Sample => [name, 'cluster', send('PATCH', '/cluster', json)];
 const fault = (path: string, json: object): readonly Sample[] => [['unknown node', 'node', post(path, json)]];
@@ -381,7 +381,7 @@ const operations: Samples = {
   pauseNode: fault('/chaos/pause', { node: 65_535, ms: 100 }),
   cutLink: [['unknown peer', 'node', post('/chaos/cut', { node: nodeId, peer: 65_535, ms: 100, oneWay: true })]],
   reviveNode: [['itself', 'node', post('/chaos/revive', { node: nodeId })]],
-  healFaults: [['fault', 'node', post('/chaos/heal', { id: 'paused:7' })]],
+  healFaults: [['fault', 'node', post('/chaos/heal', { id: 'paused:9' })]],
   killNode: fault('/kill', { node: 65_535, ms: 100 }),
 };
 
