@@ -13,11 +13,8 @@ import { HttpError } from './answer/errors.ts';
 import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './answer/exchange.ts';
 import { FailureLog, pathOf } from './answer/failureLog.ts';
 import { createGuard } from './auth/guards.ts';
-import { type AddRoute, routeRights } from './auth/routeRights.ts';
 import type { Edge } from './edge.ts';
-import { addGroupRoutes } from './groups/routes.ts';
 import { dashboard } from './live/dashboard.ts';
-import { addQueueRoutes } from './queues/routes.ts';
 import { discardRest } from './request/body.ts';
 import { routes } from './routes.ts';
 import { dispatcherOf } from './routing/dispatch.ts';
@@ -70,8 +67,6 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   app.context.logId = () => edge.node.logId();
   const router = new Router();
   for (const route of routes) if (edge.kill || route.call.topic !== 'chaos') register(router, edge, route);
-  const add: AddRoute = (method, path, handle) =>
-    void router.register(path, [method], [routeRights(edge, method, path), handle]);
   const socketRouteOf = socketRouterOf(routes);
   const serveCall: ServeCall = (req, res, { body, parts }) => {
     const path = withoutQuery(req.url ?? '');
@@ -85,8 +80,6 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
     );
   };
   app.context.serveCall = serveCall;
-  addGroupRoutes(add, edge);
-  addQueueRoutes(add, edge);
 
   app.use((ctx, next) =>
     wrap(

@@ -7,6 +7,12 @@ import * as cluster from './cluster/clusterRoutes.ts';
 import * as incidents from './cluster/incidents.ts';
 import * as status from './cluster/status.ts';
 import * as docs from './docs/page.ts';
+import * as groupClaims from './groups/claimRoute.ts';
+import * as groupLetters from './groups/letterRoutes.ts';
+import * as groupListing from './groups/listing.ts';
+import * as groupReceipts from './groups/receiptRoutes.ts';
+import * as groupRestore from './groups/restoreRoute.ts';
+import * as groupWrites from './groups/writes.ts';
 import * as inspect from './live/inspectRoute.ts';
 import * as live from './live/route.ts';
 import * as appendRoute from './messages/appendRoute.ts';
@@ -16,10 +22,12 @@ import * as metrics from './metrics/metrics.ts';
 import * as jobActions from './queues/actions.ts';
 import * as queueActivity from './queues/activity.ts';
 import * as jobAdding from './queues/adding.ts';
+import * as queueControls from './queues/controls.ts';
 import * as queueCounts from './queues/counts.ts';
 import * as jobListing from './queues/listing.ts';
 import * as jobOutcomes from './queues/outcomes.ts';
 import * as jobStatus from './queues/status.ts';
+import * as queueWorkers from './queues/workers.ts';
 import { Route } from './routing/route.ts';
 import * as socket from './socket/route.ts';
 import * as streamLifetime from './streams/lifetime.ts';
@@ -44,7 +52,15 @@ const files: readonly object[] = [
   streamSchedules,
   streamLifetime,
   // Consumer groups.
+  groupClaims,
+  groupLetters,
+  groupListing,
+  groupReceipts,
+  groupRestore,
+  groupWrites,
   // Job queues.
+  queueControls,
+  queueWorkers,
   jobActions,
   queueActivity,
   jobAdding,

@@ -10,8 +10,8 @@
  */
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { groupPathOf } from '../../client/raw.ts';
-import type { ListedGroup } from '../../http/groups/progress.ts';
-import { positionsInWrite } from '../../http/groups/restoration.ts';
+import type { ListedGroup } from '../../http/api/groupStatus.ts';
+import { positionsInWrite } from '../../http/api/restore.ts';
 import { counted } from '../shared/counted.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { hasCode, isMissing, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';

@@ -9,8 +9,8 @@ import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { groupPathOf, objectIn } from '../../client/raw.ts';
-import { lettersInWrite } from '../../http/groups/letters.ts';
-import type { ListedGroup } from '../../http/groups/progress.ts';
+import { lettersInWrite } from '../../http/api/deadLetters.ts';
+import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import type { RawMessage, StreamCalls } from '../shared/streamCalls.ts';
 import type { StreamPiece } from './streamsFile.ts';
 

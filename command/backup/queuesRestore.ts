@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { companionOf, placeOf, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
-import type { ListedGroup } from '../../http/groups/progress.ts';
+import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { type ListedQueue, listQueues } from '../shared/queueCalls.ts';
 import { lacksStreams, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';

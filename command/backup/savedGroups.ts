@@ -4,7 +4,7 @@
  */
 
 import { parseOffset } from '../../actors/protocol/streams/envelopes.ts';
-import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
+import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
 
 /** A position, counted from the first message that the backup has of its stream. */
 export interface SavedPosition extends Omit<ListedPosition, 'unacknowledged'> {

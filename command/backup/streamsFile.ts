@@ -18,7 +18,7 @@ import { isJson } from '../../actors/protocol/streams/envelopes.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
-import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
+import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
 import { routingOf } from '../../http/request/routing.ts';
 import { timersIn } from '../../http/request/timers.ts';
 import { normalizeTime } from '../../http/request/times.ts';

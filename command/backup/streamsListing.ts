@@ -3,7 +3,7 @@
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { type ListedStream, LogError } from '../../client/node.ts';
 import { objectIn } from '../../client/raw.ts';
-import type { ListedGroup, ListedPosition } from '../../http/groups/progress.ts';
+import type { ListedGroup, ListedPosition } from '../../http/api/groupStatus.ts';
 import { linesOf, type Reading } from '../shared/inputs.ts';
 import { InputFault } from '../shared/lines.ts';
 import { storedIn } from '../shared/storedLines.ts';

@@ -1,7 +1,7 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
-import { streamsError } from '../../http/groups/bodies.ts';
+import { streamsError } from '../../http/groups/settings.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
 import { ExitError } from '../shared/exitError.ts';

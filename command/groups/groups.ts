@@ -5,7 +5,7 @@ import { companionOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
-import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
+import { nameAccepted, namePattern } from '../../http/api/names.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';

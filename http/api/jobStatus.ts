@@ -7,7 +7,6 @@ import { priority, tenant } from './common.ts';
 import { maxBodyBytes } from './content.ts';
 import { shownOffset } from './envelopes.ts';
 import * as field from './fields.ts';
-import { referenceTo } from './jsonSchema.ts';
 import * as shape from './shapes.ts';
 
 /** A text that becomes a part of a stream's name, or that the table holds. */
@@ -37,13 +36,23 @@ export const failures = shape.integer('How many tries have failed.');
 export const addedAt = shape.time('When the job was added.');
 export const due = shape.time('For a run of a schedule, the time for which it was planned.');
 
+const thrown = shape.named(
+  'Thrown',
+  shape.object('An error with its details. It is cut at 4 KiB.', {
+    name: shape.optional(shape.text('The class of the error.')),
+    message: shape.optional(shape.text('What went wrong.')),
+    stack: shape.optional(shape.text('The stack trace.')),
+    cause: shape.optional(shape.anyValue('What led to the error: a text, or another such object.')),
+  }),
+);
+
 export const attempt = shape.named(
   'Attempt',
   shape.object('One try of a job.', {
     worker: shape.optional(shape.text('The name of the worker.')),
     started_at: shape.optional(shape.time('When the worker got the job.')),
     ended_at: shape.optional(shape.time('When the try ended.')),
-    error: shape.optional({ schema: referenceTo('Thrown') }),
+    error: shape.optional(thrown),
   }),
 );
 

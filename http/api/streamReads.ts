@@ -11,8 +11,8 @@ import { envelope, envelopePlace, listedRouting, shownOffset } from './envelopes
 import { exampleTime } from './examples.ts';
 import type { Field } from './fields.ts';
 import * as field from './fields.ts';
+import { listedGroups, listedPosition } from './groupStatus.ts';
 import { ifNoneMatch } from './headers.ts';
-import { referenceTo } from './jsonSchema.ts';
 import * as shape from './shapes.ts';
 import { nameOrPrefixInPath } from './streamPath.ts';
 import { listedTimer } from './timers.ts';
@@ -118,9 +118,6 @@ export const readStream = call({
 // ------------------------------------------------------------------------------------------------------ listing
 
 export const maxListedStreams = 1_000_000_000;
-
-const listedPosition: shape.Shape<object> = { schema: referenceTo('ListedPosition') };
-const listedGroups: shape.Shape<{ readonly groups: readonly object[] }> = { schema: referenceTo('ListedGroups') };
 
 const listedStream = shape.named(
   'Stream',

@@ -9,11 +9,10 @@
  * quote an invalid line, because it might contain a real token.
  */
 import { createHash, randomBytes } from 'node:crypto';
+import { nameAccepted, namePattern } from '../api/names.ts';
 import type { NamedToken } from './access.ts';
 import { type Grant, rights } from './rights.ts';
 
-export const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
-export const nameAccepted = '1 to 64 characters from A-Z a-z 0-9 . _ @ -, starting with a letter or digit';
 const digestPattern = /^sha256:([\da-f]{64})$/i;
 /** A key prefix ends in a slash, so that it never matches a key that the library generates. */
 const grantPattern = /^(?:(?:read|write)[:=][^*\p{Cc}]{1,255}|key:[!-~]{1,99}\/|no-fork)$/u;

@@ -1,11 +1,12 @@
 /** What all calls to a consumer group have in common: finding the group, checking rights, and reporting a refusal. */
 
-import { isError, type ReadRequest } from '../../actors/facade.ts';
+import { isError, type ReadRequest, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { shortened } from '../../actors/protocol/streams/limits.ts';
 import type { Refusal } from '../../actors/protocol/streams/operations.ts';
-import { type ErrorCode, HttpError } from '../answer/errors.ts';
+import { type ErrorCode, HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
@@ -27,7 +28,7 @@ export function denialToLook({ access }: Needs, { req }: Exchange, group: Named)
 export const denialToUse = (edge: Needs, ctx: Exchange, group: Named): HttpError | undefined =>
   denialToLook(edge, ctx, group) ?? requireRights(edge, ctx, [grantFor('write', deadLettersOf(group.name))]);
 
-/** Finds a group that the caller may use. Only a linearizable read can tell that there is none (R52). */
+/** Finds a group whose streams the caller may read. Only a linearizable read can tell that there is none (R52). */
 export async function groupFor(
   edge: Needs,
   ctx: Exchange,
@@ -39,10 +40,17 @@ export async function groupFor(
   const view = isFresh && !read.linearizable ? now : await viewAt(edge.node, read);
   if (view instanceof HttpError) return view;
   const group = view.table.groups.named(name);
-  if (group) return denialToUse(edge, ctx, group.row) ?? group;
+  if (group) return denialToLook(edge, ctx, group.row) ?? group;
   return read.linearizable
     ? groupFailureOf('groupNotFound', name)
     : groupFor(edge, ctx, name, { ...read, linearizable: true });
+}
+
+/** Finds a group in a view, and throws unless the caller may read its streams. */
+export function groupIn(edge: Needs, ctx: Exchange, { table }: StreamsView, name: string): Group {
+  const group = table.groups.named(name);
+  if (!group) throw groupFailureOf('groupNotFound', name);
+  return orThrow(denialToLook(edge, ctx, group.row) ?? group);
 }
 
 const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, detail: string]>> = {
@@ -65,8 +73,9 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   ],
 };
 
-export function groupFailureOf(reason: GroupRefusalReason, group: string): HttpError {
+export function groupFailureOf(reason: GroupRefusalReason, name: string): HttpError {
   const [code, detail] = failures[reason];
+  const group = shortened(name); // A restore can name a group with any text.
   return new HttpError(code, `the group ${JSON.stringify(group)} ${detail}`, { group });
 }
 
@@ -80,6 +89,13 @@ export function errorFor({ reason, name, stream }: Refusal, group: string): Http
       'the records of these jobs have been cleaned up, and the cluster has no room for new ones',
     );
   return failureOf(reason as FailureReason, name, stream);
+}
+
+/** The error of a call that takes several writes. Once one of them has succeeded, the outcome of the call is unknown. */
+export function errorAfter(error: HttpError, count: number, done: string): HttpError {
+  if (count === 0) return error;
+  const detail = `${error.detail ?? 'a write failed'}; ${count} ${done} before that`;
+  return new HttpError(error.code, detail, undefined, { outcome: 'unknown' });
 }
 
 /** A worker learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */

@@ -71,7 +71,7 @@ export class Claim {
         // The setting may have changed before or after the grant, and the shorter time is the safe one.
         const attempts = yield* this.#useAll({ ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) }, granted);
         const [first, ...more] = attempts.filter((attempt) => typeof attempt === 'string');
-        if (first) return `{${first}${leases ? `,"more":[${more.map((fields) => `{${fields}}`)}]` : ''}}\n`;
+        if (first) return `{${first}${leases ? `,"more":[${more.map((fields) => `{${fields}}`)}]` : ''}}`;
         for (const attempt of attempts) {
           if (attempt instanceof HttpError) return attempt;
           if (typeof attempt === 'string' || !attempt) continue;

@@ -16,7 +16,7 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
   readonly clock: Clock;
   /** All claims at a node share it. */
   readonly queue: ClaimQueue;
-  /** Finds the claim's group, if the worker may use it. */
+  /** Finds the claim's group, if the worker may read its streams. */
   findGroup(linearizable: boolean): Task<Group | HttpError>;
   /** Returns what was logged. A claim that waits at the leader says for how long, and is withdrawn when `until` aborts. */
   write(

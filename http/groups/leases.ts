@@ -24,8 +24,9 @@ import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/re
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { Task } from '../../actors/protocol/task.ts';
+import { receiptText } from '../api/receipts.ts';
+import type { ClaimedJob } from '../api/workers.ts';
 import { type Fetch, jobOfLease } from './jobLeases.ts';
-import { receiptText } from './receipts.ts';
 
 /** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
 export function giveBackOf({ group, stream, lease, offset, count }: Position): Step<StreamRequest>[] {
@@ -141,7 +142,7 @@ export class GrantedLease {
     if (!this.#job || !stored?.has('value')) return null;
     const { id, addedAt, due } = originOf(this.#job);
     const receipt = receiptText(this.#receiptAt(this.#pointAfter(message)));
-    const facts = {
+    const facts: Omit<ClaimedJob, 'headers' | 'value'> = {
       receipt,
       lease_ms: this.#group.leaseMs,
       id,

@@ -8,6 +8,7 @@ import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
+import { lettersInWrite } from '../api/deadLetters.ts';
 import { type Reading, StreamReader } from '../streams/reader.ts';
 
 /** Which letters a call is about. `letters` are offsets in `dead/GROUP`, and not empty. Without either, it is about all. */
@@ -65,8 +66,6 @@ export class OpenLetters {
     return chosen.map(letterOf).filter((letter) => stream === null || letter.stream === stream);
   }
 }
-
-export const lettersInWrite = 1_000;
 
 /** Letters outlive their group, and a later one of that name may have no right to read them. So it replays only those of its streams. */
 export function requestsFor({ row }: Group, letters: readonly Letter[], replays: boolean): LettersRequest[] {

@@ -1,18 +1,10 @@
 /** What a group's status says about its limits and tenants. Pure. */
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import { isLimit, type Limit, type Obstacle } from '../../actors/protocol/groups/limits.ts';
+import type { Obstacle } from '../../actors/protocol/groups/limits.ts';
 import type { LimitCause, LimitWait } from '../../actors/protocol/groups/waits.ts';
 
 /** If this many lanes in a row must wait, we take it that all must. */
 const maxExaminedLanes = 10_000;
-
-export const limitJsonOf = (limit: Limit | undefined): object | undefined =>
-  limit && isLimit(limit)
-    ? {
-        concurrency: limit.concurrency || undefined,
-        rate: limit.max > 0 ? { max: limit.max, per_ms: limit.perMs } : undefined,
-      }
-    : undefined;
 
 /** The limit that keeps all ready streams waiting, if there is one, and the earliest time at which that may end by itself. */
 export function waitOf(group: Group, clock: number): LimitWait | undefined {

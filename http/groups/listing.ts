@@ -2,55 +2,33 @@
 
 import type { StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
-import { covers, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
+import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import { tenantWaitOf } from '../../actors/protocol/groups/waits.ts';
 import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { hasRouting } from '../../actors/protocol/streams/rows.ts';
-import { refuse, send, sendJson } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
-import type { Exchange } from '../answer/exchange.ts';
+import { send } from '../answer/answer.ts';
+import { mediaTypes } from '../api/content.ts';
+import {
+  type GroupPosition,
+  type GroupSummary,
+  type GroupTenant,
+  shownPositions,
+  shownStreams,
+} from '../api/groupStatus.ts';
+import * as api from '../api/groups.ts';
 import type { Edge } from '../edge.ts';
-import { queueFieldsOf } from '../queues/settings.ts';
-import { booleanOf, parametersOf } from '../request/query.ts';
-import { viewFor } from '../streams/views.ts';
-import { denialToLook, groupFailureOf } from './calls.ts';
+import { answered, route } from '../routing/route.ts';
+import { viewToRead } from '../streams/views.ts';
+import { denialToLook, groupIn } from './calls.ts';
 import { openCountOf } from './letters.ts';
-import { limitCauseOf, limitJsonOf, rateUseOf } from './limitStatus.ts';
-
-type Needs = Pick<Edge, 'node' | 'access' | 'groupMonitor'>;
-
-export const shownStreams = 20;
-/** The limit for each of the lists of leases, back-offs and pauses. */
-export const shownPositions = 500;
-
-export const settingsOf = ({
-  name,
-  streams,
-  leaseMs,
-  backoffMs,
-  maxBackoffMs,
-  tries,
-  isPaused,
-  limits,
-  queue,
-}: GroupRow): object => ({
-  group: name,
-  streams,
-  lease_ms: leaseMs,
-  backoff_ms: backoffMs,
-  tries,
-  max_backoff_ms: maxBackoffMs,
-  paused: isPaused,
-  limit: limitJsonOf(limits?.limit),
-  tenant_limit: limitJsonOf(limits?.tenantLimit),
-  queue: queue && queueFieldsOf(queue),
-});
+import { limitCauseOf, rateUseOf } from './limitStatus.ts';
+import { settingsOf } from './settings.ts';
 
 /** A dying position is held like a back-off, but it waits for its dead letter, and gets no further try. */
 export const isDying = ({ isBackingOff }: Position): boolean => isBackingOff === 'forLetter';
 export const waitsForRetry = (position: Position): boolean => !!position.isBackingOff && !isDying(position);
 
-const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): object => ({
+const summaryOf = ({ groupMonitor }: Edge, view: StreamsView, group: Group): GroupSummary => ({
   ...settingsOf(group.row),
   lag: group.lag,
   leased: group.leased,
@@ -63,11 +41,11 @@ const summaryOf = ({ groupMonitor }: Needs, view: StreamsView, group: Group): ob
   stalled: groupMonitor.stallOf(view, group),
 });
 
-function positionOf(table: StreamsView['table'], group: Group, position: Position) {
+function positionOf(table: StreamsView['table'], group: Group, position: Position): GroupPosition {
   const { lease, failures, error, isBackingOff, backoff, isPaused } = position;
   const stream = table.streams.get(position.stream);
   return {
-    stream: stream?.row.name,
+    stream: stream?.row.name as string, // A position is removed together with its stream.
     lag: stream ? group.lagOf(stream) : 0,
     worker: lease?.worker ?? null,
     failures,
@@ -84,7 +62,7 @@ function positionOf(table: StreamsView['table'], group: Group, position: Positio
   };
 }
 
-function exactPositionOf(view: StreamsView, group: Group, position: Position): object {
+function exactPositionOf(view: StreamsView, group: Group, position: Position): GroupPosition {
   const shown = positionOf(view.table, group, position);
   const clock = view.streamClock();
   const isReady = shown.lag > 0 && !group.held.has(position.stream) && !group.row.isPaused;
@@ -131,13 +109,13 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
 }
 
 /** The oldest tracked streams that have lag, but no lease, back-off or pause. */
-function waitingOf({ table }: StreamsView, group: Group): object[] {
+function waitingOf({ table }: StreamsView, group: Group): GroupPosition[] {
   const ids = [...group.lags.keys()].filter((id) => !group.held.has(id));
   return firstOf(ids, shownStreams, (a, b) => a - b).map((id) => positionOf(table, group, group.positionIn(id)));
 }
 
 /** The tenants with the most lag. The list is left out if no stream with lag has a tenant. */
-function tenantsOf(view: StreamsView, group: Group): object[] | undefined {
+function tenantsOf(view: StreamsView, group: Group): GroupTenant[] | undefined {
   const clock = view.streamClock();
   const first = firstOf(
     group.tenants.values(),
@@ -156,42 +134,32 @@ function tenantsOf(view: StreamsView, group: Group): object[] | undefined {
 }
 
 /** Lists the groups whose streams the caller may read. With `stream`, it lists those that read it, with their positions there. */
-export async function listGroups(edge: Needs, ctx: Exchange): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['stream', 'history', 'consistency', 'timeout']);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const withHistory = booleanOf(query, 'history', false);
-  if (withHistory instanceof HttpError) return refuse(ctx, withHistory);
-  const view = await viewFor(edge.node, ctx, query);
-  if (view instanceof HttpError) return refuse(ctx, view);
-  const name = query.get('stream');
+export const listGroups = route(api.listGroups, async ({ edge, ctx, query }) => {
+  const view = await viewToRead(edge.node, ctx, query);
+  const name = query.stream;
   const stream = name === undefined ? undefined : view.table.named(name);
   const groups = view.table.groups.all
     .filter(({ row }) => (name === undefined || covers(row.streams, name)) && !denialToLook(edge, ctx, row))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))
-    .map((group) => ({
-      ...summaryOf(edge, view, group),
-      ...(withHistory && { history: edge.groupMonitor.historyOf(view, group) }),
-      ...(stream?.isDeleted === false && { position: exactPositionOf(view, group, group.positionIn(stream.id)) }),
-    }));
-  send(ctx, 200, 'application/x-ndjson', groups.map((group) => `${JSON.stringify(group)}\n`).join(''));
-}
+    .map(
+      (group): GroupSummary => ({
+        ...summaryOf(edge, view, group),
+        ...(query.history && { history: edge.groupMonitor.historyOf(view, group) }),
+        ...(stream?.isDeleted === false && { position: exactPositionOf(view, group, group.positionIn(stream.id)) }),
+      }),
+    );
+  send(ctx, 200, mediaTypes.ndjson, groups.map((group) => `${JSON.stringify(group)}\n`).join(''));
+  return answered;
+});
 
-export async function getGroup(edge: Needs, ctx: Exchange, name: string): Promise<void> {
-  const query = parametersOf(ctx.req.url ?? '', ['waiting', 'consistency', 'timeout']);
-  if (query instanceof HttpError) return refuse(ctx, query);
-  const withWaiting = booleanOf(query, 'waiting', false);
-  if (withWaiting instanceof HttpError) return refuse(ctx, withWaiting);
-  const view = await viewFor(edge.node, ctx, query);
-  if (view instanceof HttpError) return refuse(ctx, view);
-  const group = view.table.groups.named(name);
-  if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
-  const denial = denialToLook(edge, ctx, group.row);
-  if (denial) return refuse(ctx, denial);
-  sendJson(ctx, 200, {
+export const getGroup = route(api.getGroup, async ({ edge, ctx, params, query }) => {
+  const view = await viewToRead(edge.node, ctx, query);
+  const group = groupIn(edge, ctx, view, params.name);
+  return {
     ...summaryOf(edge, view, group),
     lagging_streams: group.laggingStreams,
     ...streamListsOf(view, group),
-    waiting: withWaiting ? waitingOf(view, group) : undefined,
+    waiting: query.waiting ? waitingOf(view, group) : undefined,
     tenants: tenantsOf(view, group),
-  });
-}
+  };
+});

@@ -5,48 +5,24 @@ import { covers, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { GroupsSnapshot } from '../../actors/protocol/groups/table.ts';
 import { offsetText, timeText } from '../../actors/protocol/streams/envelopes.ts';
 import type { Stream } from '../../actors/protocol/streams/packing.ts';
-import { type QueueFields, queueFieldsOf } from '../queues/settings.ts';
-import { isDying, settingsOf } from './listing.ts';
-
-/** The offsets in `dead/GROUP` of the letters that are no longer open. All letters up to `finished_to` are finished. */
-export interface TakenLetters {
-  readonly finished_to: string;
-  readonly finished: readonly string[];
-  readonly replaying: readonly string[];
-}
-
-/** All its other fields are settings, which `PUT /v1/groups/NAME` takes as they are. */
-export interface ListedGroup {
-  readonly group: string;
-  readonly streams: string;
-  readonly paused: boolean;
-  readonly letters: TakenLetters;
-  readonly queue?: QueueFields;
-}
-
-/** It counts from the end of the stream, so it is valid without offsets, and whatever is missing at the beginning. */
-export interface ListedPosition {
-  readonly group: string;
-  readonly unacknowledged: number;
-  readonly paused?: true;
-  /** These four are about the first unacknowledged message. */
-  readonly failures?: number;
-  readonly error?: string;
-  readonly permanent?: true;
-  readonly retry_at?: string;
-}
+import type { ListedGroup, ListedPosition } from '../api/groupStatus.ts';
+import { queueFieldsOf } from '../queues/settings.ts';
+import { isDying } from './listing.ts';
+import { settingsOf } from './settings.ts';
 
 export function groupsLineOf({ all }: GroupsSnapshot): string {
-  const groups = all.map((group) => ({
-    ...settingsOf(group.row),
-    // A group that is created with these settings begins the restore of its queue (queues/restoring.ts).
-    queue: group.row.queue && { ...queueFieldsOf(group.row.queue), restoring: true },
-    letters: takenLettersOf(group),
-  }));
+  const groups = all.map(
+    (group): ListedGroup => ({
+      ...settingsOf(group.row),
+      // A group that is created with these settings begins the restore of its queue (queues/restoring.ts).
+      queue: group.row.queue && { ...queueFieldsOf(group.row.queue), restoring: true },
+      letters: takenLettersOf(group),
+    }),
+  );
   return `${JSON.stringify({ groups })}\n`;
 }
 
-function takenLettersOf({ letters }: Group): TakenLetters {
+function takenLettersOf({ letters }: Group): ListedGroup['letters'] {
   const finished: string[] = [];
   const replaying: string[] = [];
   for (const { offset, waitsIn } of letters.taken.values())

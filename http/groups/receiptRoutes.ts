@@ -1,64 +1,113 @@
 /** `ack`, `fail` and `renew`. Each part of such a call is one write, together with its results (R54). */
 
 import type { Part } from '../../actors/facade.ts';
-import { type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { deadLettersOf, type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { type Call, callOf } from '../request/writes.ts';
+import type { Field } from '../api/fields.ts';
+import * as api from '../api/leases.ts';
+import { parseBody } from '../api/parse.ts';
+import { requireRights } from '../auth/routeRights.ts';
+import type { WriteOptions } from '../request/writes.ts';
+import { answered, type Input, route } from '../routing/route.ts';
 import type { Result, WriteNeeds } from '../streams/calls.ts';
 import { answerParts, type Each, mapParts, partsIn, writeParts } from '../streams/parts.ts';
 import { denialToAppend, outcomesOf, type Written } from '../streams/transactions.ts';
-import { type ReceiptCall, type ReceiptKind, receiptCallIn } from './bodies.ts';
 import { errorFor, groupFor } from './calls.ts';
 import { waitForLetters } from './deaths.ts';
+import { acknowledgementOf, failureOf, renewalOf, type Settlement } from './settlements.ts';
 
 interface ReceiptPart {
-  readonly wanted: ReceiptCall;
+  readonly settlement: Settlement;
   readonly key: string | undefined;
+}
+
+/** Writes the parts of one call, and resolves with the JSON or the error of each. */
+export type Settle = (
+  edge: WriteNeeds,
+  ctx: Exchange,
+  name: string,
+  parts: Each<ReceiptPart>,
+  options: WriteOptions,
+) => Promise<Each<string>>;
+
+export const endLeases: Settle = async (edge, ctx, name, parts, options) =>
+  outcomesOf(edge, writtenOf(name, parts, await writeToGroup(edge, ctx, name, parts, options)));
+
+export const failLeases: Settle = async (edge, ctx, name, parts, options) => {
+  const written = writtenOf(name, parts, await writeToGroup(edge, ctx, name, parts, options));
+  await waitForDeaths(edge, written, options);
+  return outcomesOf(edge, written);
+};
+
+export const renewLeases: Settle = async (edge, ctx, name, parts, options) => {
+  const before = leaseMsOf(edge, name);
+  const written = writtenOf(name, parts, await writeToGroup(edge, ctx, name, parts, options));
+  // The setting may change before or after a renewal, so the caller takes the shorter time.
+  const renewed: api.Renewed = { offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) };
+  const json = JSON.stringify(renewed);
+  return mapParts(written, () => json);
+};
+
+export const acknowledgeMessages = route(
+  api.acknowledgeMessages,
+  settling(api.acknowledgement, acknowledgementOf, endLeases),
+);
+export const failMessage = route(api.failMessage, settling(api.failure, failureOf, failLeases));
+export const renewLease = route(api.renewLease, settling(api.renewal, renewalOf, renewLeases));
+
+/** Returns the handler of a call whose parts have this body. */
+function settling<Body>(
+  field: Field<Body>,
+  settlementOf: (body: Body) => Settlement,
+  settle: Settle,
+): (input: Input<typeof api.renewLease>) => Promise<typeof answered> {
+  return async ({ edge, ctx, params: { name }, write }) => {
+    const parts = partsIn(edge, ctx, write, (body, key) => {
+      try {
+        const settlement = settlementOf(parseBody(field, body));
+        return denialToSettle(edge, ctx, name, settlement) ?? { settlement, key };
+      } catch (error) {
+        if (error instanceof HttpError) return error;
+        throw error;
+      }
+    });
+    answerParts(ctx, await settle(edge, ctx, name, parts, write), true);
+    return answered;
+  };
+}
+
+function denialToSettle(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  name: string,
+  { outcome, appends }: Settlement,
+): HttpError | undefined {
+  if (!edge.access.isNeeded) return undefined;
+  return (
+    (outcome && edge.access.refusalOf(ctx.req, [`write:${prefixOf(name)}`])) ??
+    denialToAppend(edge, ctx, appends) ??
+    requireRights(edge, ctx, [`write=${deadLettersOf(name)}`])
+  );
 }
 
 const afterReceipt = { steps: 1, contents: 1 };
 const afterOutcome = { steps: 2, contents: 3 };
 
-export const postReceipt = (edge: WriteNeeds, ctx: Exchange, name: string, kind: ReceiptKind): Promise<void> =>
-  settleLease(edge, ctx, name, kind, (body) => receiptCallIn(kind, body));
-
-export async function settleLease(
-  edge: WriteNeeds,
-  ctx: Exchange,
-  name: string,
-  kind: ReceiptKind,
-  parse: (body: Buffer) => ReceiptCall | HttpError,
-): Promise<void> {
-  const call = await callOf(edge, ctx, { isKeyed: true });
-  if (!call) return;
-  const parts = partsIn(edge, ctx, call, (body, key) => {
-    const wanted = parse(body);
-    if (wanted instanceof HttpError) return wanted;
-    const denial =
-      wanted.outcome && edge.access.isNeeded ? edge.access.refusalOf(ctx.req, [`write:${prefixOf(name)}`]) : undefined;
-    return denial ?? denialToAppend(edge, ctx, wanted.appends) ?? { wanted, key };
-  });
-  const before = leaseMsOf(edge, name);
-  const written = mapParts(await writeToGroup(edge, ctx, name, parts, call), (result, i) => {
+const writtenOf = (name: string, parts: Each<ReceiptPart>, results: Each<Result>): Each<Written> =>
+  mapParts(results, (result, i) => {
     if (result.head?.kind === 'refused') return errorFor(result.head, name);
-    const { appends, outcome } = (parts[i] as ReceiptPart).wanted;
+    const { appends, outcome } = (parts[i] as ReceiptPart).settlement;
     return { appends, result, earlier: outcome ? afterOutcome : afterReceipt };
   });
-  if (kind === 'fail') await waitForDeaths(edge, written, call);
-  if (kind !== 'renew') return answerParts(ctx, await outcomesOf(edge, written), true);
-  // The setting may change before or after a renewal, so the caller takes the shorter time.
-  const renewed = JSON.stringify({ offsets: [], lease_ms: Math.min(before, leaseMsOf(edge, name)) });
-  answerParts(
-    ctx,
-    mapParts(written, () => renewed),
-    true,
-  );
-}
 
 /** A worker that has reported a last failure finds its dead letter, and the stream's next message. */
-function waitForDeaths({ node }: WriteNeeds, written: Each<Written>, { timeoutMs }: Call): Promise<void> | undefined {
+function waitForDeaths(
+  { node }: WriteNeeds,
+  written: Each<Written>,
+  { timeoutMs }: WriteOptions,
+): Promise<void> | undefined {
   const heads = written.map((part) => (part instanceof HttpError ? undefined : part.result.head));
   const dead = heads.flatMap((head) => (head?.kind === 'position' && head.position.isDead ? head.position : []));
   return (
@@ -85,40 +134,25 @@ async function writeToGroup(
   ctx: Exchange,
   name: string,
   parts: Each<ReceiptPart>,
-  call: Call,
+  options: WriteOptions,
 ): Promise<Each<Result>> {
   if (parts.every((part) => part instanceof HttpError)) return parts;
-  const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs });
+  const group = await groupFor(edge, ctx, name, { timeoutMs: options.timeoutMs });
   if (group instanceof HttpError) return mapParts(parts, () => group);
   const requests = mapParts(parts, (part) => requestOf(group.row.id, part));
-  const results = await writeParts(edge, ctx, requests, call);
+  const results = await writeParts(edge, ctx, requests, options);
   if (!results.some(missesGroup)) return results;
   // This node may have been behind, and a newer group may have the name by now.
   const missing = parts.filter((_, i) => missesGroup(results[i]));
-  const repeated = [...(await writeToGroup(edge, ctx, name, missing, call))];
+  const repeated = [...(await writeToGroup(edge, ctx, name, missing, options))];
   return results.map((result) => (missesGroup(result) ? (repeated.shift() as Result | HttpError) : result));
 }
 
-function requestOf(group: GroupId, { wanted, key }: ReceiptPart): Part {
-  const { kind, receipt, error, retryAfterMs, isPermanent, isAlone, keepsPlace, startedMsAgo, hold, appends } = wanted;
-  const head =
-    kind === 'rest'
-      ? { kind, group, receipt, ms: wanted.restMs }
-      : {
-          kind,
-          group,
-          receipt,
-          error,
-          retryAfterMs,
-          isPermanent,
-          isAlone,
-          keepsPlace,
-          startedMsAgo,
-          hold,
-          thrown: wanted.thrown,
-        };
-  if (!wanted.outcome) return { steps: [{ head, messages: [] }, ...appends], key };
-  const { result } = wanted.outcome;
-  const outcome = Buffer.from(result === undefined ? '{"state":"done"}' : `{"state":"done","result":${result}}`);
-  return { steps: [{ head, messages: [] }, { head: { kind: 'complete' }, messages: [outcome] }, ...appends], key };
+function requestOf(group: GroupId, { settlement, key }: ReceiptPart): Part {
+  const { outcome, appends } = settlement;
+  const first = { head: settlement.requestTo(group), messages: [] };
+  if (!outcome) return { steps: [first, ...appends], key };
+  const { result } = outcome;
+  const message = Buffer.from(result === undefined ? '{"state":"done"}' : `{"state":"done","result":${result}}`);
+  return { steps: [first, { head: { kind: 'complete' }, messages: [message] }, ...appends], key };
 }

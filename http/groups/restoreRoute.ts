@@ -3,81 +3,94 @@
 import type { StreamsView } from '../../actors/facade.ts';
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
-import { formatOfJobs, formatOfRestoredGroups } from '../../actors/protocol/streams/limits.ts';
+import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
+import { formatOfJobs, formatOfRestoredGroups, shortened } from '../../actors/protocol/streams/limits.ts';
 import type { RefusalReason } from '../../actors/protocol/streams/operations.ts';
-import { refuse, sendNothing } from '../answer/answer.ts';
-import { HttpError, invalid } from '../answer/errors.ts';
+import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { requireRights } from '../auth/routeRights.ts';
+import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { putQueues, releasesFor } from '../queues/restoring.ts';
 import { nextToken } from '../request/lamportTime.ts';
-import { callOf } from '../request/writes.ts';
+import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
-import { submit, type WriteNeeds } from '../streams/calls.ts';
+import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToUse, groupFailureOf } from './calls.ts';
-import { type Restoration, restorationIn } from './restoration.ts';
 
 /** A call with an empty body writes nothing. It shows whether the cluster can restore groups. */
-export async function postRestore(edge: WriteNeeds, ctx: Exchange): Promise<void> {
-  const call = await callOf(edge, ctx);
-  if (!call) return;
-  const restoration = restorationIn(call.body);
-  if (restoration instanceof HttpError) return refuse(ctx, restoration);
-  const view = await viewAt(edge.node, { timeoutMs: call.timeoutMs, linearizable: true });
-  if (view instanceof HttpError) return refuse(ctx, view);
-  if (view.format < (restoration.queues || restoration.firstOffset ? formatOfJobs : formatOfRestoredGroups))
-    return refuse(ctx, new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`));
-  if (restoration.firstOffset) return skipOffsets(edge, ctx, restoration.firstOffset, view);
-  const ids = new Map<string, GroupId>();
-  for (const name of new Set([...restoration.positions.map(({ group }) => group), ...restoration.resume])) {
-    const row = view.table.groups.named(name)?.row;
-    if (!row) return refuse(ctx, groupFailureOf('groupNotFound', name));
-    const denial = denialToUse(edge, ctx, row);
-    if (denial) return refuse(ctx, denial);
-    ids.set(name, row.id);
-  }
-  const requests = requestsFor(restoration, ids, view);
-  if (requests instanceof HttpError) return refuse(ctx, requests);
-  setHeaders(ctx, { 'Lamport-Time': nextToken(call.lamportTime, view.commit) });
-  const queues = restoration.queues ?? (restoration.isEnd ? releasesFor(edge, ctx, view) : []);
-  if (!(await putQueues(edge, ctx, queues, call))) return;
-  if (requests.length === 0) return sendNothing(ctx);
+export const restoreGroups = route(api.restoreGroups, async ({ edge, ctx, body, write }) => {
+  const { positions = [], resume = [], queues, first_offset: firstOffset } = body;
+  const view = orThrow(await viewAt(edge.node, { timeoutMs: write.timeoutMs, linearizable: true }));
+  if (view.format < (queues || firstOffset ? formatOfJobs : formatOfRestoredGroups))
+    throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
+  if (firstOffset) return skipOffsets(edge, ctx, firstOffset, view);
+
+  const names = new Set([...positions.map(({ group }) => group), ...resume]);
+  const ids = new Map([...names].map((name) => [name, usableGroupIn(edge, ctx, view, name)]));
+  const idOf = (name: string): GroupId => ids.get(name) as GroupId;
+  const requests = [
+    ...positions.map((position) => placementOf(view, idOf(position.group), position)),
+    ...resume.map((name): GroupRequest => ({ kind: 'control', group: idOf(name), action: 'resume', stream: null })),
+  ];
+  setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, view.commit) });
+
+  // A restore ends with a call that has only `resume`, even if that is empty.
+  const isEnd = body.resume !== undefined && positions.length === 0;
+  const queueChanges = (queues ?? []).map(
+    ({ queue, keep_finished: keep = null, restoring }): PutQueueRequest => ({
+      kind: 'putQueue',
+      name: queue,
+      keep,
+      isRestoring: restoring,
+    }),
+  );
+  await putQueues(edge, ctx, isEnd ? releasesFor(edge, ctx, view) : queueChanges, write);
+  if (requests.length === 0) return undefined;
   const steps = requests.map((head) => ({ head, messages: [] }));
-  const result = await submit(edge, ctx, steps, call);
-  if (result?.head?.kind === 'refused') refuse(ctx, errorFor(result.head.reason));
-  else if (result) sendNothing(ctx);
-}
+  const { head } = await commit(edge, ctx, steps, write);
+  if (head?.kind === 'refused') throw errorFor(head.reason);
+  return undefined;
+});
 
 /** Offsets and lease numbers are Lamport times, so all later ones are at least `firstOffset`. */
-async function skipOffsets(edge: WriteNeeds, ctx: Exchange, firstOffset: number, view: StreamsView): Promise<void> {
-  const denial = requireRights(edge, ctx, ['write']);
-  if (denial) return refuse(ctx, denial);
+async function skipOffsets(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  firstOffset: number,
+  view: StreamsView,
+): Promise<undefined> {
   if (view.table.size > 0 && view.commit < firstOffset)
-    return refuse(ctx, invalid('"first_offset" needs a new cluster, but this one has streams'));
+    throw invalid('"first_offset" needs a new cluster, but this one has streams');
   const outcome = await edge.node.order({ revision: null, change: { first_offset: firstOffset } });
-  if (outcome.kind !== 'done') return refuse(ctx, refusalIn(outcome), true);
+  if (outcome.kind !== 'done') throw refusalIn(outcome);
   setHeaders(ctx, { 'Lamport-Time': view.commit });
-  sendNothing(ctx);
+  return undefined;
 }
 
-function requestsFor(
-  { positions, resume }: Restoration,
-  ids: ReadonlyMap<string, GroupId>,
-  view: StreamsView,
-): GroupRequest[] | HttpError {
-  const idOf = (name: string): GroupId => ids.get(name) as GroupId;
-  const requests: GroupRequest[] = [];
-  for (const { group, stream, acknowledged, ...state } of positions) {
-    const row = view.table.named(stream);
-    // A stream of another group gets the same answer as a missing one, because the caller may have no right to know of it.
-    if (!row || !view.table.groups.covering(stream).some((each) => each.row.name === group))
-      return groupFailureOf('streamNotInGroup', group);
-    requests.push({ kind: 'place', group: idOf(group), stream: row.id, count: row.cut.count + acknowledged, ...state });
-  }
-  for (const group of resume) requests.push({ kind: 'control', group: idOf(group), action: 'resume', stream: null });
-  return requests;
+function usableGroupIn(edge: WriteNeeds, ctx: Exchange, { table }: StreamsView, name: string): GroupId {
+  const row = table.groups.named(name)?.row;
+  if (!row) throw groupFailureOf('groupNotFound', name);
+  return orThrow(denialToUse(edge, ctx, row) ?? row.id);
+}
+
+function placementOf({ table }: StreamsView, group: GroupId, position: api.RestoredPosition): GroupRequest {
+  const row = table.named(position.stream);
+  // A stream of another group gets the same answer as a missing one, because the caller may have no right to know of it.
+  if (!row || !table.groups.covering(position.stream).some((each) => each.row.id === group))
+    throw groupFailureOf('streamNotInGroup', position.group);
+  return {
+    kind: 'place',
+    group,
+    stream: row.id,
+    offset: position.offset,
+    count: row.cut.count + position.acknowledged, // A listing leaves out the truncated messages.
+    isPaused: position.paused,
+    failures: position.failures,
+    error: position.error === undefined ? null : shortened(position.error),
+    isDead: position.permanent,
+    retryAt: position.retry_at ?? 0,
+  };
 }
 
 function errorFor(reason: RefusalReason): HttpError {

@@ -7,46 +7,49 @@ import { isError, type StreamsView } from '../../actors/facade.ts';
 import type { ControlRequest } from '../../actors/protocol/groups/requests.ts';
 import type { Position } from '../../actors/protocol/groups/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { refuse, sendJson } from '../answer/answer.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
+import type * as api from '../api/groups.ts';
 import { nextToken } from '../request/lamportTime.ts';
-import type { Call } from '../request/writes.ts';
+import type { WriteOptions } from '../request/writes.ts';
+import { answered, type ResultOf } from '../routing/route.ts';
+import { setHeaders } from '../streams/answers.ts';
 import { type WriteNeeds, write } from '../streams/calls.ts';
-import { errorFor, groupFor } from './calls.ts';
+import { errorAfter, errorFor, groupFor } from './calls.ts';
 import { waitsForRetry } from './listing.ts';
 
 const retriesInWrite = 500;
 
-export async function retryAll(edge: WriteNeeds, ctx: LiveExchange, name: string, call: Call): Promise<void> {
-  if (call.key !== undefined)
-    return refuse(
-      ctx,
-      new HttpError('HEADER_INVALID', '"all" takes several writes, so it cannot have an Idempotency-Key'),
-    );
-  const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs, linearizable: true });
-  if (group instanceof HttpError) return refuse(ctx, group);
+export async function retryAll(
+  edge: WriteNeeds,
+  ctx: LiveExchange,
+  name: string,
+  options: WriteOptions,
+): Promise<ResultOf<typeof api.retryStream>> {
+  if (options.key !== undefined)
+    throw new HttpError('HEADER_INVALID', '"all" takes several writes, so it cannot have an Idempotency-Key');
+  const group = orThrow(await groupFor(edge, ctx, name, { timeoutMs: options.timeoutMs, linearizable: true }));
   const backoffs = [...group.held.values()].filter(waitsForRetry);
   let count = 0;
-  const fail = (error: HttpError): void => {
-    const detail = `${error.detail ?? 'a write failed'}; ${count} back-offs were ended before that`;
-    refuse(ctx, count === 0 ? error : new HttpError(error.code, detail, undefined, { outcome: 'unknown' }), true);
-  };
+  const failure = (error: HttpError): HttpError => errorAfter(error, count, 'back-offs were ended');
   for (let next = 0; !ctx.res.closed; ) {
     const view = edge.node.streams.view();
-    if (isError(view)) return fail(refusalOf(view));
-    if (next >= backoffs.length)
-      return sendJson(ctx, 200, { streams: count }, ['Lamport-Time', `${nextToken(call.lamportTime, view.commit)}`]);
+    if (isError(view)) throw failure(refusalOf(view));
+    if (next >= backoffs.length) {
+      setHeaders(ctx, { 'Lamport-Time': nextToken(options.lamportTime, view.commit) });
+      return { streams: count };
+    }
     const steps = backoffs.slice(next, next + retriesInWrite).flatMap((position) => retryOf(view, position) ?? []);
-    const result = steps.length > 0 ? await write(edge, steps, call) : undefined;
-    if (result instanceof HttpError) return fail(result);
+    const result = steps.length > 0 ? await write(edge, steps, options) : undefined;
+    if (result instanceof HttpError) throw failure(result);
     if (result?.head?.kind === 'refused') {
-      if (result.head.reason !== 'streamNotInGroup') return fail(errorFor(result.head, name));
+      if (result.head.reason !== 'streamNotInGroup') throw failure(errorFor(result.head, name));
       continue; // A stream has just been deleted, and the next view leaves it out.
     }
     count += steps.length;
     next += retriesInWrite;
   }
+  return answered;
 }
 
 /** Returns undefined unless the stream is still in the same back-off. */

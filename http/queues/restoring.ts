@@ -5,60 +5,48 @@
  * the settings in the backup, and ends with a `resume`. So a backup's listing marks each queue as `restoring`, and those two calls do the rest.
  */
 import type { StreamsView } from '../../actors/facade.ts';
-import { objectIn } from '../../actors/protocol/formats/json.ts';
 import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
 import { companionOf, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
 import type { PutQueueRequest } from '../../actors/protocol/jobs/requests.ts';
 import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
-import { refuse } from '../answer/answer.ts';
-import { HttpError } from '../answer/errors.ts';
+import { orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import type { QueueInBackup } from '../api/groupSettings.ts';
 import { errorFor } from '../groups/calls.ts';
-import { Fields } from '../request/fields.ts';
-import type { Call } from '../request/writes.ts';
-import { submit, type WriteNeeds } from '../streams/calls.ts';
+import type { WriteOptions } from '../request/writes.ts';
+import { commit, type WriteNeeds } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
 import { denialToWork } from './calls.ts';
-import { keepFinishedIn } from './settings.ts';
 
-/**
- * Each queue takes a write of its own, because the leader checks the limit on groups against the table before a write. If one fails,
- * this answers the client and resolves to false.
- */
+/** Each queue takes a write of its own, because the leader checks the limit on groups against the table before a write. */
 export async function putQueues(
   edge: WriteNeeds,
   ctx: Exchange,
   requests: readonly PutQueueRequest[],
-  call: Call,
-): Promise<boolean> {
-  const denial = requests.map(({ name }) => denialToWork(edge, ctx, name)).find(Boolean);
-  if (denial) {
-    refuse(ctx, denial);
-    return false;
+  options: WriteOptions,
+): Promise<void> {
+  for (const request of requests) {
+    const { head } = await commit(edge, ctx, [{ head: request, messages: [] }], options);
+    if (head?.kind === 'refused') throw errorFor(head, request.name);
   }
-  for (const head of requests) {
-    const result = await submit(edge, ctx, [{ head, messages: [] }], call);
-    if (result?.head?.kind === 'refused') refuse(ctx, errorFor(result.head, head.name));
-    if (result?.head?.kind !== 'group') return false;
-  }
-  return true;
 }
 
-/** The suspension that the `PUT` of a group asks for, if any. An existing group is never suspended, because it may be in use. */
+/**
+ * The suspension that the `PUT` of a group asks for, if any. An existing group is never suspended, because it may be in use. Only a
+ * worker of the queue may suspend it.
+ */
 export async function suspensionFor(
-  { node }: WriteNeeds,
+  edge: WriteNeeds,
+  ctx: Exchange,
   { name, streams }: PutGroupRequest,
-  { body, timeoutMs }: Call,
-): Promise<PutQueueRequest | undefined | HttpError> {
-  const { queue } = objectIn(body);
-  if (Object(queue).restoring !== true || streams !== `${prefixOf(name)}*` || !queueNamePattern.test(name))
-    return undefined;
-  const fields = new Fields(Buffer.from(JSON.stringify(queue)), ['ready', 'keep_finished', 'restoring'], 'queue');
-  const keep = keepFinishedIn(fields);
-  const view = fields.error ?? (await viewAt(node, { timeoutMs, linearizable: true }));
-  if (view instanceof HttpError) return view;
+  { keep_finished: keep }: QueueInBackup,
+  { timeoutMs }: WriteOptions,
+): Promise<PutQueueRequest | undefined> {
+  if (streams !== `${prefixOf(name)}*` || !queueNamePattern.test(name)) return undefined;
+  const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: true }));
   if (view.format < formatOfJobs || view.table.groups.named(name)) return undefined;
-  return { kind: 'putQueue', name, keep, isRestoring: true };
+  orThrow(denialToWork(edge, ctx, name));
+  return { kind: 'putQueue', name, keep: keep ?? null, isRestoring: true };
 }
 
 /** The releases that a `resume` implies. A queue whose companion group is paused is released when that is resumed. */

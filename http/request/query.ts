@@ -100,12 +100,6 @@ export function integerOf(
   return invalid(`${name} must be an integer from ${min} to ${max}`);
 }
 
-export function booleanOf(query: Query, name: string, otherwise: boolean): boolean | HttpError {
-  const text = query.get(name) ?? `${otherwise}`;
-  if (text === 'true' || text === 'false') return text === 'true';
-  return invalid(`${name} must be true or false`);
-}
-
 export const defaultTimeoutMs = 10_000;
 export const maxTimeoutMs = 60_000;
 

@@ -3,11 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { abandon, refuse } from '../answer/answer.ts';
-import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import type { Edge } from '../edge.ts';
-import { readBody } from './body.ts';
 import { lamportTimeOf } from './lamportTime.ts';
 import { integerOf, maxTimeoutMs, parametersOf, parseInteger, parseQuery, type Query } from './query.ts';
 
@@ -20,7 +17,6 @@ export interface WriteOptions {
   readonly keySince?: Lamport | undefined;
 }
 export type WriteHead = WriteOptions & { readonly query: Query };
-export type Call = WriteHead & { readonly body: Buffer };
 /** A call that writes to the log. `body` has the bytes that the client sent. */
 export type Write = WriteOptions & { readonly body: Buffer };
 
@@ -65,24 +61,6 @@ export function writeOptionsOf(node: NodeFacade, { req, parts }: Exchange, timeo
   const key = orThrow(keyOf(req));
   const keySince = orThrow(keySinceOf(req, parts !== undefined || key !== undefined));
   return { timeoutMs, lamportTime, key, keySince };
-}
-
-/** Reads a whole call to a stream or a group. If that fails, it answers the client and resolves to undefined. */
-export async function callOf(
-  { node, limits, bodyRoom }: Pick<Edge, 'node' | 'limits' | 'bodyRoom'>,
-  ctx: Exchange,
-  rules: WriteRules = {},
-): Promise<Call | undefined> {
-  const head = writeHeadOf(node, ctx.req, { ...rules, mayRemove: true }, ctx.parts !== undefined);
-  if (head instanceof HttpError) return void refuse(ctx, head);
-  const { query, timeoutMs, lamportTime, key, keySince } = head;
-  const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
-  const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, bounds));
-  if (body === undefined) return void abandon(ctx);
-  if (body instanceof HttpError) return void refuse(ctx, body);
-  if (body.length > 0 && ctx.req.method === 'DELETE')
-    return void refuse(ctx, invalid('DELETE takes no body, so nothing was deleted'));
-  return { body, query, timeoutMs, lamportTime, key, keySince };
 }
 
 /** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */

@@ -8,9 +8,6 @@ import * as api from '../api/sockets.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { groupCalls, inGroup } from '../groups/routes.ts';
-import { inQueue, queueCalls } from '../queues/routes.ts';
-import { optionCheck } from '../request/options.ts';
 import { dispatcherOf } from '../routing/dispatch.ts';
 import { type PathMatcher, pathMatcherOf } from '../routing/paths.ts';
 import { answered, koaRoute, type Route } from '../routing/route.ts';
@@ -53,42 +50,6 @@ export interface SocketRoute {
   readonly handle: Handler;
 }
 
-/** Returns the name of the group or queue. Clients escape only the `@` in a name. */
-const nameIn = (path: string): string => (path.split('/')[3] ?? '').replaceAll('%40', '@');
-
-const handlers: readonly (readonly [method: string, pattern: string, handle: Handler])[] = [
-  ...groupCalls.map(([method, pattern, handle]): [string, string, Handler] => [
-    method,
-    pattern,
-    (edge, ctx, path) => inGroup(edge, ctx, nameIn(path), handle),
-  ]),
-  ...queueCalls.map(([method, pattern, handle]): [string, string, Handler] => [
-    method,
-    pattern,
-    (edge, ctx, path) => inQueue(edge, ctx, nameIn(path), handle),
-  ]),
-];
-
-/** The routes whose calls can have several parts. */
-const jointRoutes = /^\/v1\/(?:append|groups\/:name\/(?:ack|fail|renew))$/;
-
-const routes = handlers.map(([method, pattern, handler]) => {
-  const optionErrorOf = optionCheck(method, pattern);
-  const takesParts = jointRoutes.test(pattern);
-  const handle: Handler = (edge, ctx, path) => {
-    if (takesParts) ctx.res.setHeader('Max-Parts', String(maxParts));
-    else if (ctx.parts) return refuse(ctx, invalid('only an append, ack, fail or renew can have "keys"'));
-    const error = optionErrorOf(ctx.req);
-    return error ? refuse(ctx, error) : handler(edge, ctx, path);
-  };
-  return {
-    method,
-    pattern,
-    handle,
-    paths: new RegExp(`^${pattern.replace(':name', '[^/]+').replace('*name', '.+')}$`),
-  };
-});
-
 const notCarried: SocketRoute = {
   pattern: 'other',
   handle: (_, ctx) => refuse(ctx, new HttpError('NOT_FOUND', 'a socket does not carry this call; use HTTP')),
@@ -96,10 +57,7 @@ const notCarried: SocketRoute = {
 
 export function socketRouterOf(all: readonly Route[]): (req: IncomingMessage, path: string) => SocketRoute {
   const carried = all.filter(({ call }) => call.onSocket).map(socketRouteFor);
-  return ({ method }, path) =>
-    carried.find((route) => route.method === method && route.matches(path)) ??
-    routes.find((route) => route.method === method && route.paths.test(path)) ??
-    notCarried;
+  return ({ method }, path) => carried.find((route) => route.method === method && route.matches(path)) ?? notCarried;
 }
 
 function socketRouteFor(route: Route): SocketRoute & Pick<PathMatcher, 'matches'> & { readonly method: string } {

@@ -12,7 +12,6 @@ import { newestFormat } from '../../actors/protocol/membership/configuration.ts'
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import { formatFor, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { refuse } from '../answer/answer.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
@@ -79,22 +78,6 @@ export async function commit(
   const result = await write(edge, steps, options);
   if (result instanceof HttpError)
     throw steps.some(({ head }) => head.kind !== 'append' || head.producer) ? result.repeatable() : result;
-  setHeaders(ctx, { 'Lamport-Time': result.token });
-  return result;
-}
-
-/** If the write fails without a logged result, this answers the client and resolves to undefined. */
-export async function submit(
-  edge: WriteNeeds,
-  ctx: Exchange,
-  steps: readonly Step<StreamRequest>[],
-  options: WriteOptions,
-): Promise<Result | undefined> {
-  const result = await write(edge, steps, options);
-  if (result instanceof HttpError) {
-    const isRetrySafe = options.key !== undefined || steps.some(({ head }) => head.kind !== 'append' || head.producer);
-    return void refuse(ctx, result, isRetrySafe || result.outcome === 'not_done');
-  }
   setHeaders(ctx, { 'Lamport-Time': result.token });
   return result;
 }

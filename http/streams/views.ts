@@ -10,7 +10,6 @@ import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { ReadQuery } from '../api/common.ts';
 import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
-import { consistencyOf, type Query, timeoutOf } from '../request/query.ts';
 import { failureOf, setHeaders } from './answers.ts';
 
 const formatPollMs = 20;
@@ -47,28 +46,6 @@ export async function viewToRead(
   const lamportTime = Math.max(token ?? 0, linearizable ? 0 : offset);
   const view = orThrow(await viewAt(node, { linearizable, lamportTime, timeoutMs }));
   setHeaders(ctx, { 'Lamport-Time': nextToken(token, view.commit) });
-  return view;
-}
-
-/** Reads are linearizable unless the client asks for less. A session read waits until this node has reached its offset. */
-export async function viewFor(
-  node: NodeFacade,
-  ctx: Exchange,
-  query: Query,
-  offset: Lamport = 0,
-): Promise<StreamsView | HttpError> {
-  const linearizable = !query.has('consistency') || consistencyOf(query);
-  if (linearizable instanceof HttpError) return linearizable;
-  const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof HttpError) return timeoutMs;
-  const token = lamportTimeOf(node, ctx.req);
-  if (token instanceof HttpError) return token;
-  const view = await viewAt(node, {
-    linearizable,
-    lamportTime: Math.max(token ?? 0, linearizable ? 0 : offset),
-    timeoutMs,
-  });
-  if (!(view instanceof HttpError)) setHeaders(ctx, { 'Lamport-Time': nextToken(token, view.commit) });
   return view;
 }
 

@@ -5,8 +5,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText, parseOffset } from '../../actors/protocol/streams/envelopes.ts';
 import { HttpError } from '../../http/answer/errors.ts';
-import { receiptCallIn } from '../../http/groups/bodies.ts';
-import { parseReceipt, receiptText } from '../../http/groups/receipts.ts';
+import { failure } from '../../http/api/leases.ts';
+import { parseBody } from '../../http/api/parse.ts';
+import { parseReceipt, receiptText } from '../../http/api/receipts.ts';
+import { failureOf } from '../../http/groups/settlements.ts';
 import { anyBytes, anyText, damaged, holds, part, someDamages } from './property.ts';
 import { number, receipt } from './streamDraws.ts';
 
@@ -77,8 +79,12 @@ Tokens('a damaged or random body is refused, or yields the receipt that JSON.par
     );
   holds(
     fc.property(fc.oneof({ weight: 5, arbitrary: changed }, { weight: 1, arbitrary: anyBytes }), (body) => {
-      const call = receiptCallIn('fail', body);
-      if (!(call instanceof HttpError)) assert.is(receiptText(call.receipt), JSON.parse(String(body)).receipt);
+      try {
+        const { receipt: read } = failureOf(parseBody(failure, body)).requestTo(1);
+        assert.is(receiptText(read), JSON.parse(String(body)).receipt);
+      } catch (error) {
+        if (!(error instanceof HttpError)) throw error;
+      }
     }),
     5,
   );

@@ -11,8 +11,8 @@ import type { ErrorCode } from '../../answer/errors.ts';
 import type { AnswerHeader } from '../../api/answerHeaders.ts';
 import type { Topic as Group, Translations as Said, WebSocketTalk } from '../../api/call.ts';
 import type { Example } from '../../api/examples.ts';
+import type { Schema } from '../../api/jsonSchema.ts';
 import type { Right } from '../../auth/rights.ts';
-import type { Schema } from './legacySchema.ts';
 
 export { type Language, languages, topics as groups } from '../../api/call.ts';
 export { refused, sentJson as jsonBody } from '../../api/examples.ts';

@@ -5,7 +5,7 @@ import { erasedLetter } from '../../../actors/protocol/groups/letters.ts';
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import { LettersRestore } from '../../../command/backup/lettersRestore.ts';
 import type { StreamPiece } from '../../../command/backup/streamsFile.ts';
-import type { ListedGroup } from '../../../http/groups/progress.ts';
+import type { ListedGroup } from '../../../http/api/groupStatus.ts';
 
 const Letters = suite('restoring dead letters');
 

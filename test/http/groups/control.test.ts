@@ -86,16 +86,16 @@ test('bad input to these calls is refused with its cause', async ([node]) => {
   const { receipt } = (await group.call('claim')).json;
   for (const [kind, body, error] of [
     ['fail', { receipt, retry_after_ms: 31 * 86_400_000 }, /^400 "retry_after_ms" must be/],
-    ['fail', { receipt, retry_after_ms: 1, permanent: true }, /^400 a permanent failure cannot/],
+    ['fail', { receipt, retry_after_ms: 1, permanent: true }, /^400 .*"permanent" together with "retry_after_ms"/],
     ['fail', { receipt, permanent: true }, /^400 .*no message that matches/],
-    ['retry', {}, /^400 "stream" must name/],
-    ['pause', { stream: null }, /^400 "stream" is invalid/],
+    ['retry', {}, /^400 .*needs "stream" or "all"/],
+    ['pause', { stream: null }, /^400 "stream" must be the name of a stream/],
     ['pause', { stream: 'none' }, /^404 .*does not read this stream/],
     ['discard', { letter: null }, /^400 "letter" must be/],
-    ['discard', { letters: null }, /^400 "letters" must list/],
-    ['discard', { letters: [] }, /^400 "letters" must list/],
-    ['replay', { letters: [7] }, /^400 "letters" must list/],
-    ['discard', { streams: 'strict' }, /^400 .*not a field/],
+    ['discard', { letters: null }, /^400 "letters" must be a list of 1 to/],
+    ['discard', { letters: [] }, /^400 "letters" must be a list of 1 to/],
+    ['replay', { letters: [7] }, /^400 "letters\[0\]" must be an offset/],
+    ['discard', { streams: 'strict' }, /^400 .*unknown field "streams"/],
   ] as const) {
     const { status, json } = await group.call(kind, body);
     assert.match(`${status} ${json.detail}`, error);

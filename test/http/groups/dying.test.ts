@@ -3,8 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamsView } from '../../../actors/facade.ts';
 import { offsetText } from '../../../actors/protocol/streams/envelopes.ts';
+import type { ListedPosition } from '../../../http/api/groupStatus.ts';
 import { streamListsOf } from '../../../http/groups/listing.ts';
-import { type ListedPosition, positionsIn } from '../../../http/groups/progress.ts';
+import { positionsIn } from '../../../http/groups/progress.ts';
 import { atNodes } from '../../support/nodeCalls.ts';
 import { append, get, post, put } from '../jobCalls.ts';
 

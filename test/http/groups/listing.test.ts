@@ -1,7 +1,8 @@
 /** The lists of streams in `GET /v1/groups/NAME`, made from a real stream table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firstOf, shownPositions, streamListsOf } from '../../../http/groups/listing.ts';
+import { shownPositions } from '../../../http/api/groupStatus.ts';
+import { firstOf, streamListsOf } from '../../../http/groups/listing.ts';
 import { append, putGroup, StreamWorld, toGroup } from '../../support/streamWorld.ts';
 
 const Listing = suite('describing a group');

@@ -26,11 +26,11 @@ test('a lease says what its worker must know, and its calls refuse fields that c
 
   const { receipt, crashes } = await claim();
   const faults = [
-    ['renew', { suspect: true, alone: true }, /only one of "alone" and "suspect"/],
+    ['renew', { suspect: true, alone: true }, /cannot have "suspect" together with "alone"/],
     ['ack', { rest_ms: 5, keep_place: true }, /only one of/],
     ['ack', { rest_ms: 0 }, /"rest_ms" must be an integer from 1/],
     ['ack', { rest_ms: 5, appends: [{ stream: 'out', values: [1] }] }, /cannot have "appends"/],
-    ['ack', { linger: true, started_ms_ago: 0 }, /"started_ms_ago" cannot go with/],
+    ['ack', { linger: true, started_ms_ago: 0 }, /cannot have "started_ms_ago" together with/],
   ] as const;
   for (const [call, fields, fault] of faults)
     assert.match(

@@ -223,27 +223,28 @@ test(
 
 test('bad input is refused with its cause', async ([node]) => {
   const puts: [object, RegExp][] = [
-    [{}, /"streams" must be the name/],
-    [[], /must be a JSON object/],
+    [{}, /"streams" is missing, and must be the name/],
+    [[], /must be an object/],
     [{ streams: '*' }, /must not include dead\/bad/],
     [{ streams: 'dead/*' }, /must not include dead\/bad/],
     [{ streams: 'a*' }, /"streams" is invalid/],
     [{ streams: `${'a'.repeat(254)}/*` }, /at most 255 bytes/],
-    [{ streams: 'a', leaseMs: 5_000 }, /"leaseMs" is not a field/],
-    [{ streams: 'a', from: 'end' }, /"start" or "now"/],
+    [{ streams: 'a', leaseMs: 5_000 }, /unknown field "leaseMs"/],
+    [{ streams: 'a', from: 'end' }, /one of start, now/],
     ...[999, 600_001, '1000'].map((lease_ms): [object, RegExp] => [{ streams: 'a', lease_ms }, /1000 to 600000/]),
     ...[-1, 2_592_000_001, 0.5].map((backoff_ms): [object, RegExp] => [
       { streams: 'a', backoff_ms },
       /0 to 2592000000/,
     ]),
-    ...[-1, 101].map((tries): [object, RegExp] => [{ streams: 'a', tries }, /0, for no limit, or .* 1 to 100/]),
+    ...[-1, 101].map((tries): [object, RegExp] => [{ streams: 'a', tries }, /0 to 100/]),
   ];
   const assertRefused = (answer: HttpAnswer, cause: RegExp): void => {
     assert.is(errorOf(answer), '400 PARAMETER_INVALID', `${cause}`);
     assert.match(String(answer.json.detail), cause);
   };
   for (const [body, cause] of puts) assertRefused(await put(node, 'bad', body), cause);
-  assertRefused(await put(node, 'x'.repeat(65), { streams: 'a' }), /1 to 64 characters/);
+  assertRefused(await put(node, 'x'.repeat(65), { streams: 'a' }), /at most 64 bytes/);
+  assertRefused(await put(node, '-x', { streams: 'a' }), /1 to 64 characters/);
   assert.is(errorOf(await callAt(node, '/v1/groups/bad')), '404 GROUP_NOT_FOUND');
 
   await put(node, 'bad', { streams: 'bad' });
@@ -261,7 +262,7 @@ test('bad input is refused with its cause', async ([node]) => {
   ])
     assertRefused(await post(node, 'bad/ack', { receipt: wrong }), /must be a receipt/);
   assertRefused(await post(node, 'bad/ack', { receipt, appends: {} }), /must be a list/);
-  assertRefused(await post(node, 'bad/renew', { receipt, appends: [] }), /"appends" is not a field/);
+  assertRefused(await post(node, 'bad/renew', { receipt, appends: [] }), /unknown field "appends"/);
   const results = (count: number) => ({ receipt, appends: [{ stream: 'results', values: Array(count).fill(0) }] });
   assert.is(errorOf(await post(node, 'bad/ack', results(9_999))), '413 BATCH_TOO_LARGE');
   assert.is((await post(node, 'bad/ack', results(9_998))).status, 200);

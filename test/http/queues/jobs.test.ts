@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';
 import { append, get, hasMetrics, post, put, timeAt, Wall } from '../jobCalls.ts';
-import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';
+import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';
 
 const Jobs = suite('jobs over HTTP');
 const test = clusterTests(Jobs, { ports: new Wall().ports });
@@ -237,8 +237,8 @@ test("a group with other streams is not taken for a queue's", async ([one]) => {
     ['/pause', {}],
   ] as const)
     assert.is(errorOf(await queue.call('POST', path, body)), '409 GROUP_DIFFERS');
-  for (const path of ['/resume', '/complete'])
-    assert.is(errorOf(await queue.call('POST', path, {})), '404 QUEUE_NOT_FOUND');
+  assert.is(errorOf(await queue.call('POST', '/resume', {})), '404 QUEUE_NOT_FOUND');
+  assert.is(errorOf(await queue.call('POST', '/complete', { receipt: anyReceipt })), '404 QUEUE_NOT_FOUND');
 });
 
 Jobs.run();

@@ -1,5 +1,6 @@
 /** The calls to one queue. Every answer is checked against the OpenAPI document. */
 import * as assert from 'uvu/assert';
+import { receiptText } from '../../../http/api/receipts.ts';
 import { openApiOf } from '../../../http/docs/openapi/document.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import type { HttpAnswer } from '../../support/httpCall.ts';
@@ -14,6 +15,9 @@ export function bodyOf(answer: HttpAnswer): Json {
   assert.ok(answer.status < 300, `${answer.body}`);
   return answer.status === 204 ? {} : answer.json;
 }
+
+/** A valid receipt, which no claim has given out. */
+export const anyReceipt = receiptText({ stream: 1, lease: 2, offset: 3, count: 1 });
 
 export class QueueCalls {
   readonly #node: Listening;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { useFormat5 } from '../../formats/format5.ts';
 import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { get, post, put } from '../jobCalls.ts';
-import { bodyOf, type Json, QueueCalls } from './queueCalls.ts';
+import { anyReceipt, bodyOf, type Json, QueueCalls } from './queueCalls.ts';
 
 const Queues = suite('queues over HTTP');
 const test = clusterTests(Queues, { nodes: 1 });
@@ -62,6 +62,29 @@ test("the settings in a backup suspend a new queue until the restore's resume, b
   assert.equal(await queue.put(), { ...settings, ready: false });
   bodyOf(await post(node, 'restore', { resume: [] }));
   assert.equal([await queue.counts(), await queue.put()], [{}, settings]);
+});
+
+/** Too deep for `JSON.stringify`, and for anything else that recurses. */
+const deep = `${'{"cause":'.repeat(100_000)}1${'}'.repeat(100_000)}`;
+
+test('deeply nested settings and long names in a restore get a short refusal', async ([node]) => {
+  const queue = new QueueCalls(node, 'deep');
+  for (const name of ['keep_finished', 'ready', 'other']) {
+    const settings = `{"streams":"jobs/deep/*","queue":{"restoring":true,"${name}":${deep}}}`;
+    const answer = await queue.call('PUT', '', settings, 'groups');
+    assert.equal([errorOf(answer), answer.body.length < 1_000], ['400 PARAMETER_INVALID', true]);
+  }
+  assert.is(errorOf(await queue.call('GET', '', undefined, 'groups')), '404 GROUP_NOT_FOUND');
+  const answer = await post(node, 'restore', { resume: ['x'.repeat(1_000_000)] });
+  assert.equal([errorOf(answer), answer.body.length < 3_000], ['404 GROUP_NOT_FOUND', true]);
+});
+
+test('an error keeps its first five causes, however many it has', async ([node]) => {
+  const queue = new QueueCalls(node, 'causes');
+  await queue.add('a');
+  const { receipt } = bodyOf(await queue.call('POST', '/claim', {}));
+  bodyOf(await queue.call('POST', '/fail', `{"receipt":"${receipt}","error":{"message":"no","cause":${deep}}}`));
+  assert.is(JSON.stringify((await queue.status('a')).attempts).match(/"cause"/g)?.length, 5);
 });
 
 const roles = {
@@ -157,7 +180,8 @@ test(
     await queue.fill(2);
     const answers = [await callAt(node, '/v1/queues'), await post(node, 'restore', { queues: [] })];
     for (const [method, path, body] of calls) answers.push(await queue.call(method, path, body));
-    for (const path of reports) answers.push(await queue.call('POST', path, {}));
+    for (const path of reports)
+      answers.push(await queue.call('POST', path, { receipt: anyReceipt, ...(path === '/fail' && { error: 'no' }) }));
     assert.equal(
       answers.map(errorOf),
       answers.map(() => '409 FORMAT_TOO_OLD'),

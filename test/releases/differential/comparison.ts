@@ -100,6 +100,9 @@ const mayHaveWritten = ({ method, frames, after }: Request, { status }: Answer):
   return after !== undefined || (!isRead && (status < 400 || status >= 500));
 };
 
+/** The released node declares the queue of a claim before it checks the request, so even a refusal can change its state. */
+const claimsNewQueue = ({ url }: Request): boolean => url.startsWith('/v1/queues/unknown/claim');
+
 export class Comparison {
   readonly differences: Difference[] = [];
   /** The cases in which the same error has another `detail`. */
@@ -167,7 +170,8 @@ export class Comparison {
     if (detailsIn(before) !== detailsIn(after))
       this.rewordings.push({ ...one, was: detailsIn(before), is: detailsIn(after) });
     this.#unchecked = one;
-    if (mayHaveWritten(request, before) && !one.sharesScene) await this.#compareListings(one);
+    if (claimsNewQueue(request) || (mayHaveWritten(request, before) && !one.sharesScene))
+      await this.#compareListings(one);
   }
 
   async #compareListings(one: Case): Promise<void> {

@@ -15,6 +15,8 @@ export interface Correction {
    * differ, it begins with `listings`.
    */
   readonly is: RegExp;
+  /** Matches the released answer in the same way. Default: any. */
+  readonly was?: RegExp;
   /** CI sends none of the cases that need this entry. */
   readonly onlyInSoak?: boolean;
 }
@@ -38,6 +40,27 @@ export const corrections: readonly Correction[] = [
       'awaitJobs',
       'retryJobs',
       'cancelJobs',
+      'putGroup',
+      'deleteGroup',
+      'claimMessages',
+      'endClaimWait',
+      'renewLease',
+      'acknowledgeMessages',
+      'failMessage',
+      'pauseGroup',
+      'resumeGroup',
+      'retryStream',
+      'listDeadLetters',
+      'replayDeadLetters',
+      'discardDeadLetters',
+      'restoreGroups',
+      'putQueue',
+      'claimJob',
+      'renewJob',
+      'completeJob',
+      'failJob',
+      'pauseQueue',
+      'resumeQueue',
     ],
     label: /: (?:an? (?:bad|unknown|unsupported) [\w-]+|bad JSON)(?: and |, token )/,
     is: /^40[03] /,
@@ -49,6 +72,7 @@ export const corrections: readonly Correction[] = [
       'truncateStream',
       'deleteStreams',
       'appendToStreams',
+      'putGroup',
       'patchCluster',
       'reviveNode',
       'healFaults',
@@ -75,5 +99,25 @@ export const corrections: readonly Correction[] = [
     operations: ['getHealth', 'getLive', 'getReady', 'getSession'],
     label: /: path (?:with a trailing slash|in upper case), token /,
     is: /^200/,
+  },
+  {
+    reason:
+      'The rights are checked first, so a caller who lacks them learns neither the log format nor its Lamport time.',
+    operations: ['claimMessages', 'listDeadLetters', 'putQueue', 'restoreGroups'],
+    label: /, token /,
+    was: /^403 RIGHT_MISSING/,
+    is: /^403 RIGHT_MISSING/,
+  },
+  {
+    reason: 'A claim that was refused for its query or its body had declared its queue all the same.',
+    operations: ['claimJob'],
+    label: /: an unknown name and /,
+    is: /^listings/,
+  },
+  {
+    reason: 'The error repeated a name of up to 4 MB twice.',
+    operations: ['restoreGroups'],
+    label: /: body\.(?:resume\.0|positions\.0\.group) = .*\(\d{3,} characters\)/,
+    is: /^404 GROUP_NOT_FOUND/,
   },
 ];

@@ -30,9 +30,13 @@ const neededCorrections = new Set<Correction>();
 const hasBeenTried = ({ operations, onlyInSoak }: Correction): boolean =>
   (isSoak || !onlyInSoak) && (operations?.every(isChosen) ?? !chosenIds);
 
-function isCorrected({ operation, label, is }: Difference): boolean {
+function isCorrected({ operation, label, was, is }: Difference): boolean {
   const correction = corrections.find(
-    (each) => (each.operations?.includes(operation) ?? true) && each.label.test(label) && each.is.test(is),
+    (each) =>
+      (each.operations?.includes(operation) ?? true) &&
+      each.label.test(label) &&
+      (each.was?.test(was) ?? true) &&
+      each.is.test(is),
   );
   if (correction) neededCorrections.add(correction);
   return correction !== undefined;

@@ -14,7 +14,7 @@
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow, Receipt } from '../../../actors/protocol/groups/rows.ts';
 import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
-import { parseReceipt } from '../../../http/groups/receipts.ts';
+import { parseReceipt } from '../../../http/api/receipts.ts';
 import type { GroupHistory } from '../../history/groupCheckers.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';

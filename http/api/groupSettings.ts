@@ -1,0 +1,173 @@
+/** What all calls to a consumer group share: its name, the rights to it, and its settings. Pure. */
+import { membersOf } from '../../actors/protocol/formats/json.ts';
+import { type Limit, limitBounds } from '../../actors/protocol/groups/limits.ts';
+import { deadLettersOf, defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import type { Need } from './call.ts';
+import { readQuery, writeQuery } from './common.ts';
+import { maxBodyBytes } from './content.ts';
+import type { Field, ValuesOf } from './fields.ts';
+import * as field from './fields.ts';
+import type { Schema } from './jsonSchema.ts';
+import { maxNameBytes, nameAccepted, namePattern } from './names.ts';
+import { groupQueue, keepFinished } from './queues.ts';
+import * as shape from './shapes.ts';
+
+export const groupName = field.text('The name of the group.', {
+  maxBytes: maxNameBytes,
+  pattern: namePattern,
+  accepted: nameAccepted,
+});
+
+/** The right to read a group's streams depends on the stored group, so the handlers check that. */
+export const needsToUse = ({ name }: { readonly name: string }): readonly Need[] => [`write=${deadLettersOf(name)}`];
+
+const onGroup = { topic: 'groups', rights: 'scoped', params: { name: groupName }, onSocket: 'single' } as const;
+export const readingGroup = { ...onGroup, method: 'GET', effect: 'read', query: readQuery } as const;
+export const changingGroup = {
+  ...onGroup,
+  method: 'POST',
+  effect: 'change',
+  query: writeQuery,
+  isRepeatable: true,
+} as const;
+
+/** Text of any length, which the node only compares or shortens. */
+export const anyText = (description: string): Field<string, string> =>
+  field.text(description, { maxBytes: maxBodyBytes, mayBeEmpty: true, accepted: 'a string' });
+
+export const cutText = (description: string): Field<string, string> =>
+  anyText(`${description} It is cut at ${maxTextBytes} bytes.`);
+
+// ------------------------------------------------------------------------------------------------------- settings
+
+const { minLeaseMs, maxWaitMs, maxBackoffMs, maxTries } = groupLimits;
+
+const leaseTime = field.integer(
+  `How long a lease lasts unless it is renewed. A new group has ${defaultSettings.leaseMs}.`,
+  minLeaseMs,
+  maxWaitMs,
+);
+const backoff = field.integer(
+  `How long a stream waits after a failure, doubled for each earlier one, with up to a fifth of jitter. More than ${maxWaitMs} needs log format 8. A new group has ${defaultSettings.backoffMs}.`,
+  0,
+  maxBackoffMs,
+);
+const tries = field.integer(
+  `After this many failures, a message becomes a dead letter. With 0 there is no limit, and 1 needs log format 7. A new group has ${defaultSettings.tries}.`,
+  0,
+  maxTries,
+);
+const longestBackoff = field.integer(
+  `The limit for that wait. Unless you set it, it is ${defaultSettings.maxBackoffMs}, or the maximum if \`backoff_ms\` is longer than that.`,
+  0,
+  maxBackoffMs,
+);
+
+/** No part of a limit may be null, because that is how `NaN` arrives, and it must not remove the limit. */
+const limitParts = field.object(
+  'A limit of a consumer group. It replaces the previous one as a whole, so `{}` removes that. It needs log format 7.',
+  {
+    concurrency: field.optional(field.integer('The most streams that are leased at once.', 1, limitBounds.concurrency)),
+    rate: field.optional(
+      field.object('No window of `per_ms` has more than `max` starts of a message.', {
+        max: field.integer('The most messages in a window.', 1, limitBounds.max),
+        per_ms: field.integer('The length of the window.', limitBounds.minPerMs, limitBounds.maxPerMs),
+      }),
+    ),
+  },
+);
+
+const limit = shape.named(
+  'Limit',
+  field.converted(
+    limitParts,
+    ({ concurrency = 0, rate }): Limit => ({ concurrency, max: rate?.max ?? 0, perMs: rate?.per_ms ?? 0 }),
+  ),
+);
+export type ShownLimit = shape.TypeOf<typeof limit>;
+
+const groupLimit = shape.about('The limit for all workers of the group together.', limit);
+const tenantLimit = shape.about('The limit for each tenant. It does not apply to streams without a tenant.', limit);
+
+/** The settings that a group or a queue can be given. */
+export const settingFields = {
+  lease_ms: field.nullish(leaseTime),
+  backoff_ms: field.nullish(backoff),
+  tries: field.nullish(tries),
+  max_backoff_ms: field.nullish(longestBackoff),
+  limit: field.nullish(groupLimit),
+  tenant_limit: field.nullish(tenantLimit),
+};
+export type GivenSettings = ValuesOf<typeof settingFields>;
+
+const streams = field.text(
+  'The name of one stream, or a prefix such as `orders/*`. It must not include `dead/GROUP`.',
+  {
+    maxBytes: maxTextBytes,
+    accepted: 'the name of a stream, or a prefix such as "orders/*"',
+  },
+);
+
+export const shownSettings = {
+  group: groupName,
+  streams,
+  lease_ms: leaseTime,
+  backoff_ms: backoff,
+  tries,
+  max_backoff_ms: longestBackoff,
+  paused: shape.flag('Whether the whole group is paused.'),
+  limit: shape.optional(groupLimit),
+  tenant_limit: shape.optional(tenantLimit),
+  queue: shape.optional(groupQueue),
+};
+
+export const groupSettings = shape.named(
+  'GroupSettings',
+  shape.object('The settings of a consumer group.', shownSettings),
+);
+export type GroupSettings = shape.TypeOf<typeof groupSettings>;
+
+// ---------------------------------------------------------------------------------------------------- a new group
+
+const queueInBackup = field.object('The settings of a queue, as the listing for a backup has them.', {
+  ready: field.optional(field.json('It is ignored.', { maxBytes: 1024 })),
+  keep_finished: field.nullish(keepFinished),
+  restoring: field.flag('It begins the restore.'),
+});
+export type QueueInBackup = field.ValueOf<typeof queueInBackup>;
+
+const saysRestoring: Schema = { type: 'object', required: ['restoring'], properties: { restoring: { const: true } } };
+
+/** A queue's group is listed with this field, and programs send listed settings back. So only a restore looks at it. */
+const queueToRestore: Field<QueueInBackup | undefined> = {
+  ...queueInBackup,
+  schema: {
+    description:
+      'With `restoring`, a new group begins the restore of its queue, which `POST /v1/restore` ends. Otherwise it is ignored.',
+    anyOf: [queueInBackup.schema, { not: saysRestoring }],
+    'x-maxBytes': maxBodyBytes,
+  },
+  fromJson(json) {
+    const members = membersOf(json);
+    // An object without members has a name twice, and is refused.
+    const isIgnored = members ? members.get('restoring') !== 'true' : json[0] !== '{';
+    return isIgnored ? undefined : queueInBackup.fromJson(json);
+  },
+};
+
+export const newGroup = shape.named(
+  'NewGroup',
+  field.object('A consumer group. An existing group keeps the settings that are left out.', {
+    streams,
+    from: field.nullish(
+      field.oneOf('With `now`, a new group skips the messages that exist already.', ['start', 'now']),
+      'start',
+    ),
+    ...settingFields,
+    queue: field.optional(queueToRestore),
+  }),
+);
+
+/** The examples of all calls to this group read the two accounts that the examples of the streams have written. */
+export const audit = '/v1/groups/audit';

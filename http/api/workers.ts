@@ -1,0 +1,123 @@
+/** The four calls of a worker that knows nothing of streams. Pure. */
+import { call } from './call.ts';
+import { grantedTime } from './claims.ts';
+import { waitTimeout } from './common.ts';
+import { emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes } from './content.ts';
+import { example, exampleTime } from './examples.ts';
+import * as field from './fields.ts';
+import { anyText, cutText } from './groupSettings.ts';
+import { addedAt, due, failures, jobHeaders, jobId, jobTenant, jobValue } from './jobStatus.ts';
+import { ann, bob } from './jobs.ts';
+import { jobResult, option, receipt, renewed, resultErrors, resultOffsets, retryDelay } from './leases.ts';
+import { changingQueue, jobErrors, mails, needsToWork, queueErrors } from './queues.ts';
+import { receiptText } from './receipts.ts';
+import { atLeastOne, excludes } from './rules.ts';
+import * as shape from './shapes.ts';
+
+const working = { ...changingQueue, effect: 'append', needs: needsToWork, isRepeatable: true } as const;
+const withReceipt = { ...working, isKeyed: true, errors: [...resultErrors, ...queueErrors] } as const;
+
+const jobReceipt = receipt('The receipt of the claim.');
+
+const receiptOf = (stream: number): string => receiptText({ stream, lease: stream + 20, offset: stream + 1, count: 1 });
+const first = { receipt: receiptOf(520) };
+const second = { receipt: receiptOf(525) };
+const leased = { lease_ms: 30_000, headers: {}, failures: 0, added_at: exampleTime };
+
+const jobClaim = field.object('A request for a job.', {
+  worker: field.nullish(cutText("A name for the worker, which the job's status shows.")),
+});
+
+const claimedJob = shape.object('A job that no other worker gets until its lease ends.', {
+  receipt: shape.text('Names this try in `renew`, `complete` and `fail`.'),
+  lease_ms: grantedTime,
+  id: jobId,
+  value: jobValue,
+  failures,
+  headers: jobHeaders,
+  tenant: shape.optional(jobTenant),
+  added_at: shape.optional(addedAt),
+  due: shape.optional(due),
+});
+export type ClaimedJob = shape.TypeOf<typeof claimedJob>;
+
+export const claimJob = call({
+  ...working,
+  id: 'claimJob',
+  path: '/v1/queues/:name/claim',
+  summary: { en: 'Claim a job', es: 'Reclamar un trabajo' },
+  description:
+    'Leases the next job, and declares the queue if necessary. A worker needs `read:jobs/NAME/`, `write:jobs/NAME/` and `write=dead/NAME`.',
+  query: { timeout: waitTimeout },
+  body: jsonBody(shape.named('JobClaim', jobClaim)),
+  waits: true,
+  answers: [
+    jsonAnswer(200, 'The lease is committed.', shape.named('ClaimedJob', claimedJob), 'Lamport-Time'),
+    emptyAnswer('No job became ready in time.'),
+  ],
+  errors: [...jobErrors, 'GROUP_DIFFERS', 'GROUP_LIMIT', 'GROUP_NOT_FOUND', 'TOO_MANY_TAILS', 'STREAM_FULL'],
+  examples: [
+    example(`${mails}/claim`, { worker: 'w1' }, 200, { ...first, ...ann, ...leased }),
+    example(`${mails}/claim`, { worker: 'w2' }, 200, { ...second, ...bob, ...leased }),
+  ],
+});
+
+export const renewJob = call({
+  ...withReceipt,
+  id: 'renewJob',
+  path: '/v1/queues/:name/renew',
+  summary: { en: 'Renew the lease on a job', es: 'Renovar la concesión de un trabajo' },
+  description: 'Starts `lease_ms` again. A lease that runs out counts as a failed try.',
+  body: jsonBody(shape.named('JobRenewal', field.object('A request for more time.', { receipt: jobReceipt }))),
+  answers: [jsonAnswer(200, 'The lease was renewed.', renewed, 'Lamport-Time')],
+  examples: [example(`${mails}/renew`, first, 200, { offsets: [], lease_ms: 30_000 })],
+});
+
+const jobCompletion = field.object('The success of a job.', { receipt: jobReceipt, result: jobResult });
+
+export const completeJob = call({
+  ...withReceipt,
+  id: 'completeJob',
+  path: '/v1/queues/:name/complete',
+  summary: { en: 'Complete a job', es: 'Completar un trabajo' },
+  description:
+    'Stores the result, and ends the lease. If the job has been cancelled or its lease has run out, the answer is `LEASE_LOST`.',
+  body: jsonBody(shape.named('JobCompletion', jobCompletion)),
+  answers: [jsonAnswer(200, 'The job is done.', resultOffsets, 'Lamport-Time')],
+  examples: [example(`${mails}/complete`, { ...first, result: 'sent' }, 200, { offsets: [] })],
+});
+
+const detailedError = field.object(
+  'An error with its details. It is cut at 4 KiB.',
+  {
+    name: field.nullish(anyText('The class of the error.'), ''),
+    message: field.nullish(anyText('What went wrong.'), ''),
+    stack: field.nullish(anyText('The stack trace.')),
+    cause: field.optional(
+      field.json('What led to the error: a text, or another such object.', { maxBytes: maxBodyBytes }),
+    ),
+  },
+  atLeastOne('message', 'name'),
+);
+
+const jobFailure = field.object(
+  'The failure of a try.',
+  {
+    receipt: jobReceipt,
+    error: field.verbatim(field.either('What went wrong.', anyText(''), detailedError)),
+    retry_after_ms: retryDelay,
+    permanent: option('Makes the job dead at once.'),
+  },
+  excludes('permanent', 'retry_after_ms'),
+);
+
+export const failJob = call({
+  ...withReceipt,
+  id: 'failJob',
+  path: '/v1/queues/:name/fail',
+  summary: { en: 'Report a failed try', es: 'Informar de un intento fallido' },
+  description: 'Ends the lease. The job runs again after a back-off, or is dead if it has used all its tries.',
+  body: jsonBody(shape.named('JobFailure', jobFailure)),
+  answers: [jsonAnswer(200, 'The failure is committed.', resultOffsets, 'Lamport-Time')],
+  examples: [example(`${mails}/fail`, { ...second, error: 'no such mailbox', permanent: true }, 200, { offsets: [] })],
+});

@@ -1,0 +1,57 @@
+/** Turns the settings of a consumer group into a request, and shows them in the form in which they were given. Pure. */
+import { isLimit, type Limit } from '../../actors/protocol/groups/limits.ts';
+import type { PutGroupRequest } from '../../actors/protocol/groups/requests.ts';
+import { covers, deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
+import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
+import type { GivenSettings, GroupSettings, ShownLimit } from '../api/groupSettings.ts';
+import { queueFieldsOf } from '../queues/settings.ts';
+
+export function streamsError(group: string, streams: string): string | null {
+  if (streams === '') return '"streams" must be the name of a stream, or a prefix such as "orders/*"';
+  if (covers(streams, deadLettersOf(group)))
+    return `"streams" must not include ${deadLettersOf(group)}, which holds the group's own dead letters`;
+  if (Buffer.byteLength(streams) > maxTextBytes) return `"streams" has at most ${maxTextBytes} bytes`;
+  const error = nameError(streams.replace(/\/\*$/, ''));
+  return error && `"streams" is invalid: ${error}`;
+}
+
+export const putRequestOf = (
+  name: string,
+  streams: string,
+  given: GivenSettings,
+  isFromNow = false,
+): PutGroupRequest => ({
+  kind: 'putGroup',
+  name,
+  streams,
+  isFromNow,
+  settings: {
+    leaseMs: given.lease_ms ?? null,
+    backoffMs: given.backoff_ms ?? null,
+    maxBackoffMs: given.max_backoff_ms ?? null,
+    tries: given.tries ?? null,
+  },
+  limit: given.limit,
+  tenantLimit: given.tenant_limit,
+});
+
+const shownLimitOf = (limit: Limit | undefined): ShownLimit | undefined =>
+  limit && isLimit(limit)
+    ? {
+        concurrency: limit.concurrency || undefined,
+        rate: limit.max > 0 ? { max: limit.max, per_ms: limit.perMs } : undefined,
+      }
+    : undefined;
+
+export const settingsOf = (row: GroupRow): GroupSettings => ({
+  group: row.name,
+  streams: row.streams,
+  lease_ms: row.leaseMs,
+  backoff_ms: row.backoffMs,
+  tries: row.tries,
+  max_backoff_ms: row.maxBackoffMs,
+  paused: row.isPaused,
+  limit: shownLimitOf(row.limits?.limit),
+  tenant_limit: shownLimitOf(row.limits?.tenantLimit),
+  queue: row.queue && queueFieldsOf(row.queue),
+});

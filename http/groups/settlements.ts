@@ -1,0 +1,59 @@
+/** Turns the bodies of `ack`, `fail` and `renew` into typed requests. Each function throws an `HttpError` for invalid appends. Pure. */
+import type { ReceiptRequest } from '../../actors/protocol/groups/requests.ts';
+import type { GroupId, Receipt } from '../../actors/protocol/groups/rows.ts';
+import { shortened } from '../../actors/protocol/streams/limits.ts';
+import { orThrow } from '../answer/errors.ts';
+import type { ValueOf } from '../api/fields.ts';
+import type * as api from '../api/leases.ts';
+import { type Appends, appendsOf } from '../request/appends.ts';
+import { thrownOf } from './thrown.ts';
+
+/** What a worker asks for with a receipt. */
+export interface Settlement {
+  /** The group's id is known only later, and changes if the group is created again meanwhile. */
+  requestTo(group: GroupId): ReceiptRequest;
+  /** Completes the lease's job. The result is JSON. */
+  readonly outcome?: { readonly result: string | undefined } | undefined;
+  readonly appends: Appends;
+}
+
+/** A body in which every field but the receipt may be left out. */
+type Given<F> = Partial<ValueOf<F>> & { readonly receipt: Receipt };
+
+const noAppends: Appends = [];
+const appendsIn = (list: readonly string[] | undefined, otherOperations: number): Appends =>
+  list?.length ? orThrow(appendsOf(list, { otherOperations })) : noAppends;
+
+export function renewalOf(body: Given<typeof api.renewal>): Settlement {
+  const { receipt, suspect, alone: isAlone = false, started_ms_ago: startedMsAgo } = body;
+  return {
+    requestTo: (group) =>
+      suspect ? { kind: 'beginSuspect', group, receipt } : { kind: 'renew', group, receipt, isAlone, startedMsAgo },
+    appends: noAppends,
+  };
+}
+
+export function acknowledgementOf(body: Given<typeof api.acknowledgement>): Settlement {
+  const { receipt, outcome, linger, rest_ms: ms, keep_place: keepsPlace = false, started_ms_ago: startedMsAgo } = body;
+  return {
+    requestTo(group) {
+      if (linger) return { kind: 'linger', group, receipt };
+      return ms ? { kind: 'rest', group, receipt, ms } : { kind: 'ack', group, receipt, keepsPlace, startedMsAgo };
+    },
+    outcome,
+    appends: appendsIn(body.appends, outcome ? 3 : 1),
+  };
+}
+
+export function failureOf(body: Given<typeof api.failure>): Settlement {
+  const failure = {
+    receipt: body.receipt,
+    error: body.error === undefined ? null : shortened(body.error),
+    retryAfterMs: body.retry_after_ms ?? null,
+    isPermanent: body.permanent ?? false,
+    startedMsAgo: body.started_ms_ago,
+    hold: body.hold,
+    thrown: body.thrown && thrownOf(body.thrown),
+  };
+  return { requestTo: (group) => ({ kind: 'fail', group, ...failure }), appends: appendsIn(body.appends, 1) };
+}
