@@ -88,11 +88,15 @@ class Side {
 type Sides = readonly [released: Side, today: Side];
 
 async function startSides(tokenFor: TokenFor): Promise<Sides> {
-  const [released, today] = await Promise.all([
-    ComparedNode.start(release, tokenFor),
-    ComparedNode.start(undefined, tokenFor),
-  ]);
-  return [new Side(released), new Side(today)];
+  const starts = [ComparedNode.start(release, tokenFor), ComparedNode.start(undefined, tokenFor)] as const;
+  try {
+    const [released, today] = await Promise.all(starts);
+    return [new Side(released), new Side(today)];
+  } catch (error) {
+    // The node that did start would keep this process alive.
+    await Promise.allSettled(starts.map(async (start) => (await start).stop()));
+    throw error;
+  }
 }
 
 const mayHaveWritten = ({ method, frames, after }: Request, { status }: Answer): boolean => {
