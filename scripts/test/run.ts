@@ -54,14 +54,17 @@ function endGroup(pid: number): void {
   else endQuietly(-pid);
 }
 
+/** A process gets a tenth of a core that another one wants. With the lowest priority, it would time out on a busy machine. */
+const backgroundPriority = constants.priority.PRIORITY_BELOW_NORMAL;
+
 /**
- * Gives a new process the lowest priority, which its children inherit. Linux may first divide the CPU time evenly among sessions
+ * Gives a new process a low priority, which its children inherit. Linux may first divide the CPU time evenly among sessions
  * ("autogroups", see sched(7)). Each test process has a session of its own, so that needs the low priority too.
  */
 function moveToBackground(pid: number): void {
   try {
-    setPriority(pid, constants.priority.PRIORITY_LOW);
-    writeFileSync(`/proc/${pid}/autogroup`, `${constants.priority.PRIORITY_LOW}`, { flag: 'r+' });
+    setPriority(pid, backgroundPriority);
+    writeFileSync(`/proc/${pid}/autogroup`, `${backgroundPriority}`, { flag: 'r+' });
   } catch (error) {
     // Without root, Linux allows one such change in 100 ms. Other errors mean that there are no autogroups, or the process has ended.
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') setTimeout(moveToBackground, 100, pid).unref();

@@ -6,7 +6,7 @@
  *   stage 3   soak files, one at a time
  *
  * A real node that is stalled causes an election, which many tests forbid. But real files also wait for much of their time. So the
- * only files beside them have the lowest priority, and use virtual time, so that they do not mind being stalled themselves.
+ * only files beside them have a low priority, and use virtual time, so that they do not mind being stalled themselves.
  */
 import { type Tier, tierOf } from './tiers.ts';
 
@@ -16,7 +16,7 @@ export interface Queue {
   readonly lanes: number;
   /** The files of each process, in the order in which the processes start. */
   readonly processes: readonly (readonly string[])[];
-  /** If true, the processes get only the CPU time that no other process wants. */
+  /** If true, the processes have a low priority. */
   readonly isBackground: boolean;
 }
 

@@ -336,7 +336,8 @@ export class Application {
       attach({ stream: value === 'scheduled' ? 'digests' : 'mailed', values: [id] });
       return id;
     };
-    const quiet = release === today && { onFailed: () => {} };
+    // Later libraries print each death unless there is a callback.
+    const quiet = release !== '0.10.0' && { onFailed: () => {} };
     void this.#watch(queue.work(handle, { concurrency: 2, leaseMs, worker: release, ...quiet }).done);
   }
 

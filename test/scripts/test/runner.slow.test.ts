@@ -122,14 +122,14 @@ Files('leave no process behind, even in another process group', async () => {
   assert.match(outcome.problems.join(), 'left 1 process behind');
 });
 
-Files('have the lowest priority in the background, and so has their session', async () => {
+Files('have a low priority in the background, and so has their session', async () => {
   const body = `
     import { existsSync, readFileSync } from 'node:fs';
     import { getPriority } from 'node:os';
     import { untilTrue } from ${waiting};
     const group = '/proc/self/autogroup';
-    const isGroupLow = () => !existsSync(group) || readFileSync(group, 'utf8').includes('nice 19');
-    S('a', () => untilTrue('the lowest priority', () => getPriority() === 19 && isGroupLow()));
+    const isGroupLow = () => !existsSync(group) || readFileSync(group, 'utf8').includes('nice 10');
+    S('a', () => untilTrue('a low priority', () => getPriority() === 10 && isGroupLow()));
     S.run();`;
   const { files } = judge(await runFiles([aFile('a.slow.test.ts', body)], 60_000, process.env, { isBackground: true }));
   assert.is(files[0]!.failed, 0, files[0]!.output);
