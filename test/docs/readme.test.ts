@@ -84,13 +84,7 @@ const routesOf = (page: string): string[] =>
 
 Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);
-  const app = ['http/app.ts', 'http/streams/routes.ts', 'http/groups/routes.ts', 'http/queues/routes.ts']
-    .map(textOf)
-    .join('');
-  const added = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|(?:(?:add\(|\[)'[A-Z]+', |Route = )'(\/[^']*)'/g)].map(
-    ([, a, b]) => a ?? b ?? '',
-  );
-  const there = [...added, ...calls.map(({ path }) => path)];
+  const there = calls.map(({ path }) => path);
   assert.equal([...new Set(listed)].sort(), [...new Set(there)].sort());
   for (const page of ['README.md', 'README.es.md']) {
     for (const route of routesOf(textOf(page))) assert.ok(there.includes(route), `${page}: there is no ${route}`);

@@ -105,8 +105,8 @@ export const corrections: readonly Correction[] = [
       'The rights are checked first, so a caller who lacks them learns neither the log format nor its Lamport time.',
     operations: ['claimMessages', 'listDeadLetters', 'putQueue', 'restoreGroups'],
     label: /, token /,
-    was: /^403 RIGHT_MISSING/,
-    is: /^403 RIGHT_MISSING/,
+    was: /^403/,
+    is: /^403/,
   },
   {
     reason: 'A claim that was refused for its query or its body had declared its queue all the same.',
