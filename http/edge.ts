@@ -23,6 +23,7 @@ import type { EventLoop } from './metrics/eventLoop.ts';
 import type { HttpMetrics } from './metrics/httpMetrics.ts';
 import type { JobWaits } from './queues/jobWaits.ts';
 import type { BodyBudget } from './request/body.ts';
+import type { CallMemory } from './routing/callMemory.ts';
 import type { CallSocket } from './socket/callSocket.ts';
 import type { LiveReaders } from './streams/liveReaders.ts';
 import type { Touches } from './streams/touches.ts';
@@ -51,6 +52,7 @@ export interface Edge extends HealthNeeds {
   readonly groupMonitor: GroupMonitor;
   readonly liveReaders: LiveReaders;
   readonly bodyRoom: BodyBudget;
+  readonly callMemory: CallMemory;
   readonly turns: Turns;
   /** A separate queue for long responses, so that short ones don't wait behind them. */
   readonly longTurns: Turns;

@@ -1,4 +1,5 @@
 /** The bounds on what clients can make a node hold or wait for. */
+import { getHeapStatistics } from 'node:v8';
 import { maxUrlBytes } from './api/common.ts';
 
 export interface HttpLimits {
@@ -15,6 +16,8 @@ export interface HttpLimits {
   readonly maxPipelined: number;
   /** Total size of all request bodies that are still being received. */
   readonly maxBodyBytes: number;
+  /** Total memory of the calls that have begun and not ended, most of which wait (routing/callMemory.ts). */
+  readonly maxHeldBytes: number;
   /** Live tails (SSE). Each holds a connection and at most one block of messages. */
   readonly maxTails: number;
   /** Live readers of named streams. With the tails, they must leave some of `maxConnections` for writers. */
@@ -67,6 +70,7 @@ export const defaultLimits: HttpLimits = {
   maxRequests: 8_192,
   maxPipelined: 1_000,
   maxBodyBytes: 256 * 1024 * 1024,
+  maxHeldBytes: Math.floor(0.6 * getHeapStatistics().heap_size_limit), // The rest is for the node's tables.
   maxTails: 1_000,
   maxLiveReaders: 7_000,
   maxJobWaits: 1_500,

@@ -47,6 +47,7 @@ import { JobWaits } from './queues/jobWaits.ts';
 import { isEventSource } from './request/accept.ts';
 import { BodyBudget } from './request/body.ts';
 import { maxBatchBodyBytes } from './request/writes.ts';
+import { CallMemory } from './routing/callMemory.ts';
 import { maxFrameBytes } from './socket/frames.ts';
 import { LiveReaders } from './streams/liveReaders.ts';
 import { Touches } from './streams/touches.ts';
@@ -142,6 +143,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     touches: new Touches(options.node.streams),
     liveReaders: new LiveReaders(limits),
     bodyRoom: new BodyBudget(limits.maxBodyBytes),
+    callMemory: new CallMemory(limits.maxHeldBytes),
     turns: new Turns(),
     longTurns,
     longReads,

@@ -47,7 +47,7 @@ export interface Exchange {
   readonly req: IncomingMessage;
   readonly res: Answer;
   /** The body, if all of it arrived together with the headers. */
-  readonly whole?: Buffer | undefined;
+  whole?: Buffer | undefined;
   /** Set if the call is a joint write (streams/parts.ts). */
   readonly parts?: readonly RawPart[] | undefined;
   /** Whether the call came over `/v1/socket`. */
@@ -77,7 +77,7 @@ export interface DirectRoute {
 export class DirectExchange<Res extends Answer = Answer> implements Exchange {
   readonly req: IncomingMessage;
   readonly res: Res;
-  readonly whole: Buffer | undefined;
+  whole: Buffer | undefined;
   readonly parts: readonly RawPart[] | undefined;
   isOnSocket = false;
   respond = false;

@@ -7,6 +7,7 @@ import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { lamportTimeOf } from '../request/lamportTime.ts';
+import { Holding } from '../routing/callMemory.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { AppendStream, type StreamSettings } from './appendStream.ts';
 
@@ -36,7 +37,9 @@ export const appendStream = koaRoute(api.appendStream, async ({ edge, ctx, query
   orThrow(edge.access.keyRefusalOf(ctx.req, session));
   const webSocket = acceptWebSocket(edge.webSockets, ctx);
   if (!webSocket) return answered;
-  const stream = new AppendStream(edge, webSocket, { format, timeoutMs, session, from, resent, lamportTime });
+  // The frames are counted apart from the call, because the node keeps submitted writes after their stream has ended.
+  const holding = new Holding(edge.callMemory, api.appendStream, query);
+  const stream = new AppendStream(edge, webSocket, holding, { format, timeoutMs, session, from, resent, lamportTime });
   let goneFor: HttpError | undefined;
   const unwatch = watch(webSocket, ctx.req.socket, edge.limits, {
     onGone: (detail) => {

@@ -6,6 +6,7 @@
  * - Frames are written and acknowledged in order, each once. The first failure is the last line, and ends the stream.
  * - Memory is bounded by backpressure: the stream stops reading when it reaches its limit of frames, bytes or unsent
  *   acknowledgements, and while the node is overloaded. One frame always gets through, with any others from the same socket read.
+ *   That is a lot for a thousand streams, so a frame that does not fit into the node's memory for waiting calls ends its stream.
  * - A stream submits and acknowledges at most once per turn of the event loop, and submits a bounded amount. There is no timer or
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
  */
@@ -19,6 +20,7 @@ import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { checkForReplacedLog } from '../request/lamportTime.ts';
 import { utf8Of } from '../request/text.ts';
+import type { Holding } from '../routing/callMemory.ts';
 import { parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<
@@ -77,6 +79,7 @@ export class AppendStream {
   refusal: HttpError | undefined;
   readonly #edge: AppendStreamNeeds;
   readonly #webSocket: ServerSocket;
+  readonly #holding: Holding;
   readonly #settings: StreamSettings;
   #next: number;
   #gathered: Gathered[] = [];
@@ -90,9 +93,10 @@ export class AppendStream {
   #lookAgain: NodeJS.Timeout | undefined;
   #stopping: NodeJS.Timeout | undefined;
 
-  constructor(edge: AppendStreamNeeds, webSocket: ServerSocket, settings: StreamSettings) {
+  constructor(edge: AppendStreamNeeds, webSocket: ServerSocket, holding: Holding, settings: StreamSettings) {
     this.#edge = edge;
     this.#webSocket = webSocket;
+    this.#holding = holding;
     this.#settings = settings;
     this.#next = settings.from;
     this.#lamportTime = settings.lamportTime;
@@ -118,7 +122,7 @@ export class AppendStream {
     const refusal = new HttpError('STOPPING');
     const [waiting] = this.#gathered;
     if (waiting) this.#ending = { n: waiting.first, refusal };
-    this.#gathered = [];
+    this.#dropGathered();
     this.refuse(refusal);
   }
   /** If writes are still in flight after `ms`, ends the stream and reports their outcome as unknown. */
@@ -148,7 +152,8 @@ export class AppendStream {
     if (data instanceof HttpError) return data;
     if (data.length > maxMessageBytes) return new HttpError('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
     const bytes = data.length + messageOverheadBytes;
-    this.#bytes += bytes;
+    const refusal = this.#hold(bytes);
+    if (refusal) return refusal;
     // A run has a single `keySince`, so resent frames and new frames must not share one.
     const open = this.#next - 1 === this.#settings.resent?.upTo ? undefined : this.#gathered.at(-1);
     if (open && open.bytes + bytes <= joinedBytesMax && open.contents.length < maxMessagesInWrite) {
@@ -163,9 +168,16 @@ export class AppendStream {
     const contents = parseBatch('ndjson', data);
     if (contents instanceof HttpError) return contents;
     const bytes = data.length + contents.length * messageOverheadBytes;
-    this.#bytes += bytes;
+    const refusal = this.#hold(bytes);
+    if (refusal) return refusal;
     this.#gather(contents as Buffer[], bytes);
     return undefined;
+  }
+
+  #hold(bytes: number): HttpError | undefined {
+    const refusal = this.#holding.tryToAdd(bytes);
+    if (!refusal) this.#bytes += bytes;
+    return refusal;
   }
 
   #gather(contents: Buffer[], bytes: number): void {
@@ -173,6 +185,11 @@ export class AppendStream {
     const arrivedAt = this.#edge.eventLoop.arrivedAt(performance.now(), this);
     this.#edge.incidentHistory.waits.writes.begin(arrivedAt);
     this.#gathered.push({ first: n, last: n, contents, bytes, arrivedAt });
+  }
+
+  #dropGathered(): void {
+    for (const { bytes } of this.#gathered) this.#holding.release(bytes);
+    this.#gathered = [];
   }
 
   get #isFull(): boolean {
@@ -255,6 +272,7 @@ export class AppendStream {
 
   /** If the frames of a run have separate outcomes, the run is split as if each frame had been submitted alone. */
   #settled(asked: SubmittedWrite, outcomes: RunOutcomes): void {
+    this.#holding.release(asked.bytes);
     if (this.#ended) return;
     if (outcomes.length === 1) asked.outcome = outcomes[0];
     else {
@@ -366,7 +384,7 @@ export class AppendStream {
     const isFault = (this.refusal?.status ?? 499) < 499;
     for (const { arrivedAt } of [...this.#asked, ...this.#gathered])
       this.#edge.incidentHistory.waits.writes.end(arrivedAt, now, isFault ? null : false);
-    this.#gathered = [];
+    this.#dropGathered();
     this.#asked = [];
     clearTimeout(this.#lookAgain);
     clearTimeout(this.#stopping);

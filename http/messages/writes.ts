@@ -8,44 +8,38 @@ import { maxBodyBytes } from '../api/content.ts';
 import { maxMessageBytes, maxSingleBodyBytes } from '../api/messageShapes.ts';
 import * as api from '../api/messages.ts';
 import type { Edge } from '../edge.ts';
-import { hasBody, readBody } from '../request/body.ts';
+import { hasBody } from '../request/body.ts';
 import { checkForReplacedLog, nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
+import { bodyOf } from '../routing/body.ts';
 import { answered, directRoute, route } from '../routing/route.ts';
 import { bodyTypeOf, messageOfField, parseBatch, parseMessage } from './requests.ts';
 
-type Needs = Pick<Edge, 'node' | 'limits' | 'bodyRoom' | 'turns'>;
+type Needs = Pick<Edge, 'node' | 'turns'>;
 
 /**
  * Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. This is the hottest path of a node, so it makes no promise
  * of its own unless the body has yet to arrive.
  */
-export const appendMessage = directRoute(api.appendMessage, ({ edge, ctx, query, write }) => {
+export const appendMessage = directRoute(api.appendMessage, ({ edge, ctx, holding, query, write }) => {
   const appendOne = (content: Buffer | HttpError) => append(edge, ctx, write, [orThrow(content)], encodeAppended);
   if (query.message !== undefined) {
     if (hasBody(ctx.req)) throw invalid('send the message in the query or in the body, not both');
     return appendOne(messageOfField(query.message));
   }
   const type = orThrow(bodyTypeOf(ctx.req.headers['content-type']));
-  if (ctx.whole) return appendOne(parseMessage(type, ctx.whole));
-  const maxBytes = type === 'text' ? maxMessageBytes : maxSingleBodyBytes;
-  return bodyOf(edge, ctx, maxBytes).then((body) => (body ? appendOne(parseMessage(type, orThrow(body))) : answered));
+  const body = bodyOf(edge, ctx, holding, type === 'text' ? maxMessageBytes : maxSingleBodyBytes);
+  if (!(body instanceof Promise)) return appendOne(parseMessage(type, body));
+  return body.then((bytes) => (bytes ? appendOne(parseMessage(type, bytes)) : answered));
 });
 
 /** Accepts a JSON array or NDJSON, and appends it as one atomic write with consecutive ids. */
-export const appendMessages = route(api.appendMessages, async ({ edge, ctx, write }) => {
+export const appendMessages = route(api.appendMessages, async ({ edge, ctx, holding, write }) => {
   const type = orThrow(bodyTypeOf(ctx.req.headers['content-type']));
   if (type !== 'json' && type !== 'ndjson') throw new HttpError('MEDIA_TYPE_UNSUPPORTED');
-  const body = orThrow(await bodyOf(edge, ctx, maxBodyBytes));
+  const body = await bodyOf(edge, ctx, holding, maxBodyBytes);
   return body ? append(edge, ctx, write, orThrow(parseBatch(type, body)), encodeAppendedBatch) : answered;
 });
-
-/** Resolves to undefined if the client has disconnected. */
-const bodyOf = (
-  { limits, bodyRoom }: Needs,
-  { req, res }: Exchange,
-  maxBytes: number,
-): Promise<Buffer | HttpError | undefined> => readBody(req, res, { maxBytes, stallMs: limits.stallMs, room: bodyRoom });
 
 /** It answers by itself, because thousands of writes can commit at once, and their answers must take turns with other work. */
 async function append(

@@ -22,6 +22,7 @@ type Needs = Pick<
   Edge,
   | 'node'
   | 'metrics'
+  | 'callMemory'
   | 'eventLoop'
   | 'liveCalls'
   | 'streams'
@@ -249,7 +250,8 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
   }),
 ];
 
-const edgeFamilies = ({ metrics, liveCalls, streams, feed, openConnections }: Needs): Family[] => [
+const edgeFamilies = ({ metrics, callMemory, liveCalls, streams, feed, openConnections }: Needs): Family[] => [
+  gauge('http_held_bytes', 'The estimated memory of the calls that are waiting or running.', callMemory.heldBytes),
   gauge('http_open_connections', 'Open client connections.', openConnections()),
   gauge('http_open_tails', 'Open live tails (server-sent events).', liveCalls.size),
   gauge('http_open_streams', 'Open append streams (WebSockets).', streams.size),

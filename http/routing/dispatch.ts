@@ -1,7 +1,7 @@
 /**
  * Runs one call by its declaration, whether it came through Koa, past Koa or over a socket. Every call is checked in this order:
  *
- *   local only > plain rights > options > path > rights to the path > state of the node > query > headers > body > rights to the input > handler
+ *   local only > plain rights > options > path > rights to the path > state of the node > query > headers > memory > body > rights to the input > handler
  *
  * So a caller who lacks a right that follows from the path cannot make the node read a body.
  */
@@ -16,9 +16,10 @@ import { writeAuditLog } from '../auth/auditLog.ts';
 import { isLocal } from '../auth/guards.ts';
 import { requireNeeds, requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { readBody } from '../request/body.ts';
 import { parametersOf, parseQuery, type Query, withOnly } from '../request/query.ts';
 import { type Write, type WriteOptions, writeOptionsOf } from '../request/writes.ts';
+import { bodyOf } from './body.ts';
+import { Holding } from './callMemory.ts';
 import { optionCheck } from './options.ts';
 import { answered, JsonText, type Route, WithStatus } from './route.ts';
 
@@ -38,8 +39,10 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
   const queryIn = queryParserOf(call);
   // A write that takes no body still reads it, so that it is not carried out before the request is complete.
   const readsBody = call.body ? call.body.parse !== undefined : writesToLog(call);
+  const maxBytes = call.body?.maxBytes ?? maxBodyBytes;
   return async (edge, ctx, texts) => {
     let options: WriteOptions | undefined;
+    let holding: Holding | undefined;
     try {
       if (call.isLocalOnly && !isLocal(ctx)) throw new HttpError('NOT_FOUND');
       if (call.rights !== 'none') orThrow(requireRights(edge, ctx, plainRights));
@@ -50,19 +53,24 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       if (writesToLog(call)) requireWritable(edge, call);
       const query = queryIn(ctx.req.url ?? '');
       if (writesToLog(call)) options = writeOptionsOf(edge.node, ctx, query.timeout as number);
-      const bytes = readsBody ? await bytesOf(edge, ctx, call) : noBytes;
+      holding = new Holding(edge.callMemory, call, query);
+      holding.addHead(ctx);
+      // On a socket the body is a part of its frame, which must not stay in memory for a long wait.
+      if (holding.isForNews && ctx.whole) ctx.whole = Buffer.from(ctx.whole);
+      const bytes = readsBody ? await bodyOf(edge, ctx, holding, maxBytes) : noBytes;
       if (bytes === undefined) return abandon(ctx);
       const body = bodyIn(call, bytes);
       if (call.needsForInput && edge.access.isNeeded)
         requireNeeds(edge, ctx, call.needsForInput({ params, query, body }));
       const write = options && writeOf(options, bytes);
-      sendResult(ctx, call, await handle({ edge, ctx, params, query, body, write } as never));
+      sendResult(ctx, call, await handle({ edge, ctx, holding, params, query, body, write } as never));
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
       const isHarmless =
         call.effect === 'read' || call.isRepeatable || error.isRepeatable || options?.key !== undefined;
       refuse(ctx, error, isHarmless || error.outcome === 'not_done');
     } finally {
+      holding?.release();
       if (isAdmin) writeAuditLog(edge, ctx);
     }
   };
@@ -89,18 +97,6 @@ function queryParserOf({ query: fields = {}, ignoresOtherParameters }: Call): (u
 function requireWritable({ node }: Edge, { effect }: Call): void {
   const busy = node.writeRefusal();
   if (busy && !(effect === 'change' && busy.code === 'DISK_FULL')) throw refusalOf(busy);
-}
-
-/** Gives undefined if the client has disconnected. */
-function bytesOf({ limits, bodyRoom }: Edge, ctx: Exchange, call: Call): Buffer | Promise<Buffer | undefined> {
-  const maxBytes = call.body?.maxBytes ?? maxBodyBytes;
-  if (!ctx.whole)
-    return readBody(ctx.req, ctx.res, { maxBytes, stallMs: limits.stallMs, room: bodyRoom }).then(
-      orThrow<Buffer | undefined>,
-    );
-  if (ctx.whole.length > maxBytes)
-    throw new HttpError('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes`);
-  return ctx.whole;
 }
 
 function bodyIn({ method, body }: Call, bytes: Buffer): unknown {

@@ -5,10 +5,13 @@ import type { BodyOf, Call, ParamsOf, QueryOf } from '../api/call.ts';
 import type { JsonAnswer } from '../api/content.ts';
 import type { Edge } from '../edge.ts';
 import type { Write } from '../request/writes.ts';
+import type { Holding } from './callMemory.ts';
 
 export interface Input<C extends Call, Ctx extends Exchange = LiveExchange> {
   readonly edge: Edge;
   readonly ctx: Ctx;
+  /** It has counted all that the handler gets. A handler that reads more from the client must add that. */
+  readonly holding: Holding;
   readonly params: ParamsOf<C>;
   readonly query: QueryOf<C>;
   readonly body: BodyOf<C>;
