@@ -93,7 +93,7 @@ async function takeLetters(
   const view = streams.view();
   if (isError(view)) throw refusalOf(view);
   const replaysJobs = replays && keepsJobs(group);
-  if (replaysJobs) orThrow(await activeQueue(edge, name, view, timeoutMs));
+  if (replaysJobs) await activeQueue(edge, name, view, timeoutMs);
   setHeaders(ctx, { 'Lamport-Time': view.commit });
   let count = 0;
   try {
@@ -141,5 +141,5 @@ async function replayJobs(
     const dead = deadJobIn(group.row.name, message.value);
     return dead ? toReplay(message, dead) : [];
   });
-  return countIn(orThrow(await writeStep(edge, ctx, group, { action: 'retry', letters }, write)));
+  return countIn(await writeStep(edge, ctx, group, { action: 'retry', letters }, write));
 }

@@ -19,22 +19,30 @@ export function notReady({ table }: StreamsView, queue: string): HttpError {
   });
 }
 
+export function requireQueueFormat({ format }: StreamsView): void {
+  if (format < formatOfJobs) throw new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
+}
+
+export const queueNotFound = (name: string): HttpError =>
+  new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
+
 /** Waits a moment for the queue's sweep (R93), and for the letters of the jobs that have died by now. */
 export async function activeQueue(
   { node: { streams } }: Pick<Edge, 'node'>,
   name: string,
-  { format, table }: StreamsView,
+  earlier: StreamsView,
   timeoutMs: number,
-): Promise<{ readonly view: StreamsView; readonly group: Group } | HttpError> {
-  if (format < formatOfJobs) return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${format}`);
-  const known = queueNamed(table, name);
+): Promise<{ readonly view: StreamsView; readonly group: Group }> {
+  requireQueueFormat(earlier);
+  const known = queueNamed(earlier.table, name);
   if (known) {
     await waitForChore(streams, timeoutMs, () => !needsSweep(known));
     await waitForLetters(streams, known.row.id, known.dying, timeoutMs);
   }
   const view = streams.view();
-  if (isError(view)) return refusalOf(view);
+  if (isError(view)) throw refusalOf(view);
   const group = queueNamed(view.table, name);
-  if (!group) return new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
-  return isActive(group) ? { view, group } : notReady(view, name);
+  if (!group) throw queueNotFound(name);
+  if (!isActive(group)) throw notReady(view, name);
+  return { view, group };
 }

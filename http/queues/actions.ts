@@ -36,7 +36,7 @@ export async function writeStep(
   { row }: Group,
   step: Step,
   call: Write,
-): Promise<string | HttpError | null> {
+): Promise<string | null> {
   const head: ActionRequest = {
     kind: 'actOnJobs',
     group: row.id,
@@ -48,13 +48,13 @@ export async function writeStep(
     ...step,
   };
   const identity = bodyHashOf([Buffer.from(`${row.name} ${step.action}`), call.body]);
-  const result = await write(edge, [{ head, messages: [identity] }], call);
-  if (result instanceof HttpError) return result;
+  const result = orThrow(await write(edge, [{ head, messages: [identity] }], call));
   setHeaders(ctx, { 'Lamport-Time': result.token });
-  if (result.head?.kind === 'refused')
-    return result.head.reason === 'notFound' ? null : errorFor(result.head, row.name);
-  const reply = result.steps?.[0]?.messages[0] ?? (await firstMessageAt(edge, result.at));
-  return reply instanceof HttpError ? reply : reply.toString();
+  if (result.head?.kind === 'refused') {
+    if (result.head.reason === 'notFound') return null;
+    throw errorFor(result.head, row.name);
+  }
+  return (result.steps?.[0]?.messages[0] ?? orThrow(await firstMessageAt(edge, result.at))).toString();
 }
 
 export const retryJobs = route(api.retryJobs, (input) => actOnJobs('retry', input));
@@ -75,12 +75,12 @@ async function actOnJobs(
     const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: !cursor, lamportTime: cursor?.upTo ?? 0 }));
     const known = queueNamed(view.table, name);
     if (known && !cursor && state === 'dead') await waitForAllLetters(streams, known);
-    const queue = orThrow(await activeQueue(edge, name, view, timeoutMs));
+    const queue = await activeQueue(edge, name, view, timeoutMs);
     cursor ??= { upTo: queue.view.commit, after: [0, 0] };
     const rest = beginStep(queue.view.table, queue.group);
     const { jobs, letters, next } = await choose(streams, queue.view, queue.group, filter, cursor, isFirstTry);
     const step = { action, state, upTo: cursor.upTo, jobs, letters, cursor: next && cursorText(filter, next) };
-    const reply = orThrow(await writeStep(edge, ctx, queue.group, step, call));
+    const reply = await writeStep(edge, ctx, queue.group, step, call);
     if (!next && state === 'dead') orThrow(unwrittenLettersError(edge.node, queue.group));
     if (next) await rest();
     if (reply !== null) return new JsonText(reply);
@@ -93,7 +93,7 @@ export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name
   for (;;) {
     const view = orThrow(await viewAt(edge.node, { timeoutMs, linearizable: true }));
     const group = queueNamed(view.table, name);
-    const queue = group && isActive(group) ? { view, group } : orThrow(await activeQueue(edge, name, view, timeoutMs));
+    const queue = group && isActive(group) ? { view, group } : await activeQueue(edge, name, view, timeoutMs);
     setHeaders(ctx, { 'Lamport-Time': queue.view.commit });
     const record = asJob(queue.view.table.named(api.recordToFind(name, id)));
     if (!record) throw jobNotFound(streamOf(name, id));
@@ -101,7 +101,7 @@ export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name
     if (state === 'done' || state === 'cancelled') return { state };
     if (state === 'dying' || state === 'dead') return { state: 'dead' as const };
     const step: Step = { action: 'cancel', jobs: [record.id] };
-    const reply = orThrow(await writeStep(edge, ctx, queue.group, step, { timeoutMs, lamportTime, body }));
+    const reply = await writeStep(edge, ctx, queue.group, step, { timeoutMs, lamportTime, body });
     if (countIn(reply) > 0) return { state: 'cancelled' as const };
   }
 });

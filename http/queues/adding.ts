@@ -1,7 +1,7 @@
 /** `POST /v1/queues/NAME/jobs`: adds a job, and declares its queue if necessary. */
 import { createHash, randomBytes } from 'node:crypto';
 import { keyOf, streamOf } from '../../actors/protocol/jobs/names.ts';
-import { HttpError, orThrow } from '../answer/errors.ts';
+import { orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';
 import { errorFor } from '../groups/calls.ts';
 import type { Write } from '../request/writes.ts';
@@ -15,8 +15,7 @@ export const addJob = route(api.addJob, async ({ edge, ctx, params: { name }, bo
   const id = body.id ?? newIdFor(write);
   const appends = appendsForJob(name, id, body);
   orThrow(denialToAppend(edge, ctx, appends));
-  const queue = await declareQueue(edge, ctx, name, write);
-  if (queue instanceof HttpError) throw queue.repeatable();
+  await declareQueue(edge, ctx, name, write);
   const result = await commit(edge, ctx, appends, write);
   const { head } = result;
   if (head?.kind === 'refused') {

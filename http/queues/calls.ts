@@ -3,9 +3,8 @@ import { isError, type StreamsView } from '../../actors/facade.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { isActive, queueNamed } from '../../actors/protocol/jobs/state.ts';
-import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -13,7 +12,7 @@ import { denialToUse, errorFor } from '../groups/calls.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { write } from '../streams/calls.ts';
 import { viewAt } from '../streams/views.ts';
-import { notReady } from './access.ts';
+import { notReady, queueNotFound, requireQueueFormat } from './access.ts';
 
 export interface Queue {
   readonly view: StreamsView;
@@ -27,18 +26,12 @@ export const denialToAdd = (edge: Guarded, ctx: Exchange, name: string): HttpErr
 export const denialToWork = (edge: Guarded, ctx: Exchange, name: string): HttpError | undefined =>
   denialToAdd(edge, ctx, name) ?? denialToUse(edge, ctx, { name, streams: `${prefixOf(name)}*` });
 
-export function withQueues(view: StreamsView | HttpError): StreamsView | HttpError {
-  if (view instanceof HttpError || view.format >= formatOfJobs) return view;
-  return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
-}
-
 /** The queue as this node knows it now. */
-export function currentQueue({ node }: Pick<Edge, 'node'>, name: string): Queue | HttpError {
+function currentQueue({ node }: Pick<Edge, 'node'>, name: string): Queue | HttpError {
   const view = node.streams.view();
   if (isError(view)) return refusalOf(view);
   const group = queueNamed(view.table, name);
-  if (group) return { view, group };
-  return new HttpError('QUEUE_NOT_FOUND', `the queue ${JSON.stringify(name)} has not been declared`);
+  return group ? { view, group } : queueNotFound(name);
 }
 
 /** The same, but only if the states of its jobs can be trusted. Use the result before the next `await`, because the table changes. */
@@ -48,17 +41,20 @@ export function readyQueue(edge: Pick<Edge, 'node'>, name: string): Queue | Http
 }
 
 /** Only a linearizable read can tell that a queue is missing. With `linearizable`, it also confirms one that this node knows. */
-export async function findQueue(
+async function lookUpQueue(
   edge: Edge,
   name: string,
   { timeoutMs, lamportTime = 0 }: WriteOptions,
-  linearizable = false,
+  linearizable: boolean,
 ): Promise<Queue | HttpError> {
   const known = currentQueue(edge, name);
   if (!(linearizable || known instanceof HttpError) && known.view.commit >= lamportTime) return known;
-  const view = withQueues(await viewAt(edge.node, { timeoutMs, lamportTime, linearizable: true }));
-  return view instanceof HttpError ? view : currentQueue(edge, name);
+  requireQueueFormat(orThrow(await viewAt(edge.node, { timeoutMs, lamportTime, linearizable: true })));
+  return currentQueue(edge, name);
 }
+
+export const findQueue = async (edge: Edge, name: string, options: WriteOptions): Promise<Queue> =>
+  orThrow(await lookUpQueue(edge, name, options, false));
 
 /** Finds a queue, and declares it if it is missing. */
 export async function declareQueue(
@@ -67,13 +63,11 @@ export async function declareQueue(
   name: string,
   options: WriteOptions,
   linearizable = false,
-): Promise<Queue | HttpError> {
-  const found = await findQueue(edge, name, options, linearizable);
-  if (!(found instanceof HttpError) || found.code !== 'QUEUE_NOT_FOUND') return found;
-  return (
-    denialToAdd(edge, ctx, name) ??
-    changeQueue(edge, name, { kind: 'putQueue', name, keep: null, isRestoring: null }, options)
-  );
+): Promise<Queue> {
+  const found = await lookUpQueue(edge, name, options, linearizable);
+  if (!(found instanceof HttpError) || found.code !== 'QUEUE_NOT_FOUND') return orThrow(found);
+  orThrow(denialToAdd(edge, ctx, name));
+  return changeQueue(edge, name, { kind: 'putQueue', name, keep: null, isRestoring: null }, options);
 }
 
 /** Resolves with the queue after the change. The write is safe to repeat, and leaves the call's idempotency key for another one. */
@@ -82,9 +76,9 @@ export async function changeQueue(
   name: string,
   head: StreamRequest,
   { timeoutMs, lamportTime }: WriteOptions,
-): Promise<Queue | HttpError> {
+): Promise<Queue> {
   const result = await write(edge, [{ head, messages: [] }], { timeoutMs, lamportTime });
-  if (result instanceof HttpError) return result;
-  if (result.head?.kind === 'refused') return errorFor(result.head, name);
+  if (result instanceof HttpError) throw result.repeatable();
+  if (result.head?.kind === 'refused') throw errorFor(result.head, name);
   return findQueue(edge, name, { timeoutMs, lamportTime: result.at });
 }

@@ -1,7 +1,6 @@
 /** Declaring, changing, pausing and resuming a queue. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
-import { orThrow } from '../answer/errors.ts';
 import type { BodyOf } from '../api/call.ts';
 import * as api from '../api/queueControls.ts';
 import { sayFormat } from '../groups/calls.ts';
@@ -15,8 +14,8 @@ import { queueSettingsOf } from './settings.ts';
 
 export const putQueue = route(api.putQueue, async ({ edge, ctx, params: { name }, body, write }) => {
   try {
-    let queue = orThrow(await declareQueue(edge, ctx, name, write, true));
-    for (const change of changesOf(name, body)) queue = orThrow(await changeQueue(edge, name, change, write));
+    let queue = await declareQueue(edge, ctx, name, write, true);
+    for (const change of changesOf(name, body)) queue = await changeQueue(edge, name, change, write);
     setHeaders(ctx, { 'Lamport-Time': nextToken(write.lamportTime, queue.view.commit) });
     return queueSettingsOf(queue.group.row);
   } finally {
@@ -33,11 +32,11 @@ function changesOf(name: string, { keep_finished: keep, ...settings }: BodyOf<ty
 }
 
 export const pauseQueue = route(api.pauseQueue, async ({ edge, ctx, params: { name }, write }) => {
-  orThrow(await declareQueue(edge, ctx, name, write));
+  await declareQueue(edge, ctx, name, write);
   return control(edge, ctx, name, write, 'pause');
 });
 
 export const resumeQueue = route(api.resumeQueue, async ({ edge, ctx, params: { name }, write }) => {
-  orThrow(await findQueue(edge, name, write));
+  await findQueue(edge, name, write);
   return control(edge, ctx, name, write, 'resume');
 });

@@ -1,14 +1,14 @@
 /** `GET /v1/queues` and `GET /v1/queues/NAME`: the settings of queues, and how many jobs they have in each state. */
 import { countsOf, isActive } from '../../actors/protocol/jobs/state.ts';
 import { send } from '../answer/answer.ts';
-import { orThrow } from '../answer/errors.ts';
 import type { AnswerOf } from '../api/call.ts';
 import { mediaTypes } from '../api/content.ts';
 import * as api from '../api/queues.ts';
 import { denialToLook } from '../groups/calls.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
-import { type Queue, withQueues } from './calls.ts';
+import { requireQueueFormat } from './access.ts';
+import type { Queue } from './calls.ts';
 import { finishRead, queueToRead } from './reads.ts';
 import { queueSettingsOf } from './settings.ts';
 
@@ -18,7 +18,8 @@ const summaryOf = ({ view, group }: Queue): AnswerOf<typeof api.getQueue> => ({
 });
 
 export const listQueues = route(api.listQueues, async ({ edge, ctx, query }) => {
-  const view = orThrow(withQueues(await viewToRead(edge.node, ctx, query)));
+  const view = await viewToRead(edge.node, ctx, query);
+  requireQueueFormat(view);
   const lines = view.table.groups.all
     .filter(({ row }) => row.queue && !denialToLook(edge, ctx, row))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))

@@ -72,7 +72,7 @@ async function pageStartOf({ edge, ctx, query }: Input<typeof api.countJobs>, li
   const given = query.cursor === undefined ? undefined : parseCursor(listing, query.cursor);
   const found = await queueToRead(edge, ctx, name, query);
   // The jobs that have died by now must get their letters first.
-  const queue = api.includesDead(listing) ? orThrow(await activeQueue(edge, name, found.view, query.timeout)) : found;
+  const queue = api.includesDead(listing) ? await activeQueue(edge, name, found.view, query.timeout) : found;
   const cursor = given ?? (state === 'dead' ? allLettersOf(queue) : prefixOf(name));
   return { streams: streamsFor(edge, query.timeout), queue, cursor };
 }

@@ -2,7 +2,7 @@
 
 import { isError, type StreamsFacade } from '../../actors/facade.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import type { ReadQuery } from '../api/common.ts';
 import { recordToFind } from '../api/jobs.ts';
@@ -28,7 +28,7 @@ export async function queueToRead(
   const isMissing = (id: string): boolean => !view.table.named(recordToFind(name, id));
   if (consistency === 'session' && (queue instanceof HttpError || ids.some(isMissing)))
     return queueToRead(edge, ctx, name, { consistency: 'linearizable', timeout });
-  return queue instanceof HttpError ? orThrow(await activeQueue(edge, name, view, timeout)) : queue;
+  return queue instanceof HttpError ? await activeQueue(edge, name, view, timeout) : queue;
 }
 
 export const streamsFor = ({ node }: Pick<Edge, 'node'>, timeoutMs: number): StreamsFacade =>

@@ -5,9 +5,9 @@ import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/jobs.ts';
 import type { Edge } from '../edge.ts';
+import { waitForLetters } from '../groups/deaths.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { answered, JsonText, route } from '../routing/route.ts';
-import { activeQueue } from './access.ts';
 import { readyQueue } from './calls.ts';
 import { jobJson } from './jobJson.ts';
 import { waitForJobs } from './outcomes.ts';
@@ -27,7 +27,7 @@ export const getJob = route(api.getJob, async ({ edge, ctx, params: { name }, qu
     }
     // A dead job without a letter would look discarded. If the letter is late, the job is still shown.
     if (record.job.state === 'dying' && !hasAwaitedLetter) {
-      await activeQueue(edge, name, queue.view, timeout);
+      await waitForLetters(edge.node.streams, queue.group.row.id, queue.group.dying, timeout);
       hasAwaitedLetter = true;
       continue;
     }

@@ -13,8 +13,8 @@ import { declareQueue, findQueue } from './calls.ts';
 
 export const claimJob = route(api.claimJob, async ({ edge, ctx, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
-  const { group, view } = orThrow(await declareQueue(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs }));
-  if (!isActive(group)) orThrow(await activeQueue(edge, name, view, defaultTimeoutMs));
+  const { group, view } = await declareQueue(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs });
+  if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
   return runClaim(edge, ctx, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
 });
 
@@ -23,7 +23,7 @@ async function settleJob(
   settle: Settle,
   settlement: Settlement,
 ): Promise<JsonText> {
-  orThrow(await findQueue(edge, name, write));
+  await findQueue(edge, name, write);
   const [answer] = await settle(edge, ctx, name, [{ settlement, key: write.key }], write);
   return new JsonText(orThrow(answer) as string);
 }
