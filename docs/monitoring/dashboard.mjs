@@ -372,6 +372,7 @@ const panels = [
     ['process_resident_memory_bytes{%}', node],
     ['dlog_heap_used_bytes{%}', `objects, ${node}`],
     ['dlog_external_memory_bytes{%}', `buffers, ${node}`],
+    ['dlog_http_held_bytes{%}', `waiting calls, ${node}`],
   ]),
   lines(
     'CPU',
