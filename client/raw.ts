@@ -22,7 +22,8 @@ export { ask, deleteStream, isMissing, pathOf, type StreamSource, tooOld, trunca
 export { askLines } from './streams/lines.ts';
 export { listings } from './streams/listings.ts';
 export { readPages, readStream } from './streams/reader.ts';
-export { GroupCalls, groupPathOf, type Lease } from './workers/groupCalls.ts';
+export type { Lease } from './wire.ts';
+export { GroupCalls, groupPathOf } from './workers/groupCalls.ts';
 
 export interface RawOptions extends Options {
   readonly timeoutMs: number;

@@ -216,11 +216,13 @@ async function build() {
   const compiling = [
     compile(root, 'build'),
     compile(join(root, 'ui'), 'ui'), // Type check only. ui/build.mjs builds what browsers load.
-    compile(join(root, 'client'), 'client'), // Type check only: the client and the chat page must not depend on Node.
     [process.execPath, join(root, 'ui', 'build.mjs')],
   ];
-  const bundling = [[process.execPath, join(root, 'dist', 'scripts', 'build', 'bundle.js')]];
-  await step('building', [compiling, bundling], next);
+  const usingOutput = [
+    compile(join(root, 'client'), 'client'), // Type check only: the client and the chat page must not depend on Node.
+    [process.execPath, join(root, 'dist', 'scripts', 'build', 'bundle.js')],
+  ];
+  await step('building', [compiling, usingOutput], next);
   writeFileSync(buildStamp, stamp);
 }
 

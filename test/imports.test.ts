@@ -38,14 +38,14 @@ interface Rule {
 /** The public entry points of the library, and the modules that it keeps for the rest of this project. */
 const library = [
   ...['index', 'node', 'browser', 'xstate'].map((name) => `client/${name}.ts`),
-  ...['host', 'copies', 'raw', 'stored', 'types', 'workflows/inspection'].map((name) => `client/${name}.ts`),
+  ...['host', 'copies', 'raw', 'stored', 'types', 'wire', 'workflows/inspection'].map((name) => `client/${name}.ts`),
 ];
 /** The one module that the nodes, the library and the dashboard share. */
 const jobNames = 'actors/protocol/jobs/names.ts';
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
-  'http/auth/rights.ts',
+  ...['http/api/', 'http/auth/rights.ts'],
   ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
   ...['http/live/protocol.ts', 'diagnosis/incidents/view.ts'],
 ];
@@ -104,6 +104,7 @@ const rules: readonly Rule[] = [
   { of: 'client/xstateVersion.ts', may: ['xstate'] },
   { of: 'client/workflows/', may: ['client/', 'xstate', 'devalue'] },
   { of: 'client/streams/scheduleWarnings.ts', may: ['client/', 'croner'] }, // It is loaded only for a warning.
+  { of: 'client/wire.ts', may: ['client/', 'http/api/'] },
   { of: 'client/queues/', may: ['client/', jobNames] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
@@ -170,9 +171,9 @@ function circlesIn(files: readonly { readonly file: string; readonly text: strin
   return found;
 }
 
-/** The dashboard may import only types from the node's code, except for the modules in `atBothEnds`. */
+/** The dashboard and the library may import only types from the node's code, except for the modules in `atBothEnds`. */
 function importsThatRun(file: string, source: string): string[] {
-  if (!file.startsWith('ui/') && !atBothEnds.includes(file)) return [];
+  if (!/^(?:ui|client)\//.test(file) && !atBothEnds.includes(file)) return [];
   const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
   return importsOf(code)
     .map((name) => resolved(file, name))
@@ -346,6 +347,18 @@ Arrows("let the dashboard use a node's types but not its code", () => {
   assert.equal(importsThatRun('http/live/packedTrace.ts', "import { x } from '../json.ts';"), [
     'http/live/packedTrace.ts must import only types of http/json.ts',
   ]);
+});
+
+Arrows("let the dashboard and the library use the types of the API's declarations, but not their code", () => {
+  for (const file of ['ui/api.ts', 'client/wire.ts']) {
+    const of = (source: string): string[] => [...forbiddenImports(file, source), ...importsThatRun(file, source)];
+    assert.equal(of("import type { getJob } from '../http/api/jobs.ts';"), []);
+    // The compiler keeps the second form as an import without names, which loads the module.
+    for (const names of ['{ getJob }', '{ type getJob }'])
+      assert.equal(of(`import ${names} from '../http/api/jobs.ts';`), [
+        `${file} must import only types of http/api/jobs.ts`,
+      ]);
+  }
 });
 
 Arrows('are not the only check: forbidden globals in an actor are detected too', () => {

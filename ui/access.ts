@@ -1,5 +1,7 @@
 /** Tracks the signed-in user and their rights (http/auth/access.ts). */
 import { batch, computed, signal } from '@preact/signals';
+import type { AnswerOf } from '../http/api/call.ts';
+import type { getSession } from '../http/api/session.ts';
 import { covers } from '../http/auth/covers.ts';
 import type { Caller, Grant, TokenFor } from '../http/auth/rights.ts';
 import { basePath } from './basePath.ts';
@@ -36,7 +38,7 @@ export async function checkSession(): Promise<void> {
   const request = ++asked;
   try {
     const response = await fetch(`${basePath}/session`, { signal: AbortSignal.timeout(5000) });
-    const said = (await response.json()) as Partial<Caller> & { readonly token_for: TokenFor | 'nothing' };
+    const said = (await response.json()) as AnswerOf<typeof getSession>;
     if (!response.ok || request < answered) return;
     answered = request;
     batch(() => {

@@ -3,15 +3,11 @@
 import { objectIn } from '../connection/failure.ts';
 import { LogError } from '../errors.ts';
 import type { Socket } from '../runtime/webSocket.ts';
+import type { AppendedFrames } from '../wire.ts';
 import { isPosition } from './write.ts';
 
 /** Acknowledges the frames up to number `n`, which were committed as `count` messages. */
-export interface Answer {
-  readonly n: number;
-  readonly first_id: number;
-  readonly count: number;
-  readonly lamport_timestamp: number;
-}
+export type Answer = AppendedFrames;
 
 /** Why the connection ended. */
 export interface End {

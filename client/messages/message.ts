@@ -1,15 +1,7 @@
 /** Messages in their wire format, and as the objects that the caller receives. */
 import { InvalidAnswer, LogError } from '../errors.ts';
 import type { Codec, Message } from '../types.ts';
-
-export interface WireMessage {
-  readonly id: number;
-  readonly content: string;
-  readonly lamport_timestamp: number;
-  readonly node_id: number;
-  readonly physical_timestamp: number;
-  readonly seen: number;
-}
+import type { WireMessage } from '../wire.ts';
 
 export function checkedMessage(value: unknown): WireMessage {
   const { id, content, lamport_timestamp: lamport } = Object(value);

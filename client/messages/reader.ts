@@ -17,9 +17,10 @@ import { firstLineMs, firstReadTryMs } from '../limits.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { onAbort, within } from '../runtime/waiting.ts';
 import type { Codec, Message, ReadOptions } from '../types.ts';
+import type { WireMessage } from '../wire.ts';
 import { iterate } from './iteration.ts';
 import { Lines } from './lines.ts';
-import { checkedMessage, parseLines, Received, type WireMessage } from './message.ts';
+import { checkedMessage, parseLines, Received } from './message.ts';
 
 export interface Source<T> {
   readonly runtime: Runtime;

@@ -1,31 +1,13 @@
 /** What the nodes say about jobs, and what the library makes of it. Pure. */
 import { LogError } from '../errors.ts';
+import type { AttemptJson, JobJson } from '../wire.ts';
 import type { DetailedJobStatus, JobAttempt, JobStatus, ListedJob } from './types.ts';
 
 /** How a job has ended. */
 export type Ending =
   | { readonly state: 'done'; readonly result?: unknown }
-  | { readonly state: 'dead'; readonly error: string }
+  | { readonly state: 'dead'; readonly error?: string }
   | { readonly state: 'cancelled' | 'skipped' | 'unknown' };
-
-interface AttemptJson extends Pick<JobAttempt, 'worker' | 'error'> {
-  readonly started_at: string;
-  readonly ended_at: string;
-}
-
-/** A job as the routes below /v1/queues describe it. Its state decides which of the fields it has. */
-export interface JobJson extends Omit<ListedJob<unknown>, 'status' | 'addedAt'> {
-  readonly state: JobStatus['state'];
-  readonly until: string;
-  readonly waits_for: Extract<JobStatus, { state: 'waiting' }>['waitsFor'];
-  readonly worker: string;
-  readonly failures?: number;
-  readonly error?: string;
-  readonly result?: unknown;
-  readonly progress?: unknown;
-  readonly attempts: readonly AttemptJson[];
-  readonly added_at: string;
-}
 
 function plainStatusOf(job: JobJson): JobStatus {
   const { state, failures = 0, error = '' } = job;

@@ -9,7 +9,7 @@ export interface QueueContext {
   source(): WorkerSource;
 }
 
-/** What a node says about a queue when it is declared. */
+/** What a node says about a queue when it is declared. ../wireChecks.ts checks it against the declaration of the call. */
 export interface QueueSettings {
   readonly ready: boolean;
   readonly keep_finished: { readonly seconds?: number; readonly count?: number };

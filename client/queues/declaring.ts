@@ -4,6 +4,7 @@ import { firstTryMs } from '../limits.ts';
 import { askLines } from '../streams/lines.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { CallOptions } from '../types.ts';
+import type { QueueBody } from '../wire.ts';
 import type { QueueContext, QueueSettings } from './context.ts';
 import { askQueue } from './requests.ts';
 
@@ -18,7 +19,7 @@ const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 export const declareQueue = (
   context: QueueContext,
   options: CallOptions,
-  settings: object = {},
+  settings: QueueBody = {},
 ): Promise<QueueSettings> => askQueue(context, { route: '', method: 'PUT', body: settings, expects: 'queue' }, options);
 
 /** Resolves with false, and creates nothing, if the queue has no streams. */

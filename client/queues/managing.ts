@@ -5,7 +5,8 @@ import { LogError } from '../errors.ts';
 import { sleep } from '../runtime/waiting.ts';
 import { jsonHeaders, withOneDeadline } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
-import { type JobJson, listedJobOf } from './answers.ts';
+import type { CountedQueue, JobCount, JobFilterBody, JobPage } from '../wire.ts';
+import { listedJobOf } from './answers.ts';
 import { callOptions, checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
@@ -14,15 +15,6 @@ import { askQueue, maxIds, type QueueRequest } from './requests.ts';
 import type { JobCounts, JobFilter, JobSelection, JobState, ListedJob } from './types.ts';
 
 const pauseMs = 200;
-
-interface Step {
-  readonly count: number;
-  readonly cursor: string | null;
-}
-interface Page {
-  readonly jobs: readonly JobJson[];
-  readonly cursor: string | null;
-}
 
 /** Repeats a request until the queue can take it, within one timeout. Resolves with undefined if there is no such queue. */
 async function askPatiently<Answer>(
@@ -55,7 +47,7 @@ async function askPatiently<Answer>(
 
 export async function countJobs(context: QueueContext, options: CallOptions): Promise<JobCounts> {
   checkOptions('counts', options, callOptions);
-  const answer = await askPatiently<{ counts: JobCounts }>(context, { route: '', expects: 'counts' }, options);
+  const answer = await askPatiently<CountedQueue>(context, { route: '', expects: 'counts' }, options);
   return answer?.counts ?? (Object.fromEntries(jobStates.map((state) => [state, 0])) as JobCounts);
 }
 
@@ -68,7 +60,7 @@ export async function* listJobs<Value, Result>(
   checkOptions('jobs', options, callOptions);
   const query: Record<string, string> = { ...filter };
   for (;;) {
-    const page = await askPatiently<Page>(context, { route: '/jobs', query, expects: 'jobs' }, options);
+    const page = await askPatiently<JobPage>(context, { route: '/jobs', query, expects: 'jobs' }, options);
     for (const job of page?.jobs ?? []) yield listedJobOf(job);
     if (!page?.cursor) return;
     query.cursor = page.cursor;
@@ -94,8 +86,8 @@ export async function actOnJobs(
     for (const part of ids ? partsOf([...new Set(ids)]) : [undefined]) {
       let cursor: string | undefined;
       do {
-        const body = { state, tenant, ids: part, cursor };
-        const step = await askPatiently<Step>(context, { route: `/${action}`, body, expects: 'count' }, options);
+        const body: JobFilterBody = { state, tenant, ids: part, cursor };
+        const step = await askPatiently<JobCount>(context, { route: `/${action}`, body, expects: 'count' }, options);
         if (!step) return count;
         count += step.count;
         cursor = step.cursor ?? undefined;

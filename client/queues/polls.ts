@@ -13,6 +13,7 @@ import { longPollMs } from '../limits.ts';
 import { sameRequest } from '../runtime/cloudflare.ts';
 import { Stop, sleep } from '../runtime/waiting.ts';
 import { ask, jsonType, type StreamSource } from '../streams/calls.ts';
+import type { JobIdsBody, JobOutcomes } from '../wire.ts';
 import type { Ending } from './answers.ts';
 import type { QueueContext } from './context.ts';
 import { declareIfUsed } from './declaring.ts';
@@ -41,8 +42,7 @@ interface Poll {
   readonly waits: Set<Wait>;
   readonly stop: Stop;
 }
-interface Answer {
-  readonly outcomes: readonly (Ending & { readonly id: string })[];
+interface Answer extends JobOutcomes {
   readonly headers: ReplyHeaders;
 }
 
@@ -127,7 +127,7 @@ export class Polls {
 
   #ask({ waits, stop }: Poll): Promise<Answer> {
     const watchdog = new Watchdog(this.#source.nodes);
-    const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] });
+    const body = JSON.stringify({ ids: [...new Set([...waits].map(({ id }) => id))] } satisfies JobIdsBody);
     return ask(this.#source, {
       until: Infinity,
       signal: stop,

@@ -5,9 +5,9 @@ import { listings } from '../streams/listings.ts';
 import { warnOfSchedules } from '../streams/scheduleWarnings.ts';
 import { warnUser } from '../streams/warning.ts';
 import type { Append, CallOptions } from '../types.ts';
+import type { CountedQueue } from '../wire.ts';
 import type { QueueSettings, WorkerContext } from './context.ts';
 import { askQueue } from './requests.ts';
-import type { JobCounts } from './types.ts';
 
 /** The write has succeeded, so its caller must not wait long for a warning. */
 const lookupMs = 1_000;
@@ -21,7 +21,7 @@ async function checkCleanup(context: WorkerContext, queue: QueueSettings, option
   const { seconds = Infinity, count = Infinity } = queue.keep_finished;
   if (!wanted || (wanted.seconds <= seconds && wanted.count <= count)) return true;
   try {
-    const { counts } = await askQueue<{ counts: JobCounts }>(context, { route: '', expects: 'counts' }, options);
+    const { counts } = await askQueue<CountedQueue>(context, { route: '', expects: 'counts' }, options);
     if (counts.done + counts.dead + counts.running === 0) return false;
   } catch (error) {
     if (!lacksRight(error)) throw error;

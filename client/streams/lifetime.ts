@@ -2,12 +2,13 @@
 
 import { InvalidAnswer, LogError } from '../errors.ts';
 import type { ConfigureOptions, DeleteOptions } from '../types.ts';
+import type { DeletionBody, DeletionStep, StreamChangeBody } from '../wire.ts';
 import { confirmed, forJson, jsonType, pathOf, type StreamSource, write } from './calls.ts';
 
 function configureStream(source: StreamSource, name: string, options: ConfigureOptions): Promise<void> {
   const path = pathOf(name);
   const { keep, ttlSeconds, tenant, priority } = options;
-  const body = JSON.stringify({ keep, ttl_seconds: forJson(ttlSeconds), tenant, priority });
+  const body = JSON.stringify({ keep, ttl_seconds: forJson(ttlSeconds), tenant, priority } satisfies StreamChangeBody);
   return write(source, options, {
     overHttp: true,
     call: (tryMs) => ({ path: `${path}?timeout=${tryMs}`, method: 'PATCH', headers: jsonType, body }),
@@ -15,15 +16,14 @@ function configureStream(source: StreamSource, name: string, options: ConfigureO
   });
 }
 
-interface Step {
-  readonly streams: number;
-  readonly next: string | null;
-}
-
 async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptions): Promise<number> {
   const { prefix, dryRun, timeoutMs = sourceNow().timeoutMs } = options;
   // An idle time that is present but undefined is a mistake, and must not choose every stream. The node refuses it as null.
-  const fields = { prefix, dry_run: dryRun, ...('idleMs' in options && { idle_ms: options.idleMs ?? null }) };
+  const fields: DeletionBody = {
+    prefix,
+    dry_run: dryRun,
+    ...('idleMs' in options && { idle_ms: options.idleMs ?? null }),
+  };
   const step = async (from: string) =>
     write(sourceNow(), options, {
       firstTryMs: timeoutMs / 2,
@@ -33,7 +33,7 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
         headers: jsonType,
         body: JSON.stringify({ ...fields, from }),
       }),
-      read: async ({ response }): Promise<Step> => {
+      read: async ({ response }): Promise<DeletionStep> => {
         const { streams, next } = Object(await response.json());
         if (Number.isInteger(streams) && (next === null || next > from)) return { streams, next };
         throw new InvalidAnswer('a confirmation of this write');
@@ -41,7 +41,7 @@ async function deleteStreams(sourceNow: () => StreamSource, options: DeleteOptio
     });
   let count = 0;
   for (let from: string | null = ''; from !== null; ) {
-    const { streams, next }: Step = await step(from).catch((error: LogError) => {
+    const { streams, next }: DeletionStep = await step(from).catch((error: LogError) => {
       if (!dryRun && count === 0) throw error;
       throw new LogError(error.code, error.message, {
         ...error,

@@ -10,6 +10,7 @@ import type {
   ListOptions,
   PendingTimer,
 } from '../types.ts';
+import type { TimerJson } from '../wire.ts';
 import { groupPathOf } from '../workers/groupCalls.ts';
 import { pathOf, type StreamSource } from './calls.ts';
 import { askLines } from './lines.ts';
@@ -20,15 +21,8 @@ function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(
   return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
 }
 
-interface TimerLine<V> {
-  readonly timer: string;
-  readonly at: string;
-  readonly value: V;
-  readonly cron?: string;
-  readonly time_zone?: string;
-  readonly every_ms?: number;
-  readonly last_at?: string;
-}
+type TimerLine<V> = TimerJson & { readonly value: V };
+
 const pendingTimerOf = <V>({
   timer,
   at,

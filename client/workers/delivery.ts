@@ -1,7 +1,7 @@
 /** Builds what a handler gets for one message of a lease. */
 import { envelopeOf } from '../streams/envelope.ts';
 import type { Delivery } from '../types.ts';
-import type { Lease, LeasedMessage } from './groupCalls.ts';
+import type { Lease, LeasedMessage } from '../wire.ts';
 
 interface Holder {
   readonly lease: Lease;

@@ -5,6 +5,7 @@ import { confirmed, jsonHeaders, jsonType, type StreamSource, tooOld, write } fr
 import { envelopeOf } from '../streams/envelope.ts';
 import { askLines } from '../streams/lines.ts';
 import type { CallOptions, DeadLetter, Group, LetterChoice } from '../types.ts';
+import type { LetterCount, LetterJson, StreamCount } from '../wire.ts';
 import { groupPathOf } from './groupCalls.ts';
 
 /** A name that is present but undefined is a mistake, and must not choose everything. The node refuses it as null. */
@@ -36,7 +37,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
         firstTryMs: timeoutMs / 2, // The node may have many letters to read.
         call: (tryMs) => ({ path: `${path}/${action}?timeout=${tryMs}`, headers: jsonType, body: bodyOf(options) }),
         read: async ({ response }) => {
-          const { letters } = Object(await response.json());
+          const { letters }: LetterCount = Object(await response.json());
           if (Number.isInteger(letters)) return letters;
           throw new InvalidAnswer('a confirmation of this write');
         },
@@ -53,8 +54,8 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
       firstTryMs: timeoutMs / 2,
       call: (tryMs) => ({ path: `${path}/retry?timeout=${tryMs}`, headers: jsonType, body: '{"all":true}' }),
       read: async ({ response }) => {
-        if (!Number.isInteger(Object(await response.json()).streams))
-          throw new InvalidAnswer('a confirmation of this write');
+        const { streams }: StreamCount = Object(await response.json());
+        if (!Number.isInteger(streams)) throw new InvalidAnswer('a confirmation of this write');
       },
     }).catch((error) => {
       throw /"all" is not a field/.test(error.message) ? tooOld(error.outcome) : error;
@@ -64,7 +65,7 @@ export function groupOf(sourceNow: () => StreamSource, name: string): Group {
   async function* deadLetters<V>(options: LetterChoice = {}): AsyncIterable<DeadLetter<V>> {
     const query = new URLSearchParams(options.stream === undefined ? {} : { stream: options.stream });
     for (;;) {
-      const page = await askLines<DeadLetter<V> & { base64?: string }>(
+      const page = await askLines<DeadLetter<V> & Pick<LetterJson, 'base64'>>(
         sourceNow(),
         `${path}/dead?${query}`,
         options,

@@ -17,8 +17,17 @@ import {
   type StreamSource,
   tooOld,
 } from '../streams/calls.ts';
-import type { GroupSummary, Limit, StoredError, WorkerOptions } from '../types.ts';
-import type { LeasedJob } from './plan.ts';
+import type { Limit, WorkerOptions } from '../types.ts';
+import type {
+  AcknowledgementBody,
+  ClaimBody,
+  FailureBody,
+  GroupBody,
+  GroupSettingsJson,
+  Lease,
+  RenewalBody,
+  Renewed,
+} from '../wire.ts';
 
 /** A claim waits ten seconds for a message, and a node without a majority can take twenty more to say so. */
 const claimTryMs = 30_000;
@@ -32,47 +41,9 @@ const endWaitPauseMs = 50;
 /** A worker says so if its calls have failed for this long. A failover takes much less. */
 const outageMs = 5_000;
 
-export interface LeasedMessage {
-  readonly stream: string;
-  readonly offset: string;
-  readonly receipt: string;
-  readonly job?: LeasedJob;
-}
-
-export interface Lease {
-  readonly lease: number;
-  readonly receipt: string;
-  readonly failures: number;
-  /** The time that was granted. Nodes of 0.8.0 do not say. */
-  readonly lease_ms?: number;
-  /** The message may have killed its last workers, so it must run while this one holds no other lease. */
-  readonly alone?: true;
-  /** If the lease runs out, that costs no try until the worker has confirmed that it runs alone. It needs log format 7. */
-  readonly shared?: true;
-  /** The worker follows R87 and R88. It needs log format 8, and only such a lease has the next three fields. */
-  readonly supervised?: true;
-  readonly tries?: number;
-  /** If the message's last run ended in a crash, how many it has been through. */
-  readonly crashes?: number;
-  /** The lease counts against a limit on concurrency. */
-  readonly limited?: true;
-  readonly replayed?: true;
-  readonly tenant?: string;
-  /** The shortest window of the group's rates. The node then needs to hear when the lease's last message began. */
-  readonly rate_ms?: number;
-  /** The other leases of the same claim. */
-  readonly more?: readonly Lease[];
-  readonly messages: readonly LeasedMessage[];
-}
-
-/** The fields of `fail`. */
-export interface FailureFields {
+/** The fields of `fail`. Only the failure of a leased job has `thrown`. */
+export interface FailureFields extends Pick<FailureBody, 'thrown' | 'retry_after_ms' | 'permanent' | 'hold'> {
   readonly error: string;
-  /** Only the failure of a leased job has this. */
-  readonly thrown?: StoredError | undefined;
-  readonly retry_after_ms?: number | undefined;
-  readonly permanent?: true | undefined;
-  readonly hold?: 'group' | 'tenant' | undefined;
   /** Like `permanent`, but only if the nodes know that. */
   readonly isUnwritable: boolean;
 }
@@ -83,8 +54,6 @@ export interface ClaimOptions {
   readonly max: number | undefined;
   readonly leases?: number;
 }
-
-type Settings = Pick<GroupSummary, 'lease_ms' | 'tries' | 'backoff_ms' | 'max_backoff_ms' | 'limit' | 'tenant_limit'>;
 
 /** Hears when a worker cannot put its group or claim, and when it can again. */
 export interface OutageWatcher {
@@ -119,6 +88,8 @@ function limitJsonOf(limit: Limit | undefined): unknown {
   return { ...limit, rate: { per_ms: perMs, ...rate } };
 }
 
+const renewalJson = (body: RenewalBody): string => JSON.stringify(body);
+
 export class GroupCalls {
   outages: OutageWatcher | undefined;
   readonly #source: StreamSource;
@@ -127,7 +98,7 @@ export class GroupCalls {
   readonly #abandoned: Signal;
   readonly #waits: boolean;
   /** The group's settings when it was put. */
-  #settings: Settings | undefined;
+  #settings: GroupSettingsJson | undefined;
   /** The cluster's log format, as far as its nodes have said. Those up to 0.9.0 do not. */
   #format = 0;
   #claimIdPrefix: string | undefined;
@@ -155,7 +126,7 @@ export class GroupCalls {
     tries,
     limit,
     tenantLimit,
-  }: WorkerOptions): Promise<Settings | undefined> {
+  }: WorkerOptions): Promise<GroupSettingsJson | undefined> {
     const body = JSON.stringify({
       streams,
       from,
@@ -165,8 +136,8 @@ export class GroupCalls {
       tries,
       limit: limitJsonOf(limit),
       tenant_limit: limitJsonOf(tenantLimit),
-    });
-    this.#settings = await this.#call<Settings>('', body, 'lease_ms');
+    } satisfies GroupBody);
+    this.#settings = await this.#call<GroupSettingsJson>('', body, 'lease_ms');
     return this.#settings;
   }
 
@@ -194,7 +165,7 @@ export class GroupCalls {
     const claimId = this.#format >= formatOfSupervision ? this.#newClaimId() : undefined;
     // Nodes of 0.8.0 ignore an unknown parameter, but would refuse an unknown field.
     const query = `leases=${leases ?? 1}${isShared ? sharing : ''}${this.#waits ? '' : '&timeout=0'}${claimId ? `&id=${claimId}` : ''}`;
-    return this.#call('/claim', JSON.stringify({ worker, max }), 'messages', {
+    return this.#call('/claim', JSON.stringify({ worker, max } satisfies ClaimBody), 'messages', {
       leave,
       query,
       firstTryMs: claimTryMs,
@@ -232,11 +203,11 @@ export class GroupCalls {
    */
   async keepRenewing(lease: Lease, leave: Signal, leaseMs?: number, renewed?: (sentAt: number) => void): Promise<void> {
     const { runtime } = this.#source;
-    const body = JSON.stringify({ receipt: lease.receipt });
+    const body = renewalJson({ receipt: lease.receipt });
     for (let everyMs = this.leaseMsOf(lease, leaseMs) / 3; !leave.aborted; ) {
       const sentAt = runtime.monotonicNow();
       // An attempt that hangs must leave time for another.
-      const granted = await this.#call<Lease>('/renew', body, 'offsets', {
+      const granted = await this.#call<Renewed>('/renew', body, 'offsets', {
         leave,
         firstTryMs: Math.min(everyMs, firstTryMs),
       });
@@ -248,18 +219,18 @@ export class GroupCalls {
 
   /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the work has been withdrawn since the claim. */
   async confirmSuspect({ receipt, alone }: Lease): Promise<boolean> {
-    const body = JSON.stringify(alone ? { receipt, alone } : { receipt, suspect: true });
+    const body = renewalJson(alone ? { receipt, alone } : { receipt, suspect: true });
     return (await this.#call('/renew', body, 'offsets')) !== undefined;
   }
 
   /** Resolves with false if the consumer stops first. Rejects with LEASE_LOST if the lease has ended. */
   async renew({ receipt }: Lease, leave?: Signal): Promise<boolean> {
-    return (await this.#call('/renew', JSON.stringify({ receipt }), 'offsets', { leave })) !== undefined;
+    return (await this.#call('/renew', renewalJson({ receipt }), 'offsets', { leave })) !== undefined;
   }
 
   /** Says that the lease's last message has begun, so that the group's rate does not wait for its end. */
   reportStart({ receipt }: Lease, msAgo: number): Promise<unknown> {
-    return this.#call('/renew', JSON.stringify({ receipt, started_ms_ago: msAgo }), 'offsets', { outlastsStop: true });
+    return this.#call('/renew', renewalJson({ receipt, started_ms_ago: msAgo }), 'offsets', { outlastsStop: true });
   }
 
   /** Sends `ack`, or with a failure, `fail`. After the consumer has stopped, it rejects with TIMEOUT after the client's timeout. */
@@ -271,7 +242,7 @@ export class GroupCalls {
     outcomeJson?: string,
   ): Promise<unknown> {
     const written = `${outcomeJson ? `"outcome":${outcomeJson},` : ''}${appendsJson(results)}`;
-    const send = (action: string, fields?: object): Promise<unknown> =>
+    const send = (action: string, fields?: Omit<FailureBody, 'receipt'>): Promise<unknown> =>
       this.#call(
         action,
         `${JSON.stringify({ receipt, ...fields, started_ms_ago: startedMsAgo }).slice(0, -1)},${written}}`,
@@ -288,7 +259,11 @@ export class GroupCalls {
   /** Ends a lease without handling a message. Only a shared one can keep its place, and only a supervised one can rest. */
   giveBack({ receipt, shared }: Lease, to: 'place' | 'back' | number): Promise<unknown> {
     const fields = typeof to === 'number' ? { rest_ms: to } : { keep_place: to === 'place' ? shared : undefined };
-    return this.#call('/ack', JSON.stringify({ receipt, appends: [], ...fields }), 'offsets');
+    return this.#call(
+      '/ack',
+      JSON.stringify({ receipt, appends: [], ...fields } satisfies AcknowledgementBody),
+      'offsets',
+    );
   }
 
   /** Acknowledges up to this receipt, and revokes the lease, because the next message's handler is still running (R88). */

@@ -6,7 +6,7 @@
  */
 
 import { sliceMs } from '../limits.ts';
-import type { Lease } from './groupCalls.ts';
+import type { Lease } from '../wire.ts';
 import { needsShare } from './shares.ts';
 
 const aheadMs = 100;

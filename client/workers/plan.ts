@@ -42,7 +42,7 @@ export interface Crew {
   fail(error: unknown): void;
 }
 
-/** What the nodes say about the message of a job in an active queue. */
+/** What the nodes say about the message of a job in an active queue. ../wireChecks.ts checks it against the declaration. */
 export interface LeasedJob {
   readonly id: string;
   /** The id of its record, if that differs. */

@@ -1,7 +1,8 @@
 /** Keeps one lease from running out. */
 import type { Runtime } from '../runtime/runtime.ts';
 import { Stop } from '../runtime/waiting.ts';
-import type { GroupCalls, Lease } from './groupCalls.ts';
+import type { Lease } from '../wire.ts';
+import type { GroupCalls } from './groupCalls.ts';
 
 export class Renewals {
   readonly #lease: Lease;

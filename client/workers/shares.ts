@@ -4,7 +4,7 @@
  * After two crashes, a message shares a quarter of the slots with the others like it. After three, it runs beside no other like it. So
  * a further crash raises the suspicion against fewer and fewer messages, and usually only the culprit has to run alone (suspects.ts).
  */
-import type { Lease } from './groupCalls.ts';
+import type { Lease } from '../wire.ts';
 
 const restMsMin = 500;
 const restMsMax = 10_000;

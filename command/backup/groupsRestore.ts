@@ -32,7 +32,6 @@ export interface Placement {
   mayHaveExpired(): boolean;
 }
 
-const restorePath = '/v1/restore';
 /** A group keeps the limits that a request leaves out, so those that the backup does not have must be removed. */
 const noLimits = { limit: {}, tenant_limit: {} };
 
@@ -142,7 +141,7 @@ export class GroupsRestore {
       ...state,
     }));
     try {
-      await this.#calls.send('POST', restorePath, { positions });
+      await this.#calls.restore({ positions });
     } catch (error) {
       if (hasCode(error, 'GROUP_RUNNING')) await this.requirePaused();
       if (!isMissing(error) || !placements.some((each) => each.mayHaveExpired())) throw error;
@@ -161,14 +160,14 @@ export class GroupsRestore {
   /** A queue cannot become ready while its helper group is paused, so a pause of that group is not restored. */
   async resumeHelpers(): Promise<void> {
     const helpers = [...this.#groups, ...this.#adopted].filter((group) => this.#queues.isHelper(group));
-    if (helpers.length > 0) await this.#calls.send('POST', restorePath, { resume: helpers.map(({ group }) => group) });
+    if (helpers.length > 0) await this.#calls.restore({ resume: helpers.map(({ group }) => group) });
   }
 
   /** From here on, workers get messages. */
   async resume(): Promise<void> {
     if (this.#isEmpty) return;
     const resume = [...this.#groups.filter(({ paused }) => !paused), ...this.#adopted].map(({ group }) => group);
-    await this.#calls.send('POST', restorePath, { resume });
+    await this.#calls.restore({ resume });
     const { lost } = this.notes;
     if (lost > 0)
       this.#job.warn(

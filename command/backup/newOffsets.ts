@@ -22,7 +22,7 @@ function firstOffsetAfter({ up_to, time }: Header): number {
 export async function skipOldOffsets(header: Header, calls: StreamCalls, { warn }: RestoreJob): Promise<void> {
   if ((await calls.listPage({ limit: 1 })).length > 0) return;
   try {
-    await calls.send('POST', '/v1/restore', { first_offset: firstOffsetAfter(header) });
+    await calls.restore({ first_offset: firstOffsetAfter(header) });
   } catch (error) {
     if (!lacksStreams(error) && !hasCode(error, 'PARAMETER_INVALID', 'RIGHT_MISSING')) throw error;
     warn(

@@ -7,10 +7,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
 import { companionOf, placeOf, prefixOf, queueNamePattern } from '../../actors/protocol/jobs/names.ts';
+import type { QueueJson } from '../../client/wire.ts';
 import type { ListedGroup } from '../../http/api/groupStatus.ts';
 import { ExitError } from '../shared/exitError.ts';
-import { type ListedQueue, listQueues } from '../shared/queueCalls.ts';
-import { lacksStreams, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
+import { listQueues } from '../shared/queueCalls.ts';
+import { lacksStreams, type Restoration, type StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import type { RestoreJob } from './jobs.ts';
 
 type Named = Pick<ListedGroup, 'group' | 'streams'>;
@@ -108,12 +109,12 @@ export class QueuesRestore {
     return this.#names.filter((name) => !readiness.get(name));
   }
 
-  #list(): Promise<ListedQueue[]> {
+  #list(): Promise<QueueJson[]> {
     return listQueues(this.#calls, this.#job.signal);
   }
 
-  async #send(queues: readonly object[]): Promise<void> {
+  async #send(queues: NonNullable<Restoration['queues']>): Promise<void> {
     for (let from = 0; from < queues.length; from += queuesInWrite)
-      await this.#calls.send('POST', '/v1/restore', { queues: queues.slice(from, from + queuesInWrite) });
+      await this.#calls.restore({ queues: queues.slice(from, from + queuesInWrite) });
   }
 }

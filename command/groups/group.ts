@@ -1,6 +1,7 @@
 /** `distributed-log group NAME`: creates, changes or deletes a consumer group. The other actions are in groupActions.ts. */
 import { defaultSettings, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { groupPathOf, objectIn, tooOld } from '../../client/raw.ts';
+import type { GroupBody, GroupSettingsJson } from '../../client/wire.ts';
 import { streamsError } from '../../http/groups/settings.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, clientCommand } from '../shared/clientCommand.ts';
@@ -8,7 +9,7 @@ import { ExitError } from '../shared/exitError.ts';
 import { hasCode, orUnsure, StreamCalls } from '../shared/streamCalls.ts';
 import { actions, planAction } from './groupActions.ts';
 import { changedLimit, type LimitChange, limitChangeIn, limitOptions } from './groupLimits.ts';
-import { checkGroupName, type GroupSettings, wordsOfSettings } from './groups.ts';
+import { checkGroupName, wordsOfSettings } from './groups.ts';
 
 const settingOptions = ['streams', 'from', 'lease-ms', 'backoff-ms', 'max-backoff-ms', 'tries', ...limitOptions];
 const { minLeaseMs, maxWaitMs, minTries, maxTries } = groupLimits;
@@ -106,7 +107,7 @@ async function bodyOf(name: string, wanted: Wanted, calls: StreamCalls): Promise
     streams: streams ?? existing?.streams,
     limit: limit && changedLimit(existing?.limit, limit),
     tenant_limit: tenant_limit && changedLimit(existing?.tenant_limit, tenant_limit),
-  });
+  } satisfies GroupBody);
 }
 
 /** Nodes of older releases have no code of their own for a setting that they do not know. */
@@ -120,7 +121,7 @@ async function put(name: string, wanted: Wanted, context: CommandContext): Promi
   const headers = { 'Content-Type': 'application/json' };
   const { settings, isNew } = await calls
     .write({ method: 'PUT', path: groupPathOf(name), headers, body }, ({ status }, text) => {
-      const settings: GroupSettings = objectIn(text);
+      const settings: GroupSettingsJson = objectIn(text);
       return 'lease_ms' in settings ? { settings, isNew: status === 201 } : undefined;
     })
     .catch(rethrowAsTooOld);

@@ -5,6 +5,7 @@ import { companionOf } from '../../actors/protocol/jobs/names.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { type GroupSummary, LogError } from '../../client/node.ts';
 import { jsonText } from '../../client/stored.ts';
+import type { GroupSettingsJson } from '../../client/wire.ts';
 import { nameAccepted, namePattern } from '../../http/api/names.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
@@ -15,8 +16,6 @@ import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { staleCallsTo } from '../streams/streams.ts';
 import { tableOfTenants, wordsOfLimits, wordsOfLimitUse } from './groupLimits.ts';
-
-export type GroupSettings = Omit<GroupSummary, 'lag' | 'leased' | 'backing_off' | 'dead'>;
 
 export function checkGroupName(name: string, place: string, given: Arguments): void {
   if (!namePattern.test(name)) given.faults.push(`${place}: ${name || '(nothing given)'}; accepted: ${nameAccepted}`);
@@ -95,7 +94,7 @@ const tableOf = (rows: readonly GroupSummary[]): string =>
     ),
   ]);
 
-export function wordsOfSettings(settings: GroupSettings): string {
+export function wordsOfSettings(settings: GroupSettingsJson): string {
   const { group, lease_ms, backoff_ms, tries } = settings;
   const end =
     tries === 0

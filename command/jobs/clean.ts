@@ -1,6 +1,7 @@
 /** `distributed-log jobs QUEUE --clean`: deletes finished jobs ahead of their cleanup. It needs no worker, and works on full disks. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { objectIn } from '../../client/raw.ts';
+import type { DeletionBody, DeletionStep } from '../../client/wire.ts';
 import { called } from '../shared/called.ts';
 import type { CommandContext } from '../shared/clientCommand.ts';
 import { counted } from '../shared/counted.ts';
@@ -10,7 +11,7 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
   const calls = new StreamCalls(context);
   let count = 0;
   for (let from: string | null = ''; from !== null; ) {
-    const step: Step = await orUnsure(
+    const step: DeletionStep = await orUnsure(
       deleteFinished(calls, queue, from),
       `${called} jobs ${queue}`,
       context,
@@ -24,13 +25,8 @@ export async function clean(queue: string, context: CommandContext): Promise<voi
   await context.report({ queue, deleted: count }, `Deleted ${counted(count, 'stream')} of finished jobs.`);
 }
 
-interface Step {
-  readonly streams: number;
-  readonly next: string | null;
-}
-
-function deleteFinished(calls: StreamCalls, queue: string, from: string): Promise<Step> {
-  const body = JSON.stringify({ prefix: prefixOf(queue), finished: true, from });
+function deleteFinished(calls: StreamCalls, queue: string, from: string): Promise<DeletionStep> {
+  const body = JSON.stringify({ prefix: prefixOf(queue), finished: true, from } satisfies DeletionBody);
   return calls.write({ path: '/v1/delete', headers: { 'Content-Type': 'application/json' }, body }, (_, text) => {
     const { streams, next } = objectIn(text);
     return Number.isInteger(streams) && next !== undefined ? { streams, next } : undefined;

@@ -2,12 +2,13 @@
 import { type JobState, streamOf } from '../../actors/protocol/jobs/names.ts';
 import { nameError, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import type { JobOptions } from '../../client/node.ts';
+import type { JobsQuery } from '../../client/wire.ts';
+import type { Parsed } from '../../http/api/shapes.ts';
 import { aTime, normalizeTime, parseTime } from '../../http/request/times.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { ExitError } from '../shared/exitError.ts';
 import { linesOf, nameOf, type Reading } from '../shared/inputs.ts';
-import type { JobFilter } from '../shared/queueCalls.ts';
 import { routingIn, routingOptions } from '../shared/routing.ts';
 import { jsonValueError } from '../shared/texts.ts';
 
@@ -39,7 +40,7 @@ function uniqueIn(given: Arguments): { readonly unique?: string; readonly replac
   return unique === undefined ? {} : { unique, replace: given.has('replace') };
 }
 
-export function filterIn(given: Arguments, states: readonly JobState[]): Omit<JobFilter, 'ids'> {
+export function filterIn(given: Arguments, states: readonly JobState[]): Parsed<Pick<JobsQuery, 'state' | 'tenant'>> {
   const state = given.oneOf('state', states);
   const { tenant } = routingIn(given);
   return { ...(state && { state }), ...(tenant && { tenant }) };

@@ -1,6 +1,7 @@
 /** The part of `distributed-log jobs` that retries or cancels many jobs, and pauses or resumes a queue. */
 import { choicesFor, prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { LogError } from '../../client/node.ts';
+import type { JobFilterBody } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { called } from '../shared/called.ts';
 import { type CommandContext, type Work, wordsOf } from '../shared/clientCommand.ts';
@@ -70,7 +71,7 @@ async function* stepsOf(
   calls: StreamCalls,
 ): AsyncGenerator<number> {
   for (const filter of filters) {
-    for (let body: Parameters<typeof stepOfAction>[3] = filter; ; ) {
+    for (let body: JobFilterBody = filter; ; ) {
       const { count, cursor } = await withUpgradeHint(stepOfAction(calls, queue, action, body), 'actions on many jobs');
       yield count;
       if (cursor === null) break;

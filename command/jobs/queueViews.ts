@@ -2,11 +2,12 @@
 
 import { membersOf } from '../../actors/protocol/formats/json.ts';
 import { jobStates } from '../../actors/protocol/jobs/names.ts';
+import type { JobJson, QueueJson } from '../../client/wire.ts';
 import type { Arguments } from '../../server/program/arguments.ts';
 import { visible } from '../../server/program/visible.ts';
 import { wordsOfSuspensions } from '../groups/groups.ts';
 import type { CommandContext, Work } from '../shared/clientCommand.ts';
-import { describeQueue, type ListedQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
+import { describeQueue, listQueues, pageOfJobs } from '../shared/queueCalls.ts';
 import { StreamCalls, withUpgradeHint } from '../shared/streamCalls.ts';
 import { aligned } from '../shared/table.ts';
 import { filterIn } from './jobInput.ts';
@@ -27,7 +28,7 @@ export async function showCounts(name: string | undefined, context: CommandConte
   await out.say(aligned([['queue', ...jobStates], ...queues.map(rowOfQueue)]));
 }
 
-function rowOfQueue({ queue, paused, counts }: ListedQueue): string[] {
+function rowOfQueue({ queue, paused, counts }: QueueJson): string[] {
   const name = `${queue}${paused ? ' (paused)' : ''}${counts ? '' : ' (not ready)'}`;
   return [name, ...jobStates.map((state) => `${counts?.[state] ?? '-'}`)];
 }
@@ -53,7 +54,7 @@ export function planList(name: string, given: Arguments): Work {
 
 /** A listing is printed while it is read, so only the state can be aligned. */
 function wordsOfJob(line: string): string {
-  const { id, state, error }: { id: string; state: string; error?: string } = JSON.parse(line);
+  const { id, state, error }: JobJson = JSON.parse(line);
   const cells = [state.padEnd('cancelled'.length), id, shortened(membersOf(line)?.get('value') ?? '')];
   if (error !== undefined) cells.push(`Error: ${shortened(error)}`);
   return cells.join('  ');

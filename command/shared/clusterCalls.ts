@@ -1,8 +1,11 @@
 /** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { WireMessage } from '../../client/wire.ts';
 import { leaderTooOld, named } from '../../diagnosis/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../diagnosis/cluster/clusterView.ts';
+import type { AnswerOf } from '../../http/api/call.ts';
+import type { patchCluster } from '../../http/api/cluster.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
 import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
@@ -60,9 +63,8 @@ const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: numbe
 
 /** Returns when the oldest message on the disks was written, in Unix seconds, or null if there is none or the call fails. */
 export async function oldestAt({ url, view }: Seen, { auth, timeoutMs }: Target): Promise<number | null> {
-  type Messages = readonly { readonly physical_timestamp?: number }[];
   const path = `/messages?limit=1${view.archive ? `&after=${view.first_id - 1}` : ''}`;
-  const reply = await callNode<Messages>(url, { path, auth, timeoutMs, isResult: Array.isArray });
+  const reply = await callNode<readonly WireMessage[]>(url, { path, auth, timeoutMs, isResult: Array.isArray });
   return (reply.kind === 'result' ? reply.body[0]?.physical_timestamp : null) ?? null;
 }
 
@@ -125,7 +127,7 @@ export async function changeCluster(
   { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
   { target: { auth }, signal }: Caller,
 ): Promise<ChangeResult> {
-  const reply = await callNode<{ readonly revision: number }>(url, {
+  const reply = await callNode<AnswerOf<typeof patchCluster>>(url, {
     path: '/cluster',
     patch: { body: change, ifMatch: `"${revision}"` },
     auth,

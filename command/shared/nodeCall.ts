@@ -5,6 +5,8 @@
  * expected shape, and as a refusal only if it is a node's error object.
  */
 import { objectIn } from '../../client/raw.ts';
+import type { errorShape } from '../../http/api/errorShape.ts';
+import type { TypeOf } from '../../http/api/shapes.ts';
 import type { Target } from './target.ts';
 
 export interface NodeCall<T> {
@@ -30,13 +32,8 @@ export interface Failure {
   readonly words: string;
 }
 
-interface ErrorBody {
-  readonly code?: string;
-  readonly error?: string;
-  readonly outcome?: string;
-  readonly detail?: string;
-  readonly hint?: string;
-}
+/** Something other than a node may have answered, so any member can be missing. */
+type ErrorBody = Partial<TypeOf<typeof errorShape>>;
 
 const redirectsMax = 5;
 

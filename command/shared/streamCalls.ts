@@ -31,6 +31,10 @@ import {
   type StreamSource,
   truncateStream,
 } from '../../client/raw.ts';
+import type { LineOf, SentBodyOf } from '../../http/api/call.ts';
+import type { restoreGroups } from '../../http/api/restore.ts';
+import type { TypeOf } from '../../http/api/shapes.ts';
+import type { listTimers, newTimer } from '../../http/api/timers.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';
@@ -48,17 +52,9 @@ export interface StreamSettings extends Routing {
   readonly truncated?: true | undefined;
 }
 /** When a timer fires next, and if it is a schedule, when it fires again. */
-export interface Timing {
-  readonly at?: string | undefined;
-  readonly cron?: string | undefined;
-  readonly time_zone?: string | undefined;
-  readonly every_ms?: number | undefined;
-}
+export type Timing = Pick<TypeOf<typeof newTimer>, 'at' | 'cron' | 'time_zone' | 'every_ms'>;
 /** A pending timer. Its value is the JSON text that was stored. */
-export interface SavedTimer extends Timing {
-  readonly timer: string;
-  readonly at: string;
-  readonly last_at?: string;
+export interface SavedTimer extends Omit<LineOf<typeof listTimers>, 'stream'> {
   readonly value: string;
 }
 export interface RawMessage {
@@ -73,6 +69,8 @@ export interface Page {
   readonly next: string;
   readonly isLast: boolean;
 }
+
+export type Restoration = SentBodyOf<typeof restoreGroups>;
 
 export interface ListingOptions {
   /** Runs as soon as the node has chosen the listing's commit. */
@@ -295,9 +293,13 @@ export class StreamCalls {
     await this.write(call, ({ headers }) => headers.get('Lamport-Time') ?? undefined);
   }
 
+  restore(body: Restoration): Promise<void> {
+    return this.send('POST', '/v1/restore', body);
+  }
+
   /** Rejects with FORMAT_TOO_OLD before log format 7, which this call needs. With an empty body, it changes nothing. */
   requireFormat7(): Promise<void> {
-    return this.send('POST', '/v1/restore', {});
+    return this.restore({});
   }
 
   /** Makes a read. `resultOf` returns undefined for an answer that does not have the expected shape. */

@@ -8,6 +8,7 @@ import { lastPartOf, placeOf, streamOf } from '../../actors/protocol/jobs/names.
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { ListedStream } from '../../client/node.ts';
 import { askLines, objectIn, readStream } from '../../client/raw.ts';
+import type { GroupJson } from '../../client/wire.ts';
 import type { Stored } from '../shared/storedLines.ts';
 import { hasCode, isMissing, parallelStreams, type StreamCalls } from '../shared/streamCalls.ts';
 
@@ -15,10 +16,6 @@ interface Job {
   readonly record: string;
   readonly queue: string;
   readonly id: string;
-}
-interface Reader {
-  readonly group: string;
-  readonly position?: { readonly acknowledged_to?: string };
 }
 
 /** Call this after the record is deleted. Resolves with why some copies are still there, and what to do about that. */
@@ -60,7 +57,7 @@ async function eraseIn(
   for await (const { offset, value } of readStream<Stored>(calls.source, stream, { after: 'first', signal }, false))
     if (typeof value === 'string' && objectIn(value).id === job.id) last = offset;
   if (last === undefined) return true;
-  const readers = await askLines<Reader>(
+  const readers = await askLines<GroupJson>(
     calls.source,
     `/v1/groups?${new URLSearchParams({ stream })}`,
     { signal },

@@ -26,6 +26,9 @@ export type ObjectOf<M> = Flat<
   }
 >;
 
+/** A sender may set an optional member to undefined. In the JSON that the receiver has parsed, it is absent instead. */
+export type Parsed<T> = T extends object ? { [Name in keyof T]: Parsed<Exclude<T[Name], undefined>> } : T;
+
 /** An element of a list needs no description of its own, and passes an empty one. */
 export const described = (description: string, schema: Schema): Schema =>
   description === '' ? schema : { ...schema, description };

@@ -155,6 +155,15 @@ Package('gives browsers a client without dependencies, of at most 30 KB', async 
   assert.ok(gzipSync(contents).length <= 30 * 1024, `${gzipSync(contents).length} bytes gzipped`);
 });
 
+// One import of a module for Node would bring in Node's globals, and the build would accept them in the whole library.
+Package("has a client that is compiled without Node's types", () => {
+  const compiler = join(root, 'node_modules/typescript/bin/tsc');
+  const args = [compiler, '--project', 'client', '--listFilesOnly'];
+  const files = execFileSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
+  assert.match(files, 'client/index.ts');
+  assert.not.match(files, '@types/node/', 'To see why, run: npx tsc --project client --explainFiles');
+});
+
 Package('references only files that exist', () => {
   assert.ok(named.length >= 7);
   for (const path of named) assert.ok(existsSync(join(root, path)), path);

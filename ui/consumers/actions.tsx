@@ -1,6 +1,9 @@
 /** The buttons that control a group. Their rows come and go, so the question and the outcome are shown apart from them. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import type { LetterCount } from '../../client/wire.ts';
+import type { SentBodyOf } from '../../http/api/call.ts';
+import type { replayDeadLetters } from '../../http/api/deadLetters.ts';
 import { may } from '../access.ts';
 import { post } from '../api.ts';
 import { onFirstClick } from '../clicks.ts';
@@ -12,7 +15,7 @@ interface ActionProps {
   readonly group: string;
   readonly action: 'pause' | 'resume' | 'retry' | 'replay' | 'discard';
   /** There is one call for each. Default: one for the whole group. */
-  readonly targets?: readonly { readonly stream?: string; readonly letter?: string }[];
+  readonly targets?: readonly Pick<SentBodyOf<typeof replayDeadLetters>, 'stream' | 'letter'>[];
   /** For an action that cannot be undone, the dead letters that it is about, in words. */
   readonly about?: string;
 }
@@ -29,7 +32,7 @@ async function act({ group, action, targets = [{}], about }: ActionProps): Promi
   try {
     for (const target of targets) {
       const response = await post(`/v1/groups/${group}/${action}`, target);
-      if (about) letters += (await response.json()).letters;
+      if (about) letters += ((await response.json()) as LetterCount).letters;
     }
     const done = action === 'pause' && targets[0]?.stream ? w.streamPauseDone : w[`${action}Done`];
     outcome.value = { tone: 'good', text: `✓ ${done} ${about ? format.value.count(letters) : ''}` };

@@ -2,7 +2,7 @@
 
 import { folderOf, isLine, keyOf, prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
 import type { GroupSummary } from '../../client/index.ts';
-import type { GroupHistory } from '../../http/live/protocol.ts';
+import type { GroupJson } from '../../client/wire.ts';
 import { listLink } from '../queues/address.ts';
 import { queueLink, type Worker, workflowLink } from './kinds.ts';
 
@@ -71,7 +71,7 @@ export const asGroup = <G extends GroupSummary>(main: G): Worker<G> => ({ kind: 
 export const withFailedHelpers = <G extends GroupSummary>(workers: readonly Worker<G>[]): Worker<G>[] =>
   workers.flatMap((worker) => (worker.helper?.dead ? [worker, asGroup(worker.helper)] : [worker]));
 
-export type WatchedGroup = GroupSummary & { readonly history: GroupHistory };
+export type WatchedGroup = GroupJson & Required<Pick<GroupJson, 'history'>>;
 
 /** The figures of one row. A workflow's include its tasks. A queue's count only its jobs, but either group can stall it. */
 export function totalOf({ kind, main, helper }: Worker<WatchedGroup>): WatchedGroup {

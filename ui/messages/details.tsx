@@ -1,7 +1,8 @@
 /** What is happening to a stream: the job or workflow instance that it belongs to, what each group is doing with it, and its timers. */
 
-import type { GroupPosition, GroupSummary, ListedStream } from '../../client/index.ts';
+import type { ListedStream } from '../../client/index.ts';
 import { jsonText } from '../../client/stored.ts';
+import type { GroupJson, TimerJson } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { useList } from '../api.ts';
 import { Outcome } from '../consumers/actions.tsx';
@@ -15,7 +16,7 @@ import { Count, Table } from '../table.tsx';
 import { pathOf } from './address.ts';
 import { oneLine } from './rowWindow.ts';
 
-type Reader = GroupSummary & { readonly position: GroupPosition };
+type Reader = GroupJson & Required<Pick<GroupJson, 'position'>>;
 const textOf = (value: unknown): string => oneLine((typeof value === 'string' ? value : jsonText(value)).slice(0, 255));
 
 /** The row of one stream, if it exists. A listing needs the right for a prefix. */
@@ -86,8 +87,7 @@ function WithLetters(reader: Reader) {
 
 function Timers({ stream, timers: count }: ListedStream) {
   const w = words.value;
-  const timers =
-    useList<{ timer: string; at: string; value: unknown }>(`/v1/timers/${pathOf(stream)}`, { limit: 100 }).value ?? [];
+  const timers = useList<TimerJson>(`/v1/timers/${pathOf(stream)}`, { limit: 100 }).value ?? [];
   return (
     <div>
       <h4>

@@ -1,5 +1,6 @@
 /** Reads all streams below a prefix. The node scans the log for that, so an answer may have no messages, and only say where to go on. */
 import { envelopeOf } from '../../client/stored.ts';
+import type { Envelope } from '../../http/api/envelopes.ts';
 import { offsetOf, pathOf } from './address.ts';
 import { withQuotedValues } from './content.ts';
 import type { Row } from './rowWindow.ts';
@@ -10,7 +11,7 @@ type Call = (path: string, options: { readonly signal: AbortSignal }) => Promise
 export async function prefixPage(call: Call, name: string, query: string, leaving: AbortSignal) {
   const signal = AbortSignal.any([leaving, AbortSignal.timeout(timeoutMs)]);
   const response = await call(`/v1/stream/${pathOf(name)}?${query}`, { signal });
-  const envelopes: { readonly stream: string }[] = JSON.parse(withQuotedValues(await response.text()));
+  const envelopes: Envelope[] = JSON.parse(withQuotedValues(await response.text()));
   return {
     rows: envelopes.map((envelope): Row => ({ ...streamRowOf(envelopeOf(envelope)), stream: envelope.stream })),
     previous: response.headers.get('stream-previous-offset'),

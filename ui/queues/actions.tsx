@@ -2,13 +2,14 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { JobState } from '../../client/index.ts';
+import type { JobCount } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { onFirstClick } from '../clicks.ts';
 import { Confirm } from '../confirm.tsx';
 import { actionCount } from '../consumers/actions.tsx';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
-import { countOf, type Filter, type Step, stepOf } from './calls.ts';
+import { countOf, type Filter, stepOf } from './calls.ts';
 import { cut } from './jobs.ts';
 import { words } from './parts.tsx';
 
@@ -72,7 +73,7 @@ async function act(): Promise<void> {
   try {
     let cursor: string | null = '';
     for (let count = 0; cursor !== null && !stop.signal.aborted; ) {
-      const step: Step | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForRoom);
+      const step: JobCount | undefined = await stepOf(queue, routes[verb], filter, cursor).catch(waitForRoom);
       if (!step) continue;
       count += step.count;
       cursor = step.cursor;

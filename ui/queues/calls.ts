@@ -1,19 +1,17 @@
 /** The calls below `/v1/queues`. They need log format 8. */
 import type { JobCounts, JobState } from '../../client/index.ts';
+import type { CountedQueue, JobCount, JobFilterBody, QueueJson } from '../../client/wire.ts';
+import type { AnswerOf, SentQueryOf } from '../../http/api/call.ts';
+import type { getJob, listJobs } from '../../http/api/jobs.ts';
+import type { getQueueActivity } from '../../http/api/queues.ts';
 import { listAt, post } from '../api.ts';
-import type { Failure } from './failures.ts';
-import type { ShownJob } from './jobs.ts';
 import { timeoutMs } from './streams.ts';
 
 /** With these, the nodes do not know the states of a queue's jobs, and the pages fall back on its group (format7/). */
 const codesWithoutStates = ['FORMAT_TOO_OLD', 'NOT_FOUND', 'QUEUE_NOT_FOUND', 'QUEUE_NOT_READY'];
 export const lacksStates = (error: { readonly code?: string }): boolean => codesWithoutStates.includes(`${error.code}`);
 
-export interface QueueSummary {
-  readonly queue: string;
-  readonly counts?: JobCounts;
-}
-export type ListedJob = ShownJob & { readonly id: string };
+export type ListedJob = AnswerOf<typeof getJob>;
 
 /** An empty `tenant` stands for all. */
 export interface Filter {
@@ -33,30 +31,27 @@ async function get<Answer>(queue: string, route: string, query: Query, signal: A
 /** The first step of a call has asked the leader, so the others need not. */
 const continuing = (cursor: string): Query => (cursor ? { cursor, consistency: 'session' } : {});
 
-export const listQueues = (signal: AbortSignal): Promise<QueueSummary[]> =>
-  listAt<QueueSummary>('/v1/queues', {}, signal, timeoutMs).catch((error) =>
+export const listQueues = (signal: AbortSignal): Promise<QueueJson[]> =>
+  listAt<QueueJson>('/v1/queues', {}, signal, timeoutMs).catch((error) =>
     lacksStates(error) ? [] : Promise.reject(error),
   );
 
 export const countsOf = async (queue: string, signal: AbortSignal): Promise<JobCounts> =>
-  (await get<Required<QueueSummary>>(queue, '', {}, signal)).counts;
+  (await get<CountedQueue>(queue, '', {}, signal)).counts;
 
 /** With a tenant, the node goes through all jobs in the state. */
 export async function countOf(queue: string, { state, tenant }: Filter, signal: AbortSignal): Promise<number> {
   if (!tenant) return (await countsOf(queue, signal))[state];
   let count = 0;
   for (let cursor: string | null = ''; cursor !== null; ) {
-    const step: Step = await get(queue, '/count', { state, tenant, ...continuing(cursor) }, signal);
+    const step: JobCount = await get(queue, '/count', { state, tenant, ...continuing(cursor) }, signal);
     count += step.count;
     cursor = step.cursor;
   }
   return count;
 }
 
-export interface Page {
-  readonly jobs: readonly ListedJob[];
-  readonly cursor: string | null;
-}
+export type Page = AnswerOf<typeof listJobs>;
 
 /** The node's pages can be short or empty, so this goes on until it has `limit` jobs. The first page has the cursor ''. */
 export async function pageOf(
@@ -81,19 +76,14 @@ export async function pageOf(
   return { jobs, cursor };
 }
 
-export interface Step {
-  readonly count: number;
-  readonly cursor: string | null;
-}
-
 /** One step of retrying or cancelling. Its state makes sure that a job which has moved on is left alone. */
 export async function stepOf(
   queue: string,
   action: string,
   { state, tenant, id }: Filter,
   cursor: string,
-): Promise<Step> {
-  const body = {
+): Promise<JobCount> {
+  const body: JobFilterBody = {
     state,
     tenant: tenant || undefined,
     ids: id === undefined ? undefined : [id],
@@ -102,22 +92,11 @@ export async function stepOf(
   return (await post(`/v1/queues/${queue}/${action}`, body)).json();
 }
 
-export interface Durations {
-  readonly jobs: number;
-  readonly mean_ms: number;
-  readonly max_ms: number;
-}
-export interface QueueActivity {
-  readonly from: string;
-  readonly step_ms: number;
-  readonly known_since: string;
-  readonly done: readonly number[];
-  readonly failed: readonly number[];
-  readonly dead: readonly number[];
-  readonly waiting?: Durations;
-  readonly running?: Durations;
-  readonly failures: readonly Failure[];
-}
+export type QueueActivity = AnswerOf<typeof getQueueActivity>;
+export type Durations = NonNullable<QueueActivity['running']>;
 
-export const activityOf = (queue: string, range: string, signal: AbortSignal): Promise<QueueActivity> =>
-  get(queue, '/activity', { range }, signal);
+export const activityOf = (
+  queue: string,
+  range: SentQueryOf<typeof getQueueActivity>['range'],
+  signal: AbortSignal,
+): Promise<QueueActivity> => get(queue, '/activity', { range }, signal);

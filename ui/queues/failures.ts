@@ -1,11 +1,8 @@
 /** Groups the failures of a queue by their error. Pure. */
+import type { recentFailure } from '../../http/api/queues.ts';
+import type { TypeOf } from '../../http/api/shapes.ts';
 
-export interface Failure {
-  readonly id: string;
-  readonly at: string;
-  readonly name: string;
-  readonly message: string;
-}
+export type Failure = TypeOf<typeof recentFailure>;
 
 /** The failures with one kind of error, newest first. */
 export type FailureGroup = readonly [Failure, ...Failure[]];

@@ -1,40 +1,22 @@
 /** Names the jobs of a queue, and works out why one has not run. actors/protocol/jobs/names.ts describes the streams. Pure. */
 
 import { jobsPrefix, queueNameOf, queueNamePattern, streamsOf } from '../../actors/protocol/jobs/names.ts';
-import type { GroupPosition, GroupSummary, JobStatus } from '../../client/index.ts';
+import type { GroupSummary, JobStatus } from '../../client/index.ts';
+import type { GroupJson } from '../../client/wire.ts';
+import type { AnswerOf } from '../../http/api/call.ts';
+import type { getJob } from '../../http/api/jobs.ts';
 
 export type LimitCause = NonNullable<GroupSummary['waits_for']>;
 /** A line of `GET /v1/groups?stream=`. */
-export type Standing = GroupSummary & {
-  readonly position?: GroupPosition & {
-    readonly acknowledged_to?: string;
-    readonly waits_for?: LimitCause;
-    readonly waits_until?: string;
-  };
-};
+export type Standing = GroupJson;
 
-/** The fields of `GET /v1/queues/QUEUE/job` that the dashboard uses. */
-export interface ShownJob {
+type Job = AnswerOf<typeof getJob>;
+
+/** A job as a node describes it, or as the dashboard puts it together from its streams (format7/). Then its record may hold anything. */
+export interface ShownJob extends Partial<Omit<Job, 'state' | 'attempts' | 'headers'>> {
   readonly state: JobStatus['state'];
-  readonly until?: string | undefined;
-  readonly waits_for?: 'sequence' | 'pause' | 'limit' | 'worker';
-  readonly limit?: LimitCause | undefined;
-  readonly worker?: string;
-  readonly started_at?: string;
   readonly attempts?: readonly unknown[];
-  readonly failures?: number | undefined;
-  readonly error?: string | undefined;
-  readonly result?: unknown;
-  readonly progress?: unknown;
-  /** The offset of its dead letter, if that is open. */
-  readonly letter?: string | undefined;
-  readonly added_at?: string | undefined;
-  readonly tenant?: string | undefined;
-  readonly priority?: number | undefined;
-  readonly sequence?: string | undefined;
-  readonly schedule?: string;
   readonly headers?: object | undefined;
-  readonly value?: unknown;
 }
 
 export const isQueueName = (name: string): boolean => queueNamePattern.test(name);

@@ -1,5 +1,6 @@
 /** The calls that the pages of queues and schedules make. */
-import type { Envelope, GroupPosition, GroupStatus, StreamReadOptions } from '../../client/index.ts';
+import type { Envelope, StreamReadOptions } from '../../client/index.ts';
+import type { GroupDetailsJson } from '../../client/wire.ts';
 import { may } from '../access.ts';
 import { listAt } from '../api.ts';
 import { log } from '../log.ts';
@@ -9,7 +10,7 @@ import { timeoutMs } from './streams.ts';
 /** A filter makes the node read all dead letters. */
 const lettersTimeoutMs = 60_000;
 
-export type QueueStatus = GroupStatus & { readonly waiting?: readonly GroupPosition[] };
+export type QueueStatus = GroupDetailsJson;
 
 export async function statusOf(queue: string, signal: AbortSignal): Promise<QueueStatus | undefined> {
   const ask = (query = {}) => listAt<QueueStatus>(`/v1/groups/${queue}`, query, signal, timeoutMs);

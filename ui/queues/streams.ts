@@ -1,5 +1,6 @@
 /** Lists the streams of queues, and finds the queues that have no group yet. It does not import the client library. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
+import type { ListedFolder, ListedStream } from '../../http/api/streamReads.ts';
 import { may, readablePrefixes } from '../access.ts';
 import { listAt } from '../api.ts';
 import { listingsFor, queueIn } from './jobs.ts';
@@ -8,11 +9,9 @@ export const timeoutMs = 5_000;
 /** Each queue without a group costs a call. */
 const maxQueuesWithoutGroup = 50;
 
-export interface Listed {
-  readonly stream?: string;
-  readonly folder?: string;
-  readonly keep?: boolean;
-}
+/** A stream or a folder. */
+export type Listed = Partial<Pick<ListedStream, 'stream' | 'keep'> & Pick<ListedFolder, 'folder'>>;
+
 export const listStreams = (query: Record<string, string | number>, signal: AbortSignal): Promise<Listed[]> =>
   listAt('/v1/streams', query, signal, timeoutMs);
 

@@ -3,18 +3,12 @@
 import { folderOf, keyOf, ownTimer } from '../../actors/protocol/jobs/names.ts';
 import type { Envelope } from '../../client/index.ts';
 import { isJob, isOutcome, type Outcome } from '../../client/stored.ts';
+import type { LineOf } from '../../http/api/call.ts';
+import type { listSchedules } from '../../http/api/timers.ts';
 import { queueIn } from '../queues/jobs.ts';
 
 /** A line of `GET /v1/schedules`. */
-export interface Schedule {
-  readonly stream: string;
-  readonly timer: string;
-  readonly at: string;
-  readonly last_at?: string;
-  readonly cron?: string;
-  readonly time_zone?: string;
-  readonly every_ms?: number;
-  readonly value: unknown;
+export interface Schedule extends LineOf<typeof listSchedules> {
   /** The value as the node has it. Parsing it would round large numbers. */
   readonly json: string;
 }

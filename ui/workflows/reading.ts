@@ -1,7 +1,8 @@
 /** What the Workflows pages ask the node, and what they write. They have no machine, so they show only recorded steps. */
 
-import type { Envelope, GroupPosition, GroupSummary, ListedStream } from '../../client/index.ts';
+import type { Envelope, GroupPosition, ListedStream } from '../../client/index.ts';
 import { isMissing, sourceOf } from '../../client/raw.ts';
+import type { GroupJson, TimerJson } from '../../client/wire.ts';
 import {
   cancelType,
   type Instance,
@@ -41,14 +42,13 @@ export async function listedAs(stream: string, signal: AbortSignal): Promise<Lis
 type Position = GroupPosition & { readonly isGroupPaused: boolean };
 
 async function positionOf(group: string, stream: string, signal: AbortSignal): Promise<Position | undefined> {
-  const groups = await listAt<GroupSummary & { position?: GroupPosition }>('/v1/groups', { stream }, signal, timeoutMs);
+  const groups = await listAt<GroupJson>('/v1/groups', { stream }, signal, timeoutMs);
   const found = groups.find((each) => each.group === group);
   return found?.position && { ...found.position, isGroupPaused: found.paused === true };
 }
 
-type Timer = { readonly timer: string; readonly at: string };
-const timersOf = (stream: string, signal: AbortSignal): Promise<Timer[]> =>
-  listAt<Timer>(`/v1/timers/${pathOf(stream)}`, { limit: 1000 }, signal, timeoutMs).catch((error) =>
+const timersOf = (stream: string, signal: AbortSignal): Promise<TimerJson[]> =>
+  listAt<TimerJson>(`/v1/timers/${pathOf(stream)}`, { limit: 1000 }, signal, timeoutMs).catch((error) =>
     isMissing(error) ? [] : Promise.reject(error),
   );
 

@@ -3,19 +3,16 @@ import type { LogError } from '../../errors.ts';
 import { isMissing, lacksRight } from '../../streams/calls.ts';
 import { askLines } from '../../streams/lines.ts';
 import { readPages } from '../../streams/reader.ts';
-import type { CallOptions, DeadLetter, GroupPosition, GroupSummary } from '../../types.ts';
+import type { CallOptions, DeadLetter } from '../../types.ts';
+import type { GroupJson } from '../../wire.ts';
 import { jobNotFound } from '../answers.ts';
 import type { QueueContext } from '../context.ts';
 import { isRecordOf, type JobRecord, readRecord } from './records.ts';
 
-type Reader = GroupSummary & {
-  readonly position?: GroupPosition & Pick<GroupSummary, 'waits_for'> & { readonly acknowledged_to?: string };
-};
-
 /** The queue's group with its position in the stream from which the job is delivered, and whether no other job is before it there. */
 export interface Standing {
   readonly stream: string;
-  readonly group: Reader | undefined;
+  readonly group: GroupJson | undefined;
   readonly isNext: boolean;
 }
 
@@ -52,7 +49,7 @@ export class JobLookup {
     const { layout } = this.context;
     const source = this.context.source();
     const stream = sequence ? layout.streamOf(sequence, 'sequences') : this.stream;
-    const groups = await askLines<Reader>(source, `/v1/groups?${new URLSearchParams({ stream })}`, options, 'group');
+    const groups = await askLines<GroupJson>(source, `/v1/groups?${new URLSearchParams({ stream })}`, options, 'group');
     const group = groups.find((each) => each.group === layout.name);
     // The list leaves out a group that we may not see. Asking for it by name says so.
     if (!group) await this.#askGroup('', options, 'group');

@@ -1,7 +1,7 @@
 /** The commands for consumer groups. process.slow.test.ts has `read --group` with real pipes. */
 import * as assert from 'uvu/assert';
 import type { GroupStatus } from '../../../client/node.ts';
-import type { Lease } from '../../../client/workers/groupCalls.ts';
+import type { Lease } from '../../../client/wire.ts';
 import { slow } from '../../support/seeds.ts';
 import { pause, untilTrue } from '../../support/waiting.ts';
 import { advanceUntil } from '../localNode.ts';

@@ -1,5 +1,6 @@
 /** A suspect counts as running alone as soon as it arrives. If another job crashes the worker while it waits, it loses its last try. */
-import type { Lease } from '../../../../client/workers/groupCalls.ts';
+
+import type { Lease } from '../../../../client/wire.ts';
 import * as real from '../../../../client/workers/heldLease.ts';
 
 export class HeldLease extends real.HeldLease {

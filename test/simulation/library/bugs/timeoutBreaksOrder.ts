@@ -1,5 +1,6 @@
 /** A handler that times out loses its place at once. If it ignores its signal, the next job of its sequence runs beside it. */
-import type { Lease } from '../../../../client/workers/groupCalls.ts';
+
+import type { Lease } from '../../../../client/wire.ts';
 import * as real from '../../../../client/workers/heldLease.ts';
 
 export class HeldLease extends real.HeldLease {

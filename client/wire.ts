@@ -1,0 +1,98 @@
+/**
+ * The JSON that clients exchange with nodes, derived from the declarations of the calls. It has only types.
+ *
+ * A declaration describes this release. Clients also talk to older nodes, so this file makes the newer members optional.
+ * The published types must not reach it, because the package has no types of `http/api/`. They stay plain interfaces, which
+ * wireChecks.ts compares with the declarations.
+ */
+import type { AnswerOf, LineOf, SentBodyOf, SentQueryOf } from '../http/api/call.ts';
+import type { claimMessages } from '../http/api/claims.ts';
+import type { listDeadLetters, replayDeadLetters } from '../http/api/deadLetters.ts';
+import type { getGroup, listGroups, putGroup, retryStream } from '../http/api/groups.ts';
+import type { awaitJobs, cancelJobs, getJob, listJobs, retryJobs } from '../http/api/jobs.ts';
+import type { acknowledgeMessages, failMessage, renewLease } from '../http/api/leases.ts';
+import type { streamLine } from '../http/api/messageShapes.ts';
+import type { getMessage } from '../http/api/messages.ts';
+import type { putQueue } from '../http/api/queueControls.ts';
+import type { getQueue } from '../http/api/queues.ts';
+import type { Parsed, TypeOf } from '../http/api/shapes.ts';
+import type { listStreams } from '../http/api/streamReads.ts';
+import type { changeStream, deleteStreams } from '../http/api/streams.ts';
+import type { listTimers } from '../http/api/timers.ts';
+import type { StoredError } from './types.ts';
+
+type WithOptional<T, Name extends keyof T> = Omit<T, Name> & Partial<Pick<T, Name>>;
+type WithRequired<T, Name extends keyof T> = Omit<T, Name> & Required<Pick<T, Name>>;
+
+/** A body whose values come straight from the application. The compiler checks their names, and the node checks the rest. */
+type Unchecked<Body> = { readonly [Name in keyof Body]: unknown };
+
+// ------------------------------------------------------------------------------------------- messages and streams
+
+export type WireMessage = AnswerOf<typeof getMessage>;
+export type AppendedFrames = TypeOf<typeof streamLine>;
+export type StreamsLine = Parsed<LineOf<typeof listStreams>>;
+export type TimerJson = Parsed<LineOf<typeof listTimers>>;
+export type DeletionStep = AnswerOf<typeof deleteStreams>;
+
+export type StreamChangeBody = Unchecked<SentBodyOf<typeof changeStream>>;
+export type DeletionBody = Unchecked<SentBodyOf<typeof deleteStreams>>;
+
+// --------------------------------------------------------------------------------------------------------- groups
+
+/** Nodes of 0.8.0 do not send these. */
+type NewerGroupMember = 'max_backoff_ms' | 'paused' | 'replaying' | 'paused_streams';
+type NewerDetail = 'pauses' | 'lagging_streams';
+
+export type GroupJson = WithOptional<Parsed<LineOf<typeof listGroups>>, NewerGroupMember>;
+export type GroupDetailsJson = WithOptional<Parsed<AnswerOf<typeof getGroup>>, NewerGroupMember | NewerDetail>;
+export type GroupSettingsJson = WithOptional<Parsed<AnswerOf<typeof putGroup>>, 'max_backoff_ms' | 'paused'>;
+export type LetterJson = Parsed<LineOf<typeof listDeadLetters>>;
+export type LetterCount = AnswerOf<typeof replayDeadLetters>;
+export type StreamCount = AnswerOf<typeof retryStream>;
+
+/** Nodes of 0.8.0 do not say how much time they have granted. */
+export type Lease = WithOptional<Parsed<AnswerOf<typeof claimMessages>>, 'lease_ms'>;
+export type LeasedMessage = Lease['messages'][number];
+export type Renewed = WithOptional<AnswerOf<typeof renewLease>, 'lease_ms'>;
+
+export type GroupBody = Unchecked<SentBodyOf<typeof putGroup>>;
+export type ClaimBody = SentBodyOf<typeof claimMessages>;
+export type RenewalBody = SentBodyOf<typeof renewLease>;
+export type AcknowledgementBody = SentBodyOf<typeof acknowledgeMessages>;
+export type FailureBody = SentBodyOf<typeof failMessage>;
+
+// --------------------------------------------------------------------------------------------------------- queues
+
+export type QueueJson = Parsed<AnswerOf<typeof getQueue | typeof putQueue>>;
+/** A queue that is ready has counts. */
+export type CountedQueue = WithRequired<QueueJson, 'counts'>;
+
+type DeclaredJob = Parsed<AnswerOf<typeof getJob>>;
+type DeclaredAttempt = DeclaredJob['attempts'][number];
+
+/** Anyone who may write to a queue can store anything as a try. The library relies on the form that nodes and workers store. */
+export interface AttemptJson extends Required<Omit<DeclaredAttempt, 'error'>> {
+  readonly error?: StoredError;
+}
+
+/**
+ * The library reads `until`, `waits_for` and `worker` only in the states that have them. It also relies on `added_at`, which is
+ * missing only if the node cannot read the job's first message.
+ */
+export interface JobJson
+  extends WithRequired<Omit<DeclaredJob, 'attempts'>, 'until' | 'waits_for' | 'worker' | 'added_at'> {
+  readonly attempts: readonly AttemptJson[];
+}
+
+export interface JobPage extends Omit<AnswerOf<typeof listJobs>, 'jobs'> {
+  readonly jobs: readonly JobJson[];
+}
+export type JobOutcomes = Parsed<AnswerOf<typeof awaitJobs>>;
+/** The result of one step of counting, retrying or cancelling jobs. */
+export type JobCount = AnswerOf<typeof retryJobs | typeof cancelJobs>;
+
+export type QueueBody = SentBodyOf<typeof putQueue>;
+export type JobIdsBody = SentBodyOf<typeof awaitJobs>;
+export type JobFilterBody = SentBodyOf<typeof retryJobs>;
+export type JobsQuery = SentQueryOf<typeof listJobs>;
