@@ -12,13 +12,14 @@ import { refuse } from './answer/answer.ts';
 import { HttpError } from './answer/errors.ts';
 import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './answer/exchange.ts';
 import { FailureLog, pathOf } from './answer/failureLog.ts';
+import { calls, callsOf } from './api/calls.ts';
 import { createGuard } from './auth/guards.ts';
 import type { Edge } from './edge.ts';
 import { dashboard } from './live/dashboard.ts';
 import { discardRest } from './request/body.ts';
 import { routes } from './routes.ts';
 import { dispatcherOf } from './routing/dispatch.ts';
-import { pathMatcherOf } from './routing/paths.ts';
+import { pathMatcherOf, requestTestOf } from './routing/paths.ts';
 import type { Route } from './routing/route.ts';
 import type { ServeCall } from './socket/callSocket.ts';
 import { socketRouterOf } from './socket/route.ts';
@@ -66,7 +67,8 @@ export function createApp(edge: Edge, wrap = createRequestWrapper(edge)): Koa {
   const app = new Koa();
   app.context.logId = () => edge.node.logId();
   const router = new Router();
-  for (const route of routes) if (edge.kill || route.call.topic !== 'chaos') register(router, edge, route);
+  const served = callsOf(edge.kill !== undefined);
+  for (const route of routes) if (served.includes(route.call)) register(router, edge, route);
   const socketRouteOf = socketRouterOf(routes);
   const serveCall: ServeCall = (req, res, { body, parts }) => {
     const path = withoutQuery(req.url ?? '');
@@ -147,14 +149,12 @@ function createRequestWrapper(edge: Edge): RequestWrapper {
   };
 }
 
-/** Claims, and calls about many streams or letters, may take long even if the cluster is fast. */
-const timedWrites =
-  /^\/(?:v1\/stream\/|(?:messages|v1\/(?:append|truncate|groups\/[^/]+\/(?:ack|fail|renew)))?(?:\?|$))/;
+const isTimedWrite = requestTestOf(calls.filter(({ isTimed }) => isTimed));
 
 /** The incident history tracks waits for the calls that matter when the cluster is slow: writes and linearizable reads. */
-function waitsFor({ waits }: IncidentHistory, { method, url = '' }: IncomingMessage): ClientWaits | undefined {
-  if (method === 'GET') return url.includes('consistency=linearizable') ? waits.reads : undefined;
-  return method !== 'HEAD' && method !== 'OPTIONS' && timedWrites.test(url) ? waits.writes : undefined;
+function waitsFor({ waits }: IncidentHistory, req: IncomingMessage): ClientWaits | undefined {
+  if (req.method === 'GET') return req.url?.includes('consistency=linearizable') ? waits.reads : undefined;
+  return isTimedWrite(req) ? waits.writes : undefined;
 }
 /** Returns null for client errors, which count as neither success nor failure. */
 const isDone = (status: number): boolean | null => (status < 400 ? true : status >= 499 ? false : null);

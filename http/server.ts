@@ -20,6 +20,7 @@ import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { LimitedReads } from './answer/limitedReads.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
+import { maxBodyBytes } from './api/content.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
@@ -46,7 +47,6 @@ import { HttpMetrics } from './metrics/httpMetrics.ts';
 import { JobWaits } from './queues/jobWaits.ts';
 import { isEventSource } from './request/accept.ts';
 import { BodyBudget } from './request/body.ts';
-import { maxBatchBodyBytes } from './request/writes.ts';
 import { CallMemory } from './routing/callMemory.ts';
 import { maxFrameBytes } from './socket/frames.ts';
 import { LiveReaders } from './streams/liveReaders.ts';
@@ -148,7 +148,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     longTurns,
     longReads,
     liveCalls: new LiveCalls(),
-    webSockets: createWebSockets({ maxFrameBytes: maxBatchBodyBytes, stallMs: limits.stallMs }),
+    webSockets: createWebSockets({ maxFrameBytes: maxBodyBytes, stallMs: limits.stallMs }),
     streams: new Set(),
     callSockets: new Set(),
     callWebSockets: createWebSockets({ maxFrameBytes, stallMs: limits.stallMs }),

@@ -46,9 +46,9 @@ const faultCall = {
 const onlyHere = 'Returns 404 unless chaos is enabled and the request comes from the same machine.';
 const anyNode = 'Works on any node started by `npm start`. A standalone node can only target itself.';
 
-const unknownNode = (path: string): Example =>
+const unknownNode = (path: string, body = '{"node": 65535}'): Example =>
   refused(path, 'PARAMETER_INVALID', '"node" must be the id of a node in this cluster', {
-    body: sentJson('{"node": 65535}'),
+    body: sentJson(body),
   });
 
 export const resetMetrics = call({
@@ -84,7 +84,7 @@ export const cutLink = call({
     ms,
     oneWay: field.optional(field.flag('Drops only the traffic from `node` to `peer`.'), false),
   }),
-  examples: [unknownNode('/chaos/cut')],
+  examples: [unknownNode('/chaos/cut', '{"node": 65535, "peer": 8001}')],
 });
 
 export const reviveNode = call({

@@ -2,7 +2,7 @@
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../answer/errors.ts';
-import { call } from './call.ts';
+import { type Call, call } from './call.ts';
 import { waitTimeout, writeQuery } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody } from './content.ts';
 import { envelopeContent, envelopePlace, listedRouting } from './envelopes.ts';
@@ -165,3 +165,5 @@ export const endClaimWait = call({
   errors: ['GROUP_NOT_FOUND'],
   examples: [{ path: `${audit}/end-wait?id=w1-17`, status: 204 }],
 });
+
+export const claimCalls: readonly Call[] = [claimMessages, endClaimWait];

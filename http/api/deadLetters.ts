@@ -1,6 +1,6 @@
 /** The calls that list, replay and discard the dead letters of a consumer group. Pure. */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
-import { call } from './call.ts';
+import { type Call, call } from './call.ts';
 import { lineLimit, offset, readQuery } from './common.ts';
 import { jsonAnswer, jsonBody, linesAnswer, mediaTypes } from './content.ts';
 import { envelopeContent, envelopePlace, shownOffset } from './envelopes.ts';
@@ -111,3 +111,5 @@ export const discardDeadLetters = call({
   description: 'Gives up on dead letters, so that they no longer count and cannot be replayed.',
   examples: [example(`${audit}/discard`, { stream: 'bank/b' }, 200, { letters: 0 })],
 });
+
+export const deadLetterCalls: readonly Call[] = [listDeadLetters, replayDeadLetters, discardDeadLetters];

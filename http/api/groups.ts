@@ -1,6 +1,6 @@
 /** The calls that create, show, pause and delete a consumer group. Pure. */
 import { grantFor } from '../auth/covers.ts';
-import { call } from './call.ts';
+import { type Call, call } from './call.ts';
 import { readQuery, streamName } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, linesAnswer, mediaTypes } from './content.ts';
 import { example, exampleTime } from './examples.ts';
@@ -168,3 +168,6 @@ export const retryStream = call({
   errors: ['GROUP_NOT_FOUND', 'STREAM_NOT_FOUND'],
   examples: [example(`${audit}/retry`, { stream: 'bank/a' }, 204)],
 });
+
+/** The calls to a group that exists. */
+export const groupCalls: readonly Call[] = [getGroup, listGroups, pauseGroup, resumeGroup, retryStream];

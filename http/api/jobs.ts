@@ -5,7 +5,7 @@ import { type ActionRequest, maxJobsInStep } from '../../actors/protocol/jobs/re
 import { timeText } from '../../actors/protocol/streams/envelopes.ts';
 import { maxTextBytes, timerLimits } from '../../actors/protocol/streams/limits.ts';
 import { aTime, parseTime } from '../request/times.ts';
-import { call, type Need } from './call.ts';
+import { type Call, call, type Need } from './call.ts';
 import { readQuery, waitTimeout } from './common.ts';
 import { jsonAnswer, jsonBody } from './content.ts';
 import { example, exampleTime } from './examples.ts';
@@ -315,3 +315,9 @@ export const cancelJob = call({
   errors: [...queueErrors, 'JOB_NOT_FOUND'],
   examples: [example(`${mails}/job/cancel`, { id: ann.id }, 200, { state: 'done' })],
 });
+
+/** The calls that read jobs. */
+export const jobCalls: readonly Call[] = [getJob, listJobs, countJobs];
+
+/** The calls whose examples come after those of the workers. */
+export const jobActionCalls: readonly Call[] = [awaitJobs, retryJobs, cancelJobs, cancelJob];

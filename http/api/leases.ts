@@ -9,7 +9,7 @@ import { groupLimits, type Receipt } from '../../actors/protocol/groups/rows.ts'
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { appendList, appendOutcome } from './appends.ts';
-import { call } from './call.ts';
+import { type Call, call } from './call.ts';
 import { appendErrors, firstLease, grantedTime, secondLease } from './claims.ts';
 import { jsonAnswer, maxBodyBytes, unparsedJsonBody } from './content.ts';
 import { shownOffset } from './envelopes.ts';
@@ -214,3 +214,5 @@ export const failMessage = call({
     }),
   ],
 });
+
+export const leaseCalls: readonly Call[] = [renewLease, acknowledgeMessages, failMessage];

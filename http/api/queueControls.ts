@@ -1,7 +1,7 @@
 /** The calls that declare, change, pause and resume a queue. Pure. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { type ErrorCode, invalid } from '../answer/errors.ts';
-import { call, type Need } from './call.ts';
+import { type Call, call, type Need } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
 import * as field from './fields.ts';
@@ -85,3 +85,6 @@ export const resumeQueue = call({
   errors: ['QUEUE_NOT_FOUND', 'GROUP_NOT_FOUND', 'RESTORE_UNFINISHED'],
   examples: [{ path: `${mails}/resume`, status: 204 }],
 });
+
+/** The calls that control a queue that exists. */
+export const queueControlCalls: readonly Call[] = [pauseQueue, resumeQueue];

@@ -5,7 +5,7 @@ import { defaultKeep, type JobState, jobStates, prefixOf, queueNamePattern } fro
 import type { FinishLimits } from '../../actors/protocol/streams/finish.ts';
 import type { ErrorCode } from '../answer/errors.ts';
 import { maxKeepSeconds, maxKeepStreams } from './appends.ts';
-import { call, type Need } from './call.ts';
+import { type Call, call, type Need } from './call.ts';
 import { readQuery, writeQuery } from './common.ts';
 import { jsonAnswer, linesAnswer, mediaTypes } from './content.ts';
 import { exampleTime } from './examples.ts';
@@ -204,3 +204,5 @@ export const getQueueActivity = call({
     },
   ],
 });
+
+export const queueCalls: readonly Call[] = [getQueue, listQueues, getQueueActivity];

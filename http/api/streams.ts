@@ -32,7 +32,7 @@ const byProtocol = {
 } as const;
 
 const messages = bytesBody(
-  { [mediaTypes.json]: { schema: {} }, '*/*': { schema: { type: 'string' } } },
+  { [mediaTypes.json]: { schema: { 'x-maxBytes': maxBodyBytes } }, '*/*': { schema: { type: 'string' } } },
   { isOptional: true },
 );
 

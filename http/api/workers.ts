@@ -1,5 +1,5 @@
 /** The four calls of a worker that knows nothing of streams. Pure. */
-import { call } from './call.ts';
+import { type Call, call } from './call.ts';
 import { grantedTime } from './claims.ts';
 import { waitTimeout } from './common.ts';
 import { emptyAnswer, jsonAnswer, jsonBody, maxBodyBytes } from './content.ts';
@@ -121,3 +121,5 @@ export const failJob = call({
   answers: [jsonAnswer(200, 'The failure is committed.', resultOffsets, 'Lamport-Time')],
   examples: [example(`${mails}/fail`, { ...second, error: 'no such mailbox', permanent: true }, 200, { offsets: [] })],
 });
+
+export const workerCalls: readonly Call[] = [claimJob, renewJob, completeJob, failJob];

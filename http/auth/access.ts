@@ -11,8 +11,10 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../answer/errors.ts';
+import { calls } from '../api/calls.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { opensWrites } from '../connections/upgrades.ts';
+import { requestTestOf } from '../routing/paths.ts';
 import { covers, prefixWarning } from './covers.ts';
 import { type Caller, type Grant, rights, type TokenFor } from './rights.ts';
 
@@ -42,27 +44,17 @@ const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
 /** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
 const headerCacheMax = 256;
 
-/** Paths that a load balancer, or a page that has not signed in yet, must reach. They reveal nothing from the log. */
-const openPaths: ReadonlySet<string> = new Set([
-  '/',
-  '/health',
-  '/health/live',
-  '/health/ready',
-  '/session',
-  '/dashboard',
-  '/v1/socket',
-]);
-export const isOpen = (url: string): boolean => {
-  const path = url.split('?', 1)[0] as string;
-  return openPaths.has(path) || path.startsWith('/dashboard/');
-};
+const isForOpenCall = requestTestOf(calls.filter((call) => call.rights === 'none'));
+/** A page that has not signed in yet must reach the files of the dashboard too. They reveal nothing from the log. */
+const isOpen = (req: IncomingMessage): boolean =>
+  isForOpenCall(req) || /^\/(?:dashboard\/|(?:dashboard)?(?:\?|$))/.test(req.url ?? '');
 
-/** This read is a POST only because its ids do not fit into a URL. The pattern must match no URL that reaches another route. */
-const awaitsJobs = ({ method, url = '' }: IncomingMessage): boolean =>
-  method === 'POST' && /^\/v1\/queues\/(?:[\w.@-]|%40)+\/outcomes(?:\?|$)/.test(url);
+/** Such a read is a POST only because its input does not fit into a URL. */
+const isReadWithBody = requestTestOf(calls.filter(({ method, effect }) => method !== 'GET' && effect === 'read'));
 
 export const isWrite = (req: IncomingMessage): boolean =>
-  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS' && !awaitsJobs(req)) || opensWrites(req);
+  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS' && !isReadWithBody(req)) ||
+  opensWrites(req);
 
 /** A slow hash would gain nothing: named tokens are 256 random bits, and the digest of API_TOKEN is only kept in memory. */
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
@@ -129,7 +121,7 @@ export class Access {
 
   #asks(req: IncomingMessage): boolean {
     if (!this.isNeeded) return false;
-    return isWrite(req) || (this.tokenFor === 'all' && req.method !== 'OPTIONS' && !isOpen(req.url ?? ''));
+    return isWrite(req) || (this.tokenFor === 'all' && req.method !== 'OPTIONS' && !isOpen(req));
   }
 
   /** Identifies the caller by the Authorization header or by the session cookie. */

@@ -14,16 +14,16 @@ import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Context } from 'koa';
 import { type Server as AnyWebSocketServer, WebSocket, WebSocketServer } from 'ws';
+import { calls } from '../api/calls.ts';
 import type { Grant } from '../auth/rights.ts';
 import { answerDue } from './pendingResponses.ts';
 
 /** Whether opening each path counts as a read or a write. The guards treat a write like a POST. */
-const webSocketPaths: ReadonlyMap<string, 'read' | 'write'> = new Map([
-  ['/append', 'write'],
-  ['/v1/socket', 'read'], // The guards check each of its calls.
-  ['/live', 'read'],
-  ['/inspect', 'read'],
-]);
+const webSocketPaths: ReadonlyMap<string, 'read' | 'write'> = new Map(
+  calls
+    .filter(({ isWebSocket }) => isWebSocket)
+    .map(({ path, effect }) => [path, effect === 'read' ? 'read' : 'write']),
+);
 
 /** A control frame holds 125 bytes, two of which are the close code (RFC 6455 §5.5). ws throws on a longer reason. */
 const maxReasonBytes = 123;

@@ -1,44 +1,44 @@
 /**
  * `GET /openapi.json` and `GET /docs`: the API reference, for programs and for people.
  *
- * Both are generated from the operations in openapi/, once per node and language. The page is self-contained: it uses no scripts,
+ * Both are generated from the declarations in ../api/, once per node and language. The page is self-contained: it uses no scripts,
  * other files or other hosts, and its Content-Security-Policy allows only its own style sheet.
  */
 import type { Context } from 'koa';
 import { jsonType } from '../answer/answer.ts';
 import { type FixedAnswer, fixedAnswer, policyForData, policyForStyle, sendFixed } from '../answer/fixedAnswer.ts';
+import { type Call, type Language, languages, type Topic, topics } from '../api/call.ts';
+import { callsOf } from '../api/calls.ts';
 import * as api from '../api/description.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import type { Edge } from '../edge.ts';
 import { languageOf } from '../request/language.ts';
 import { answered, koaRoute } from '../routing/route.ts';
 import { html, Markup } from './markup.ts';
-import { openApiOf, version } from './openapi/document.ts';
+import { openApiOf, schemasOf, version } from './openapi/document.ts';
 import { allErrors, everyCall, everyWrite, ofNoCall } from './openapi/errorAnswers.ts';
-import { operationsOf, schemasOf } from './openapi/operations.ts';
-import { type Group, groups, type Language, languages, type Operation } from './openapi/vocabulary.ts';
-import { codesPart, errorTable, operationPart, type Reader, schemaPart } from './parts.ts';
+import { callPart, codesPart, errorTable, type Reader, schemaPart } from './parts.ts';
 import { style } from './style.ts';
 import { languageNames, words } from './words.ts';
 
 const icon =
   "data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'><path d='M2 3h12M2 8h12M2 13h8' stroke='%23587' stroke-width='2.5'/></svg>";
 
-function groupsOf(operations: readonly Operation[]): readonly (readonly [Group, readonly Operation[]])[] {
-  const all = (Object.keys(groups) as Group[]).map((name) => {
-    return [name, operations.filter(({ group }) => group === name)] as const;
+function byTopic(calls: readonly Call[]): readonly (readonly [Topic, readonly Call[]])[] {
+  const all = (Object.keys(topics) as Topic[]).map((name) => {
+    return [name, calls.filter(({ topic }) => topic === name)] as const;
   });
   return all.filter(([, members]) => members.length > 0);
 }
 
-function contentsPart(operations: readonly Operation[], { words, language }: Reader): Markup {
-  const calls = groupsOf(operations).map(
-    ([name, members]) => html`<li><a class="group" href="#${name}">${groups[name][language]}</a><ul>
+function contentsPart(calls: readonly Call[], { words, language }: Reader): Markup {
+  const sections = byTopic(calls).map(
+    ([name, members]) => html`<li><a class="group" href="#${name}">${topics[name][language]}</a><ul>
 ${members.map(({ id, summary }) => html`<li><a href="#${id}">${summary[language]}</a></li>\n`)}</ul></li>
 `,
   );
   return html`<nav class="contents" aria-labelledby="contents"><h2 id="contents">${words.contents}</h2><ul>
-${calls}<li><a class="group" href="#errors">${words.errors}</a></li>
+${sections}<li><a class="group" href="#errors">${words.errors}</a></li>
 <li><a class="group" href="#data">${words.data}</a></li></ul></nav>`;
 }
 
@@ -59,10 +59,10 @@ interface Settings {
 export function pageOf(language: Language, { chaos, base }: Settings): string {
   const reader: Reader = { language, base, words: words[language] };
   const { words: said } = reader;
-  const operations = operationsOf(chaos);
-  const calls = groupsOf(operations).map(
-    ([name, members]) => html`<section aria-labelledby="${name}"><h2 id="${name}">${groups[name][language]}</h2>
-${members.map((operation) => operationPart(operation, reader))}</section>
+  const calls = callsOf(chaos);
+  const sections = byTopic(calls).map(
+    ([name, members]) => html`<section aria-labelledby="${name}"><h2 id="${name}">${topics[name][language]}</h2>
+${members.map((call) => callPart(call, reader))}</section>
 `,
   );
   const page = html`<!doctype html>
@@ -84,9 +84,9 @@ ${members.map((operation) => operationPart(operation, reader))}</section>
 <div class="links"><a href="./openapi.json">${said.forPrograms}</a>${languagesPart(reader)}</div>
 </header>
 <div class="layout">
-${contentsPart(operations, reader)}
+${contentsPart(calls, reader)}
 <main id="calls" tabindex="-1">
-${calls}<section aria-labelledby="errors"><h2 id="errors">${said.errors}</h2>
+${sections}<section aria-labelledby="errors"><h2 id="errors">${said.errors}</h2>
 <h3 id="errors-of-calls">${said.errorsOfEveryCall}</h3>${codesPart(everyCall)}
 <h3 id="errors-of-writes">${said.errorsOfEveryWrite}</h3>${codesPart(everyWrite)}
 <h3 id="errors-of-others">${said.errorsOfNoCall}</h3>${codesPart(ofNoCall)}

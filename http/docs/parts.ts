@@ -1,20 +1,14 @@
-/** Renders the parts of the page at /docs: operations, schemas and the error table. */
+/** Renders the parts of the page at /docs: calls, schemas and the error table. */
 import { type ErrorCode, errors } from '../answer/errors.ts';
+import type { Call, Language, WebSocketTalk } from '../api/call.ts';
+import { type Contents, mediaTypes } from '../api/content.ts';
+import type { Example } from '../api/examples.ts';
 import type { Schema } from '../api/jsonSchema.ts';
 import { html, type Markup, type Part, prose } from './markup.ts';
 import { curlOf, streamCommandOf } from './openapi/commands.ts';
 import { templateOf } from './openapi/document.ts';
-import { allErrors, byStatus, errorValue, rightsOf } from './openapi/errorAnswers.ts';
-import {
-  type Content,
-  type Example,
-  eventStream,
-  json,
-  type Language,
-  type Operation,
-  type Parameter,
-  type WebSocketTalk,
-} from './openapi/vocabulary.ts';
+import { byStatus, errorValue, ownErrorsOf, rightsOf } from './openapi/errorAnswers.ts';
+import { type Parameter, parametersOf } from './openapi/parameters.ts';
 import type { Words } from './words.ts';
 
 /** The context that all parts share. */
@@ -118,42 +112,42 @@ ${schema.properties ? membersOf(schema, reader) : html`<p class="kind">${kindOf(
 </article>
 `;
 
-// ----------------------------------------------------------------------------------------------------- operations
+// ----------------------------------------------------------------------------------------------------- calls
 
 function parametersPart(parameters: readonly Parameter[], reader: Reader): Part {
   if (parameters.length === 0) return undefined;
   const { words } = reader;
   const rows = parameters.map(({ name, in: place, schema, description, required }) =>
     row(
-      html`<code>${name}</code> <span class="kind">${words[place]}, ${required && `${words.required}, `}${kindOf(schema, reader)}${boundsOf(schema, reader)}</span>`,
+      html`<code>${name}</code> <span class="kind">${words[place]}, ${required && place !== 'path' && `${words.required}, `}${kindOf(schema, reader)}${boundsOf(schema, reader)}</span>`,
       html`<p${englishIn(reader)}>${prose(description)}</p>`,
     ),
   );
   return html`<h4>${words.parameters}</h4><dl class="members">${rows}</dl>`;
 }
 
-function contentsPart(contents: Readonly<Record<string, Content>>, reader: Reader): Part {
+function contentsPart(contents: Contents, reader: Reader): Part {
   const { words } = reader;
   return Object.entries(contents).map(([type, { schema, itemSchema }]) => {
-    const unit = type === eventStream ? words.eachEvent : words.eachLine;
+    const unit = type === mediaTypes.eventStream ? words.eachEvent : words.eachLine;
     const kind = itemSchema ? [`${unit}: `, kindOf(itemSchema, reader)] : kindOf(schema, reader);
     return html`<p><code>${type}</code> <span class="kind">${kind}</span></p>`;
   });
 }
 
-const bodyPart = ({ body, bodyOptional }: Operation, reader: Reader): Part =>
+const bodyPart = ({ body }: Call, reader: Reader): Part =>
   body &&
   html`<h4>${reader.words.body}</h4><dl class="members">${row(
-    html`<span class="kind">${reader.words[bodyOptional ? 'optional' : 'required']}</span>`,
-    contentsPart(body, reader),
+    html`<span class="kind">${reader.words[body.isOptional ? 'optional' : 'required']}</span>`,
+    contentsPart(body.contents, reader),
   )}</dl>`;
 
-function answersPart({ answers }: Operation, reader: Reader): Part {
+function answersPart({ answers }: Call, reader: Reader): Part {
   if (answers.length === 0) return undefined;
-  const rows = answers.map(({ status, description, headers = [], content = {} }) =>
+  const rows = answers.map(({ status, description, headers, contents = {} }) =>
     row(html`<code>${status}</code> <span class="kind">${joined(headers.map(code), ', ')}</span>`, [
       html`<p${englishIn(reader)}>${prose(description)}</p>`,
-      contentsPart(content, reader),
+      contentsPart(contents, reader),
     ]),
   );
   return html`<h4>${reader.words.answers}</h4><dl class="members">${rows}</dl>`;
@@ -168,25 +162,22 @@ export const codesPart = (codes: readonly ErrorCode[], ...more: readonly Part[])
   return html`<ul class="codes">${rows}${more}</ul>`;
 };
 
-function errorsPart({ errors: own, writes }: Operation, { words }: Reader): Markup {
-  const write = writes ? html`<li><a href="#errors-of-writes">${words.andOfEveryWrite}</a></li>` : undefined;
-  const call = html`<li><a href="#errors-of-calls">${words.andOfEveryCall}</a></li>`;
-  return html`<h4>${words.errors}</h4>${codesPart(
-    allErrors.filter((name) => own.includes(name)),
-    write,
-    call,
-  )}`;
+function errorsPart(call: Call, { words }: Reader): Markup {
+  const write =
+    call.effect !== 'read' ? html`<li><a href="#errors-of-writes">${words.andOfEveryWrite}</a></li>` : undefined;
+  const common = html`<li><a href="#errors-of-calls">${words.andOfEveryCall}</a></li>`;
+  return html`<h4>${words.errors}</h4>${codesPart(ownErrorsOf(call), write, common)}`;
 }
 
 /** The example's response body, as the node would send it. */
-function answerText({ answer, code: error, detail, type = json }: Example): string | undefined {
+function answerText({ answer, code: error, detail, type = mediaTypes.json }: Example): string | undefined {
   if (error !== undefined) return JSON.stringify(errorValue(error, detail));
   if (answer === undefined) return undefined;
-  return type === json ? JSON.stringify(answer) : String(answer).trimEnd();
+  return type === mediaTypes.json ? JSON.stringify(answer) : String(answer).trimEnd();
 }
 
 /** A label for an example, with the request type and the response status. */
-function labelOf({ body, status, code: error, type = json }: Example, { words }: Reader): string {
+function labelOf({ body, status, code: error, type = mediaTypes.json }: Example, { words }: Reader): string {
   const comes = status === undefined ? words.noAnswer : `${status} ${error ?? type}`;
   return body === undefined ? `→ ${comes}` : `${body.type} → ${comes}`;
 }
@@ -196,14 +187,14 @@ const shown = (label: string, command: string, answer: string | undefined): Mark
     answer === undefined ? undefined : html`<pre><code>${answer}</code></pre>`
   }`;
 
-function examplesPart(operation: Operation, reader: Reader): Markup {
-  const { examples, webSocket } = operation;
-  const calls = examples.map((example) =>
-    shown(labelOf(example, reader), curlOf(operation, example, reader.base), answerText(example)),
+function examplesPart(call: Call, reader: Reader): Markup {
+  const { examples, webSocket } = call;
+  const commands = examples.map((example) =>
+    shown(labelOf(example, reader), curlOf(call, example, reader.base), answerText(example)),
   );
   const stream =
     webSocket && shown('→ 101', streamCommandOf(webSocket, reader.base), JSON.stringify(webSocket.example.line));
-  return html`<h4>${reader.words.examples}</h4>${stream}${calls}`;
+  return html`<h4>${reader.words.examples}</h4>${stream}${commands}`;
 }
 
 function webSocketPart({ send, receive, lineSchema, closeCodes }: WebSocketTalk, reader: Reader): Markup {
@@ -220,20 +211,20 @@ function webSocketPart({ send, receive, lineSchema, closeCodes }: WebSocketTalk,
   ]}</dl>`;
 }
 
-function rightsPart(operation: Operation, words: Words): Part {
-  const rights = rightsOf(operation).map(code);
+function rightsPart(call: Call, words: Words): Part {
+  const rights = rightsOf(call).map(code);
   return rights.length > 0 && [`${words.tokenMay} `, joined(rights, ` ${words.or} `), '.'];
 }
 
-export function operationPart(operation: Operation, reader: Reader): Markup {
-  const { id, method, path, summary, description, parameters = [], writes, chaos, webSocket } = operation;
+export function callPart(call: Call, reader: Reader): Markup {
+  const { id, method, path, summary, description, topic, effect, webSocket } = call;
   const { words } = reader;
   return html`<article id="${id}"><h3><a href="#${id}">${summary[reader.language]}</a></h3>
 <p class="route"><span class="method ${method}">${method}</span> ${templateOf(path)}</p>
 <p${englishIn(reader)}>${prose(description)}</p>
-${chaos && html`<p class="note">${words.onlyChaos}</p>`}${writes && html`<p class="note">${words.needsToken} ${rightsPart(operation, words)}</p>`}
-${parametersPart(parameters, reader)}${bodyPart(operation, reader)}${answersPart(operation, reader)}
-${webSocket && webSocketPart(webSocket, reader)}${errorsPart(operation, reader)}${examplesPart(operation, reader)}
+${topic === 'chaos' && html`<p class="note">${words.onlyChaos}</p>`}${effect !== 'read' && html`<p class="note">${words.needsToken} ${rightsPart(call, words)}</p>`}
+${parametersPart(parametersOf(call), reader)}${bodyPart(call, reader)}${answersPart(call, reader)}
+${webSocket && webSocketPart(webSocket, reader)}${errorsPart(call, reader)}${examplesPart(call, reader)}
 </article>
 `;
 }

@@ -88,27 +88,5 @@ export function parseInteger(text: string): number | undefined {
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-export function integerOf(
-  query: Query,
-  name: string,
-  { min = 0, max = Number.MAX_SAFE_INTEGER, otherwise }: { min?: number; max?: number; otherwise: number },
-): number | HttpError {
-  const text = query.get(name);
-  if (text === undefined) return otherwise;
-  const value = parseInteger(text);
-  if (value !== undefined && value >= min && value <= max) return value;
-  return invalid(`${name} must be an integer from ${min} to ${max}`);
-}
-
 export const defaultTimeoutMs = 10_000;
 export const maxTimeoutMs = 60_000;
-
-export const timeouts = { min: 1, max: maxTimeoutMs, otherwise: defaultTimeoutMs };
-export const timeoutOf = (query: Query): number | HttpError => integerOf(query, 'timeout', timeouts);
-
-/** Whether the read must be linearizable. */
-export function consistencyOf(query: Query): boolean | HttpError {
-  const text = query.get('consistency');
-  if (text === undefined || text === 'session') return false;
-  return text === 'linearizable' || invalid('consistency must be session or linearizable');
-}

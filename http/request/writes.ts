@@ -3,12 +3,10 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { lamportTimeOf } from './lamportTime.ts';
-import { integerOf, maxTimeoutMs, parametersOf, parseInteger, parseQuery, type Query } from './query.ts';
-
-export const maxBatchBodyBytes = 4 * 1024 * 1024;
+import { parseInteger } from './query.ts';
 
 export interface WriteOptions {
   readonly timeoutMs: number;
@@ -16,44 +14,8 @@ export interface WriteOptions {
   readonly key?: string | undefined;
   readonly keySince?: Lamport | undefined;
 }
-export type WriteHead = WriteOptions & { readonly query: Query };
 /** A call that writes to the log. `body` has the bytes that the client sent. */
 export type Write = WriteOptions & { readonly body: Buffer };
-
-export interface WriteRules {
-  /** The accepted query parameters. Default: `timeout`. With `any`, unknown ones are ignored, as the stream protocol asks. */
-  readonly parameters?: readonly string[] | 'any';
-  readonly timeouts?: { readonly min: number; readonly max: number; readonly otherwise: number };
-  /** Whether the call accepts an idempotency key. */
-  readonly isKeyed?: boolean;
-  /** Whether the call can turn out to be a removal, which full disks still accept. */
-  readonly mayRemove?: boolean;
-}
-
-/** The default is long, because a single 503 ends an idempotent producer of the stream protocol. */
-const streamTimeouts = { min: 1, max: maxTimeoutMs, otherwise: maxTimeoutMs };
-
-/** Parses the query and the headers. Their errors, and a node that accepts no writes, are reported before the body is read. */
-export function writeHeadOf(
-  node: NodeFacade,
-  req: IncomingMessage,
-  { parameters = ['timeout'], timeouts = streamTimeouts, isKeyed = false, mayRemove = false }: WriteRules,
-  partsHaveKeys = false,
-): WriteHead | HttpError {
-  const busy = node.writeRefusal();
-  if (busy && !(mayRemove && busy.code === 'DISK_FULL')) return refusalOf(busy);
-  const query = parameters === 'any' ? parseQuery(req.url ?? '') : parametersOf(req.url ?? '', parameters);
-  if (query instanceof HttpError) return query;
-  const timeoutMs = integerOf(query, 'timeout', timeouts);
-  if (timeoutMs instanceof HttpError) return timeoutMs;
-  const lamportTime = lamportTimeOf(node, req);
-  if (lamportTime instanceof HttpError) return lamportTime;
-  const key = isKeyed ? keyOf(req) : undefined;
-  if (key instanceof HttpError) return key;
-  const keySince = isKeyed ? keySinceOf(req, partsHaveKeys || key !== undefined) : undefined;
-  if (keySince instanceof HttpError) return keySince;
-  return { query, timeoutMs, lamportTime, key, keySince };
-}
 
 /** Parses the headers that all writes to the log share. Throws an `HttpError` if one is invalid. */
 export function writeOptionsOf(node: NodeFacade, { req, parts }: Exchange, timeoutMs: number): WriteOptions {

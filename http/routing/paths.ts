@@ -1,4 +1,5 @@
 /** Matches paths against those of the calls, where Koa's router is not used. Unlike that, it minds case and a final slash. Pure. */
+import type { IncomingMessage } from 'node:http';
 import type { Call } from '../api/call.ts';
 
 export interface PathMatcher {
@@ -24,4 +25,19 @@ export function pathMatcherOf({ path: pattern }: Call): PathMatcher {
       return { [name]: path.startsWith(before) ? textIn(path) : path };
     },
   };
+}
+
+/**
+ * Returns a test of whether a request is for one of these calls, for the decisions that come before routing. It accepts only the plain
+ * spelling of a name, so it matches no URL that reaches another route.
+ */
+export function requestTestOf(calls: readonly Call[]): (request: Pick<IncomingMessage, 'method' | 'url'>) => boolean {
+  const patterns = new Map<string | undefined, RegExp>();
+  for (const method of new Set(calls.map((call) => call.method))) {
+    const paths = calls
+      .filter((call) => call.method === method)
+      .map(({ path }) => path.replaceAll('.', '\\.').replace(/\*\w+/, '[^?]+').replace(/:\w+/g, '(?:[\\w.@-]|%40)+'));
+    patterns.set(method, new RegExp(`^(?:${paths.join('|')})(?:\\?|$)`));
+  }
+  return ({ method, url = '' }) => patterns.get(method === 'HEAD' ? 'GET' : method)?.test(url) ?? false;
 }

@@ -14,12 +14,14 @@ import type { IncomingMessage } from 'node:http';
 import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveAnswer } from '../answer/exchange.ts';
+import { calls } from '../api/calls.ts';
 import type { Access } from '../auth/access.ts';
 import type { AdmissionControl } from '../connections/admissionControl.ts';
 import type { Turns } from '../connections/turns.ts';
 import { ClientRequest, type ServerSocket } from '../connections/upgrades.ts';
 import type { HttpLimits } from '../limits.ts';
 import { parseQuery } from '../request/query.ts';
+import { requestTestOf } from '../routing/paths.ts';
 import { answerRecord, badFrame, type CallRecord, maxFrameBytes, recordsIn, separator } from './frames.ts';
 import { type AnswerSink, SocketAnswer } from './socketAnswer.ts';
 
@@ -34,13 +36,16 @@ interface Needs {
 
 /** Each read may answer with a megabyte. Long polls do not count, because live readers have a budget of their own. */
 const maxRunningReads = 16;
+const waitingReads = calls
+  .filter(({ method, waits }) => method === 'GET' && waits)
+  .map((call) => ({ waits: call.waits, isFor: requestTestOf([call]) }));
+
 function isRead({ method, path }: CallRecord): boolean {
   if (method !== 'GET') return false;
+  const { waits = {} } = waitingReads.find(({ isFor }) => isFor({ method, url: path })) ?? {};
   const query = parseQuery(path);
-  return (
-    query instanceof HttpError ||
-    (query.get('live') !== 'long-poll' && !(query.get('wait') === 'true' && path.startsWith('/v1/queues/')))
-  );
+  if (query instanceof HttpError) return true;
+  return waits !== true && !Object.entries(waits).some(([name, values]) => values.includes(query.get(name) ?? ''));
 }
 /** Each part of a joint write counts as a call. */
 const weightOf = ({ parts }: CallRecord): number => parts?.length ?? 1;

@@ -1,9 +1,10 @@
 /** Sends every OpenAPI example to a real node, in page order, and checks that the responses match the description. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Call } from '../../http/api/call.ts';
+import { callsOf } from '../../http/api/calls.ts';
+import type { Example } from '../../http/api/examples.ts';
 import { openApiOf, templateOf } from '../../http/docs/openapi/document.ts';
-import { operationsOf } from '../../http/docs/openapi/operations.ts';
-import type { Example, Operation } from '../../http/docs/openapi/vocabulary.ts';
 import { itemsOf, type OpenApi, OpenApiValidator } from '../support/describedApi.ts';
 import { type HttpAnswer, type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { StreamClient } from '../support/streamClient.ts';
@@ -36,7 +37,7 @@ function assertText(real: string, shown: string, type: string, label: string): v
 const receipts = new Map<string, string>();
 const receiptPattern = /(?<="receipt":")[^"]+/g;
 
-async function check(node: RealNode, operation: Operation, example: Example): Promise<void> {
+async function check(node: RealNode, operation: Call, example: Example): Promise<void> {
   const { method } = operation;
   const { path, headers = {}, body, type = 'application/json' } = example;
   const label = `${method} ${path} ${body?.text ?? ''}`;
@@ -65,13 +66,13 @@ async function check(node: RealNode, operation: Operation, example: Example): Pr
 }
 
 /** Checks a request that kills the node, and so gets no response. */
-async function checkEnd(node: RealNode, { method }: Operation, { path }: Example): Promise<void> {
+async function checkEnd(node: RealNode, { method }: Call, { path }: Example): Promise<void> {
   const answer = await node.call(path, { method }).catch(() => undefined);
   assert.is(answer, undefined, `${method} ${path} was answered`);
   assert.equal(await node.process?.ended, { code: null, signal: 'SIGKILL' });
 }
 
-async function checkStream(node: RealNode, { path, webSocket }: Operation): Promise<void> {
+async function checkStream(node: RealNode, { path, webSocket }: Call): Promise<void> {
   if (!webSocket) return;
   const { session, frames, line } = webSocket.example;
   const client = await new StreamClient(node.port, `?session=${session}&from=1`).opened();
@@ -91,7 +92,7 @@ Examples('are answered by a real node as they are described', async () => {
     const [node] = cluster.nodes;
     assert.ok(node);
     let count = 0;
-    for (const operation of operationsOf(true)) {
+    for (const operation of callsOf(true)) {
       for (const example of operation.examples) {
         if (example.status === undefined) await checkEnd(node, operation, example);
         else await check(node, operation, example);

@@ -40,6 +40,9 @@ function closed(value: unknown): unknown {
   };
 }
 
+const hasAtMostBytes = (maxBytes: number, value: unknown): boolean =>
+  Buffer.byteLength(typeof value === 'string' ? value : (JSON.stringify(value) ?? '')) <= maxBytes;
+
 export class OpenApiValidator {
   readonly #document: OpenApi;
   readonly #ajv = new Ajv2020({
@@ -55,7 +58,7 @@ export class OpenApiValidator {
   constructor(document: OpenApi) {
     this.#document = document;
     this.#ajv
-      .addKeyword('x-maxBytes')
+      .addKeyword({ keyword: 'x-maxBytes', validate: hasAtMostBytes })
       .addKeyword('components')
       .addSchema({ components: closed(JSON.parse(JSON.stringify(document.components))) }, 'api');
   }

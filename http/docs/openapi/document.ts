@@ -1,26 +1,22 @@
 /**
- * Builds the OpenAPI 3.1 document from the operations. Pure.
+ * Builds the OpenAPI 3.1 document from the declared calls. Pure.
  *
  * Extensions cover what OpenAPI 3.1 cannot express: `x-itemSchema` (the schema of each NDJSON line or event), `x-websocket`
  * (the messages on a WebSocket), `x-chaos`, and `x-codeSamples` (shell commands).
  */
 import { type ErrorCode, errors } from '../../answer/errors.ts';
 import { answerHeaders } from '../../api/answerHeaders.ts';
+import { type Call, type Topic, topics } from '../../api/call.ts';
+import { callsOf } from '../../api/calls.ts';
+import { type Answer, type Content, mediaTypes } from '../../api/content.ts';
 import { errorShape } from '../../api/errorShape.ts';
-import type { Schema } from '../../api/jsonSchema.ts';
+import type { Example } from '../../api/examples.ts';
+import { namedSchemasIn, type Properties, type Schema } from '../../api/jsonSchema.ts';
 import { curlOf, streamCommandOf } from './commands.ts';
-import {
-  allErrors,
-  byStatus,
-  errorsOf,
-  errorValue,
-  headersOf,
-  mayNeedToken,
-  ofNoCall,
-  rightsOf,
-} from './errorAnswers.ts';
-import { operationsOf, schemasOf } from './operations.ts';
-import { type Answer, type Content, type Example, groups, json, type Operation, type Parameter } from './vocabulary.ts';
+import { allErrors, byStatus, errorsOf, errorValue, headersOf, ofNoCall, rightsOf } from './errorAnswers.ts';
+import { parametersOf } from './parameters.ts';
+
+const { json } = mediaTypes;
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -37,19 +33,19 @@ const description =
 
 /** `base` is the node address to use in the example commands. */
 export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly base: string }): Json {
-  const operations = operationsOf(chaos);
+  const calls = callsOf(chaos);
   const paths: Record<string, Record<string, Json>> = {};
-  for (const operation of operations) {
-    const path = templateOf(operation.path);
-    paths[path] = { ...paths[path], [operation.method.toLowerCase()]: operationOf(operation, base) };
+  for (const call of calls) {
+    const path = templateOf(call.path);
+    paths[path] = { ...paths[path], [call.method.toLowerCase()]: operationOf(call, base) };
   }
-  const used = new Set(operations.map(({ group }) => group));
+  const used = new Set(calls.map(({ topic }) => topic));
   return {
     openapi: '3.1.1',
     info: { title: 'distributed-log', version, summary, description, license: { name: 'MIT', identifier: 'MIT' } },
     servers: [{ url: './', description: 'The node that served this document.' }],
-    tags: Object.entries(groups)
-      .filter(([name]) => used.has(name as keyof typeof groups))
+    tags: Object.entries(topics)
+      .filter(([name]) => used.has(name as Topic))
       .map(([name, { en }]) => ({ name, description: en })),
     paths,
     components: {
@@ -75,29 +71,32 @@ export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly b
   };
 }
 
+export const schemasOf = (chaos: boolean): Properties => namedSchemasIn([errorShape, callsOf(chaos)]);
+
 /** `/messages/:id` -> `/messages/{id}` */
 export const templateOf = (path: string): string => path.replace(/[:*](\w+)/g, '{$1}');
 
-function operationOf(operation: Operation, base: string): Json {
-  const { id, group, summary, description, parameters = [], body, chaos, webSocket } = operation;
+function operationOf(call: Call, base: string): Json {
+  const { id, topic, summary, description, body, webSocket } = call;
+  const parameters = parametersOf(call);
   return {
     operationId: id,
-    tags: [group],
+    tags: [topic],
     summary: summary.en,
     description,
-    ...(chaos && { 'x-chaos': true }),
-    ...(mayNeedToken(operation) && { security: securityOf(operation) }),
-    ...(parameters.length > 0 && { parameters: parameters.map(parameterOf) }),
+    ...(topic === 'chaos' && { 'x-chaos': true }),
+    ...(call.rights !== 'none' && { security: securityOf(call) }),
+    ...(parameters.length > 0 && { parameters }),
     ...(body && {
-      requestBody: { required: operation.bodyOptional !== true, content: bodyOf(body, operation.examples) },
+      requestBody: { required: !body.isOptional, content: bodyOf(body.contents, call.examples) },
     }),
-    responses: responsesOf(operation),
+    responses: responsesOf(call),
     ...(webSocket && { 'x-websocket': webSocket }),
     'x-codeSamples': [
-      ...operation.examples.map((example) => ({
+      ...call.examples.map((example) => ({
         lang: 'Shell',
         label: labelOf(example),
-        source: curlOf(operation, example, base),
+        source: curlOf(call, example, base),
       })),
       ...(webSocket ? [{ lang: 'Shell', label: '101', source: streamCommandOf(webSocket, base) }] : []),
     ],
@@ -105,16 +104,11 @@ function operationOf(operation: Operation, base: string): Json {
 }
 
 /** Any one of these requirements is enough. The empty one covers nodes that have no tokens configured. */
-function securityOf(operation: Operation): readonly Json[] {
-  const rights = rightsOf(operation);
+function securityOf(call: Call): readonly Json[] {
+  const rights = rightsOf(call);
   const ways = rights.length === 0 ? [[]] : rights.map((right) => [right]);
   return [...ways.map((token) => ({ token })), ...ways.map((session) => ({ session })), {}];
 }
-
-const parameterOf = (parameter: Parameter): Json => ({
-  ...parameter,
-  ...(parameter.in === 'path' && { required: true }),
-});
 
 const labelOf = ({ status, code, body, type }: Example): string =>
   [body?.type, status ?? 'no response', code ?? type].filter((part) => part !== undefined).join(' ');
@@ -145,18 +139,18 @@ function contentOf({ schema, itemSchema }: Content, examples: Json): Json {
 const headerRefs = (names: readonly string[]): Json =>
   Object.fromEntries(names.map((name) => [name, { $ref: `#/components/headers/${name}` }]));
 
-function responsesOf(operation: Operation): Json {
+function responsesOf(call: Call): Json {
   const responses: Record<string, Json> = {};
-  for (const answer of operation.answers) responses[answer.status] = answerOf(answer, operation.examples);
-  for (const [status, codes] of byStatus(errorsOf(operation))) {
-    const said = operation.answers.find((answer) => answer.status === status);
+  for (const answer of call.answers) responses[answer.status] = answerOf(answer, call.examples);
+  for (const [status, codes] of byStatus(errorsOf(call))) {
+    const said = call.answers.find((answer) => answer.status === status);
     responses[status] = errorAnswer(codes, said);
   }
   return responses;
 }
 
-function answerOf({ status, description, headers = [], content }: Answer, examples: readonly Example[]): Json {
-  const contents = Object.entries(content ?? {}).map(([type, one]) => {
+function answerOf({ status, description, headers, contents: byType = {} }: Answer, examples: readonly Example[]): Json {
+  const contents = Object.entries(byType).map(([type, one]) => {
     const shown = examples.filter((example) => example.status === status && (example.type ?? json) === type);
     return [
       type,
@@ -170,12 +164,12 @@ function answerOf({ status, description, headers = [], content }: Answer, exampl
   };
 }
 
-/** `said` is the operation's own response with the same status, if it has one that is not an error. */
+/** `said` is the call's own response with the same status, if it has one that is not an error. */
 function errorAnswer(codes: readonly ErrorCode[], said?: Answer): Json {
   const error: Schema = {
     allOf: [errorShape.schema, { type: 'object', properties: { code: { type: 'string', enum: codes } } }],
   };
-  const own = said?.content?.[json]?.schema;
+  const own = said?.contents?.[json]?.schema;
   const headers = headersOf(codes);
   const words = codes.map((code) => `\`${code}\`: ${errors[code].error}.`).join(' ');
   return {

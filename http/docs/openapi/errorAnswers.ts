@@ -1,10 +1,9 @@
-/** Error responses, derived from the table in ../../answer/errors.ts: which operation can return which codes, by status. */
+/** Error responses, derived from the table in ../../answer/errors.ts: which call can return which codes, by status. */
 import { type ErrorCode, errors, HttpError } from '../../answer/errors.ts';
 import type { AnswerHeader } from '../../api/answerHeaders.ts';
-import { isOpen } from '../../auth/access.ts';
-import { type Right, rights, rightsFor } from '../../auth/rights.ts';
-import { refusesParameters } from '../../request/options.ts';
-import type { Operation } from './vocabulary.ts';
+import { type Call, writesToLog } from '../../api/call.ts';
+import { mediaTypes } from '../../api/content.ts';
+import { type Right, rights } from '../../auth/rights.ts';
 
 /** Errors from limits and header checks, which apply before routing. */
 export const everyCall: readonly ErrorCode[] = [
@@ -21,24 +20,15 @@ export const everyCall: readonly ErrorCode[] = [
   'TOO_MANY_CONNECTIONS',
 ];
 export const everyWrite: readonly ErrorCode[] = ['FOREIGN_ORIGIN'];
-/** Whether some configuration requires a token for this operation. With API_TOKEN_FOR=all, nearly every operation needs one. */
-export const mayNeedToken = (operation: Pick<Operation, 'path' | 'writes' | 'isOpen'>): boolean =>
-  operation.writes === true || !(operation.isOpen ?? isOpen(operation.path));
-/** Any one of these rights allows the operation. The list is empty if any token will do. */
-export function rightsOf({
-  method,
-  path,
-  right,
-  rights: declared,
-}: Pick<Operation, 'method' | 'path' | 'right' | 'rights'>): readonly Right[] {
-  if (declared) return declared;
-  if (right) return [right];
-  const enough = rightsFor(method, path);
-  return enough === rights ? [] : enough;
+
+/** Any one of these rights allows the call. The list is empty if any token will do. */
+export function rightsOf(call: Call): readonly Right[] {
+  if (call.rights === 'scoped') return [call.effect === 'read' ? 'read' : 'write'];
+  return call.rights === 'none' || call.rights.length === rights.length ? [] : call.rights;
 }
 
-/** Errors of operations that take parameters and refuse unknown ones. */
-export const ofParameters: readonly ErrorCode[] = ['PARAMETER_INVALID', 'UNKNOWN_PARAMETER'];
+/** Errors of calls that take parameters and refuse unknown ones. */
+const ofParameters: readonly ErrorCode[] = ['PARAMETER_INVALID', 'UNKNOWN_PARAMETER'];
 /** Errors that a node can return for any read or write of messages. */
 const ofNode: readonly ErrorCode[] = [
   'NO_LEADER',
@@ -49,8 +39,8 @@ const ofNode: readonly ErrorCode[] = [
   'STOPPING',
   'STARTING',
 ];
-export const ofReads: readonly ErrorCode[] = [...ofParameters, ...ofNode, 'NOT_LINEARIZABLE'];
-export const ofWrites: readonly ErrorCode[] = [
+const ofReads: readonly ErrorCode[] = [...ofParameters, ...ofNode, 'NOT_LINEARIZABLE'];
+const ofWrites: readonly ErrorCode[] = [
   ...ofParameters,
   ...ofNode,
   'LEADER_UNREACHABLE',
@@ -60,29 +50,33 @@ export const ofWrites: readonly ErrorCode[] = [
   'TOO_MANY_KEYS',
   'DISK_FULL',
 ];
-export const ofBodies: readonly ErrorCode[] = [
-  'MALFORMED_JSON',
-  'NOT_UTF8',
-  'MESSAGE_MISSING',
-  'MESSAGE_NOT_TEXT',
-  'MESSAGE_TOO_LARGE',
-  'BODY_TOO_LARGE',
-  'MEDIA_TYPE_UNSUPPORTED',
-];
 /** Errors for paths and methods that are not part of the API. */
 export const ofNoCall: readonly ErrorCode[] = ['NOT_FOUND', 'METHOD_NOT_ALLOWED'];
 
-/** Every code that this operation can return, by ascending status, without duplicates. */
-export function errorsOf(
-  operation: Pick<Operation, 'errors' | 'method' | 'path' | 'right' | 'rights' | 'writes' | 'isOpen'>,
-): readonly ErrorCode[] {
-  const { errors: own, writes } = operation;
-  const codes = new Set([...own, ...everyCall, ...(writes ? everyWrite : [])]);
-  if (refusesParameters(operation.method, operation.path)) codes.add('UNKNOWN_PARAMETER');
-  if (mayNeedToken(operation)) {
-    codes.add('TOKEN_REQUIRED');
-    if (rightsOf(operation).length > 0) codes.add('RIGHT_MISSING');
-  }
+/** The errors that a call declares or that follow from its declaration, except those of every call and every write. */
+export function ownErrorsOf(call: Call): readonly ErrorCode[] {
+  const isScoped = call.rights === 'scoped';
+  const codes = new Set(call.errors);
+  const add = (applies: unknown, ...more: readonly ErrorCode[]): void => {
+    if (applies) for (const code of more) codes.add(code);
+  };
+  add(call.params || call.query || call.body || call.refusedParameters, ...ofParameters);
+  add(call.query?.consistency || (isScoped && writesToLog(call)), ...ofReads);
+  add(writesToLog(call), ...ofWrites);
+  add(isScoped, 'FORMAT_TOO_OLD');
+  add(call.body || writesToLog(call), 'BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED');
+  add(call.body?.contents[mediaTypes.json], 'MALFORMED_JSON', 'NOT_UTF8', 'BATCH_TOO_LARGE');
+  add(call.isLocalOnly, 'NOT_FOUND');
+  add(call.isWebSocket, 'UPGRADE_REQUIRED', 'FOREIGN_ORIGIN');
+  if (call.ignoresOtherParameters && !call.refusedParameters) codes.delete('UNKNOWN_PARAMETER');
+  return allErrors.filter((code) => codes.has(code));
+}
+
+/** Every code that this call can return, by ascending status. */
+export function errorsOf(call: Call): readonly ErrorCode[] {
+  const codes = new Set([...ownErrorsOf(call), ...everyCall, ...(call.effect === 'read' ? [] : everyWrite)]);
+  if (call.rights !== 'none') codes.add('TOKEN_REQUIRED');
+  if (rightsOf(call).length > 0) codes.add('RIGHT_MISSING');
   return allErrors.filter((code) => codes.has(code));
 }
 

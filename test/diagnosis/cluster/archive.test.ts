@@ -36,10 +36,15 @@ Archive(
     const patch = (change: unknown) => call(port, '/cluster', { method: 'PATCH', body: JSON.stringify(change) });
     const changes = [{ archive: { seconds: 0 } }, { archive: 'off' }];
     for (const change of changes) assert.is((await patch(change)).status, 200);
-    for (const wrong of ['on', {}, { seconds: -1 }, { seconds: 60, bytes: 1 }]) {
+    for (const [wrong, detail] of [
+      ['on', /^"archive" must be .*"off"/],
+      [{}, /^"archive.seconds" is missing/],
+      [{ seconds: -1 }, /^"archive.seconds" must be an integer/],
+      [{ seconds: 60, bytes: 1 }, /^"archive" has the unknown field "bytes"; it accepts seconds/],
+    ] as const) {
       const { status, json } = await patch({ archive: wrong });
       assert.is(status, 400);
-      assert.match(JSON.stringify(json), /archive.*seconds.*archive.*off/);
+      assert.match(String(json.detail), detail);
     }
     assert.equal(
       node.orders.map(({ change }) => change),

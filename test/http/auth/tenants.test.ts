@@ -1,7 +1,7 @@
 /** What keeps the tokens of one cluster from affecting each other. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Grant, rightsFor } from '../../../http/auth/rights.ts';
+import type { Grant } from '../../../http/auth/rights.ts';
 import { RawClient } from '../../support/httpWorld.ts';
 import { atNodes, bearer, callAt, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { handshake } from '../../support/streamClient.ts';
@@ -27,10 +27,6 @@ function test(name: string, one: readonly Grant[], other: readonly Grant[], run:
   });
 }
 const forkOf = (source: string) => ({ 'Stream-Forked-From': `/v1/stream/${source}` });
-
-Tenants('a route without listed rights cannot be served', () => {
-  for (const method of ['GET', 'POST']) assert.throws(() => rightsFor(method, '/new'), /no rights/);
-});
 
 test(
   'an exact right opens one stream and one group, and a prefix keeps its meaning',

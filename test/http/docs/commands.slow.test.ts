@@ -6,9 +6,10 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { languages } from '../../../http/api/call.ts';
+import { callsOf } from '../../../http/api/calls.ts';
+import { mediaTypes } from '../../../http/api/content.ts';
 import { curlOf, streamCommandOf } from '../../../http/docs/openapi/commands.ts';
-import { operationsOf } from '../../../http/docs/openapi/operations.ts';
-import { form, languages } from '../../../http/docs/openapi/vocabulary.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { withServer } from '../../support/loopbackServer.ts';
@@ -32,7 +33,7 @@ async function shell(command: string): Promise<string> {
 }
 
 Commands('appear on the page, one per example, in order', () => {
-  const expected = operationsOf(true).flatMap((operation) => [
+  const expected = callsOf(true).flatMap((operation) => [
     ...(operation.webSocket ? [streamCommandOf(operation.webSocket, base)] : []),
     ...operation.examples.map((example) => curlOf(operation, example, base)),
   ]);
@@ -51,14 +52,14 @@ withCurl('that use curl send the described requests', async () => {
     const page = pageOf('en', { chaos: true, base: url });
     for (const command of commandsOn(page).filter((one) => one.startsWith('curl '))) await shell(command);
   });
-  const described = operationsOf(true).flatMap(({ method, examples }) =>
+  const described = callsOf(true).flatMap(({ method, examples }) =>
     examples.map(({ path, body, headers = {} }) => ({ method, path, body, headers })),
   );
   assert.is(requests.length, described.length);
   for (const [place, { method, path, body, headers }] of described.entries()) {
     const { req, body: sent } = requests[place] as (typeof requests)[number];
     // curl must send Content-Length even without a body, because some load balancers refuse a POST that lacks it.
-    const type = body?.type ?? (method === 'POST' ? form : undefined);
+    const type = body?.type ?? (method === 'POST' ? mediaTypes.form : undefined);
     assert.equal([req.method, req.url, req.headers['content-type'], sent], [method, path, type, body?.text ?? '']);
     if (method === 'POST') assert.is(req.headers['content-length'], `${Buffer.byteLength(sent)}`);
     for (const [name, value] of Object.entries(headers)) assert.is(req.headers[name.toLowerCase()], value, path);
@@ -68,7 +69,7 @@ withCurl('that use curl send the described requests', async () => {
 Commands(
   'for streams append their messages to the log',
   inWorld(async ({ url, node }) => {
-    const operation = operationsOf(false).find(({ webSocket }) => webSocket);
+    const operation = callsOf(false).find(({ webSocket }) => webSocket);
     assert.ok(operation?.webSocket);
     const page = pageOf('en', { chaos: false, base: url });
     const command = commandsOn(page).find((one) => one.includes('append.mjs')) ?? '';

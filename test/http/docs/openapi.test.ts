@@ -6,10 +6,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RequestErrorCode } from '../../../actors/facade.ts';
 import { errors } from '../../../http/answer/errors.ts';
+import type { Call } from '../../../http/api/call.ts';
+import { callsOf } from '../../../http/api/calls.ts';
 import { createApp } from '../../../http/app.ts';
 import { openApiOf, templateOf, version } from '../../../http/docs/openapi/document.ts';
-import { operationsOf } from '../../../http/docs/openapi/operations.ts';
-import type { Operation } from '../../../http/docs/openapi/vocabulary.ts';
 import type { Edge } from '../../../http/edge.ts';
 import { defaultLimits } from '../../../http/limits.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
@@ -74,26 +74,22 @@ Document('lists every error code, under an operation or among the general respon
       Object.keys((openApiOf({ chaos: true, base }) as { components: { responses: object } }).components.responses),
     );
   for (const code of Object.keys(errors)) {
-    assert.ok(text.includes(`"${code}"`), `no operation in http/docs/openapi/ names the error ${code}`);
+    assert.ok(text.includes(`"${code}"`), `no call in http/api/ names the error ${code}`);
   }
 });
 
 Document('has unique operation ids, and declares every path parameter', () => {
-  const ids = operationsOf(true).map(({ id }) => id);
+  const ids = callsOf(true).map(({ id }) => id);
   assert.equal([...new Set(ids)], ids);
-  for (const { id, path, parameters = [] } of operationsOf(true)) {
+  for (const { id, path, params = {} } of callsOf(true)) {
     const there = [...path.matchAll(/[:*](\w+)/g)].map(([, name]) => name);
-    assert.equal(
-      parameters.filter((one) => one.in === 'path').map(({ name }) => name),
-      there,
-      id,
-    );
+    assert.equal(Object.keys(params), there, id);
   }
 });
 
 Document('has example requests and responses that match its own schemas', () => {
   const api = new OpenApiValidator(documentOf(true));
-  for (const operation of operationsOf(true)) {
+  for (const operation of callsOf(true)) {
     const described = api.operation(operation.method, templateOf(operation.path));
     for (const { path, status, body, type = 'application/json', answer } of operation.examples) {
       const label = `${operation.id} ${path} ${status}`;
@@ -144,52 +140,23 @@ function routesOf(kill: Edge['kill']): readonly string[] {
   );
 }
 
-const callsOf = (operations: readonly Operation[]): readonly string[] =>
+const linesOf = (operations: readonly Call[]): readonly string[] =>
   operations.map(({ method, path }) => `${method} ${path}`);
 
-/** Returns one sentence per mismatch, saying how to fix it. */
-function differences(routes: readonly string[], described: readonly string[]): readonly string[] {
-  return [
-    ...routes
-      .filter((route) => !described.includes(route))
-      .map(
-        (route) =>
-          `${route} is a route without a description: add an Operation to a list in http/docs/openapi/operations.ts`,
-      ),
-    ...described
-      .filter((one) => !routes.includes(one))
-      .map((one) => `${one} is described in http/docs/openapi/, but http/app.ts has no such route`),
-    ...described.filter((one, i) => described.indexOf(one) !== i).map((one) => `${one} is described twice`),
-  ];
-}
-
-Routes('match the described operations exactly, with and without chaos', () => {
+Routes('are the declared calls, with and without chaos', () => {
   assert.equal(
-    differences(
-      routesOf(() => {}),
-      callsOf(operationsOf(true)),
-    ),
-    [],
+    routesOf(() => {}),
+    linesOf(callsOf(true)),
   );
-  assert.equal(differences(routesOf(undefined), callsOf(operationsOf(false))), []);
-  assert.ok(routesOf(() => {}).length > routesOf(undefined).length);
-});
-
-Routes('that are missing on one side are reported in a sentence', () => {
-  const [missing = '', surplus = '', twice = ''] = differences(
-    ['GET /new', 'GET /a'],
-    ['GET /old', 'GET /a', 'GET /a'],
-  );
-  assert.match(missing, /^GET \/new is a route without a description: add an Operation/);
-  assert.match(surplus, /^GET \/old is described .* no such route$/);
-  assert.is(twice, 'GET /a is described twice');
+  assert.equal(routesOf(undefined), linesOf(callsOf(false)));
+  assert.ok(callsOf(true).length > callsOf(false).length);
 });
 
 Routes('are also listed in docs/api.md', () => {
   const rows = [...textOf('docs/api.md').matchAll(/(?<=^\|.*)`((?:GET|POST|PATCH|PUT|DELETE) \/[^` ]*)`/gm)].map(
     ([, route = '']) => route,
   );
-  assert.equal([...rows].sort(), [...callsOf(operationsOf(true))].sort());
+  assert.equal([...rows].sort(), [...linesOf(callsOf(true))].sort());
 });
 Routes.run();
 
@@ -240,10 +207,7 @@ const api = new OpenApiValidator(documentOf(true));
 const longPolls = ['claimMessages', 'claimJob', 'awaitJobs'];
 
 /** The request of the operation's first example, with additions. */
-function requestOf(
-  { id, method, examples }: Operation,
-  more: HttpCall & { readonly query?: string },
-): [string, HttpCall] {
+function requestOf({ id, method, examples }: Call, more: HttpCall & { readonly query?: string }): [string, HttpCall] {
   const [example] = examples;
   if (!example) throw new Error('an operation without an example');
   const { path, headers = {}, body } = example;
@@ -254,11 +218,7 @@ function requestOf(
   return [path + query, { method, headers: all, ...(sent !== undefined && { body: sent }) }];
 }
 
-async function faultsOf(
-  world: HttpWorld,
-  operation: Operation,
-  more: Parameters<typeof requestOf>[1],
-): Promise<string[]> {
+async function faultsOf(world: HttpWorld, operation: Call, more: Parameters<typeof requestOf>[1]): Promise<string[]> {
   const { status, headers, body } = await call(world.port, ...requestOf(operation, more));
   const template = templateOf(operation.path);
   const faults = api.faultsOf({ method: operation.method, template, status, headers, body: body.toString() });
@@ -303,7 +263,7 @@ slow(Answers)(
     async (world) => {
       world.node.fill(['one', 'two', 'three']);
       const faults: string[] = [];
-      for (const operation of operationsOf(true)) {
+      for (const operation of callsOf(true)) {
         for (const more of [...odd, ...(operation.body ? oddBodies : [])])
           faults.push(...(await faultsOf(world, operation, more)));
       }
@@ -335,11 +295,11 @@ const ofWrites: readonly RequestErrorCode[] = [
 slow(Answers)('of a node that is failing, full, token-protected or buggy are all described', async () => {
   const faults: string[] = [];
   const tell = async (world: HttpWorld): Promise<void> => {
-    for (const operation of operationsOf(false)) faults.push(...(await faultsOf(world, operation, {})));
+    for (const operation of callsOf(false)) faults.push(...(await faultsOf(world, operation, {})));
   };
   const world = await anHttpWorld({ limits: { maxTails: 0 } });
   world.node.fill(['one', 'two']);
-  const listing = operationsOf(false).find(({ id }) => id === 'listMessages') as Operation;
+  const listing = callsOf(false).find(({ id }) => id === 'listMessages') as Call;
   faults.push(...(await faultsOf(world, listing, { headers: { Accept: 'text/event-stream' } })));
   for (const code of ofReads) {
     world.node.readError = requestError(code);

@@ -2,10 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errors } from '../../../http/answer/errors.ts';
+import { languages } from '../../../http/api/call.ts';
+import { callsOf } from '../../../http/api/calls.ts';
 import { html, prose } from '../../../http/docs/markup.ts';
-import { templateOf } from '../../../http/docs/openapi/document.ts';
-import { operationsOf, schemasOf } from '../../../http/docs/openapi/operations.ts';
-import { languages } from '../../../http/docs/openapi/vocabulary.ts';
+import { schemasOf, templateOf } from '../../../http/docs/openapi/document.ts';
 import { pageOf } from '../../../http/docs/page.ts';
 import { languageOf } from '../../../http/request/language.ts';
 import { call } from '../../support/httpCall.ts';
@@ -23,7 +23,7 @@ Page('lists every operation, error and schema in every language', () => {
     const page = pageOf(language, { chaos: true, base });
     const ids = [...page.matchAll(/ id="([^"]*)"/g)].map(([, id = '']) => id);
     assert.equal([...new Set(ids)], ids, 'an id is there twice');
-    for (const { id, method, path, summary } of operationsOf(true)) {
+    for (const { id, method, path, summary } of callsOf(true)) {
       assert.ok(ids.includes(id), id);
       assert.ok(page.includes(`<span class="method ${method}">${method}</span> ${templateOf(path)}</p>`), path);
       assert.ok(unescaped(page).includes(`<h3><a href="#${id}">${summary[language]}</a></h3>`), id);

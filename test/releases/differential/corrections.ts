@@ -63,6 +63,7 @@ export const corrections: readonly Correction[] = [
       'resumeQueue',
     ],
     label: /: (?:an? (?:bad|unknown|unsupported) [\w-]+|bad JSON)(?: and |, token )/,
+    was: /^4\d\d /,
     is: /^40[03] /,
   },
   {
