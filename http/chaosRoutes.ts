@@ -8,7 +8,6 @@ import { HttpError, invalid } from './answer/errors.ts';
 import type { Exchange } from './answer/exchange.ts';
 import type { AnswerOf } from './api/call.ts';
 import * as api from './api/chaos.ts';
-import { parseBody } from './api/parse.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import type { ChaosOrder } from './chaos.ts';
 import type { Edge } from './edge.ts';
@@ -56,7 +55,9 @@ export const healFaults = route(api.healFaults, ({ edge, ctx, body }) =>
 
 /** With a body, this can kill any node. Without one, it kills this node at once. */
 export const killNode = route(api.killNode, async ({ edge, ctx, body }) => {
-  if (hasBody(ctx.req)) return give(edge, ctx, { what: 'kill', ...parseBody(api.killOrder, body) });
+  if (body) return give(edge, ctx, { what: 'kill', ...body });
+  // A body that was announced but is empty must not pass for none, because then the wrong node would die.
+  if (hasBody(ctx.req)) throw invalid('the body is empty, but must name a "node"');
   await auditKill(edge, ctx);
   edge.kill?.();
   return new JsonText('{"killed":true}'); // A real node is dead by now, so this answer is no part of the API.

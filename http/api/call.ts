@@ -143,6 +143,12 @@ export const call = <
 
 export const writesToLog = ({ effect }: Call): boolean => effect === 'append' || effect === 'change';
 
+/** The query may be parsed or not. */
+export function waitsForNews({ waits }: Call, query: Readonly<Record<string, unknown>>): boolean {
+  if (waits === undefined || waits === true) return waits === true;
+  return Object.entries(waits).some(([name, values]) => values.includes(`${query[name]}`));
+}
+
 // ------------------------------------------------------------------------------------------------ types of a call
 
 /** What the handler gets. */

@@ -1,7 +1,7 @@
 /** The calls that inject faults for tests. They exist only if chaos is enabled, and only for clients on the same machine. */
 import type { ActiveFault } from '../live/protocol.ts';
 import { type Call, call } from './call.ts';
-import { type Body, jsonAnswer, jsonBody, unparsedJsonBody } from './content.ts';
+import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { type Example, refused, sentJson } from './examples.ts';
 import { UnknownField } from './faults.ts';
 import type { Field, Fields, ValuesOf } from './fields.ts';
@@ -117,8 +117,13 @@ export const healFaults = call({
   ],
 });
 
-/** The handler parses it, because a request without a body means something else. */
-export const killOrder = order({ node, ms });
+const killOrder = orderBody({ node, ms });
+/** A request without a body is about the node that gets it. */
+const killBody = {
+  ...killOrder,
+  isOptional: true,
+  parse: (bytes: Buffer) => (bytes.length === 0 ? undefined : killOrder.parse?.(bytes)),
+};
 
 export const killNode = call({
   ...faultCall,
@@ -129,7 +134,7 @@ export const killNode = call({
     `${onlyHere} Without a body, this node is killed and ` +
     'the connection closes without a response. With `{"node": …}`, any node started by `npm start` can be killed. It is ' +
     `restarted after \`ms\` (default: ${faultMsByDefault}).`,
-  body: { ...unparsedJsonBody(killOrder), isOptional: true, maxBytes },
+  body: killBody,
   examples: [{ path: '/kill', status: undefined }],
 });
 

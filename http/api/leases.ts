@@ -47,7 +47,9 @@ const startedMsAgo = field.nullish(
 
 const noAppends: readonly string[] = [];
 const declaredAppends = field.nullish(
-  appendList('Results, as for `POST /v1/append`. They are written together with this call, or not at all.'),
+  appendList(
+    'Results, as for `POST /v1/append`. They are written together with this call, or not at all. The call itself counts towards the limit on the messages of a write.',
+  ),
 );
 
 /** The handler gets the JSON of each append, for the parser of `POST /v1/append`. An empty list counts as left out. */

@@ -1,5 +1,6 @@
 /** What is sent to and from the calls on plain messages. Pure. */
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
+import { maxBodyBytes } from './content.ts';
 import { errorMembers } from './errorShape.ts';
 import * as field from './fields.ts';
 import { nodeId, nonEmpty } from './nodeShapes.ts';
@@ -21,15 +22,15 @@ export const messageText = shape.named(
 
 export const messageForm = field.object('', { message: messageText });
 
-/** Other members beside `message` are ignored. */
-export const newMessage = shape.named(
-  'NewMessage',
-  shape.either(
-    'One message: `"text"` or `{"message": "text"}`.',
-    messageText,
-    shape.object('', { message: messageText }),
-  ),
+const textOrObject = shape.either(
+  'One message: `"text"` or `{"message": "text"}`. Other members beside `message` are ignored.',
+  messageText,
+  shape.object('', { message: messageText }),
 );
+export const newMessage = shape.named('NewMessage', {
+  ...textOrObject,
+  schema: { ...textOrObject.schema, 'x-maxBytes': maxBodyBytes },
+});
 
 const batch = nonEmpty(shape.list('The messages of one atomic write. They get consecutive ids.', newMessage));
 export const newMessages = shape.named('NewMessages', {

@@ -108,7 +108,7 @@ export const cancelJob = route(api.cancelJob, async ({ edge, ctx, params: { name
 
 const jobNotFound = (stream: string): HttpError =>
   new HttpError('JOB_NOT_FOUND', `${shortened(stream)} was never added, or has finished and been cleaned up`, {
-    stream,
+    stream: shortened(stream),
   });
 
 export const countIn = (reply: string | null): number => Number(objectIn(reply ?? '').count ?? 0);

@@ -10,7 +10,7 @@
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import type { Call } from '../api/call.ts';
+import { type Call, waitsForNews } from '../api/call.ts';
 
 const shares = { readOfNews: 0.8, read: 0.9, write: 1 } as const;
 
@@ -34,11 +34,6 @@ export class CallMemory {
 }
 
 type Query = Readonly<Record<string, unknown>>;
-
-function waitsForNews({ waits }: Call, query: Query): boolean {
-  if (waits === undefined || waits === true) return waits === true;
-  return Object.entries(waits).some(([name, values]) => values.includes(`${query[name]}`));
-}
 
 /** A call without a timeout waits for nothing in the log. It is never refused, so that a full node can still be watched. */
 function shareOf(call: Call, isForNews: boolean): number {

@@ -14,6 +14,7 @@ import type { IncomingMessage } from 'node:http';
 import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveAnswer } from '../answer/exchange.ts';
+import { waitsForNews } from '../api/call.ts';
 import { calls } from '../api/calls.ts';
 import type { Access } from '../auth/access.ts';
 import type { AdmissionControl } from '../connections/admissionControl.ts';
@@ -38,14 +39,14 @@ interface Needs {
 const maxRunningReads = 16;
 const waitingReads = calls
   .filter(({ method, waits }) => method === 'GET' && waits)
-  .map((call) => ({ waits: call.waits, isFor: requestTestOf([call]) }));
+  .map((call) => ({ call, isFor: requestTestOf([call]) }));
 
 function isRead({ method, path }: CallRecord): boolean {
   if (method !== 'GET') return false;
-  const { waits = {} } = waitingReads.find(({ isFor }) => isFor({ method, url: path })) ?? {};
+  const call = waitingReads.find(({ isFor }) => isFor({ method, url: path }))?.call;
+  if (!call) return true;
   const query = parseQuery(path);
-  if (query instanceof HttpError) return true;
-  return waits !== true && !Object.entries(waits).some(([name, values]) => values.includes(query.get(name) ?? ''));
+  return query instanceof HttpError || !waitsForNews(call, Object.fromEntries(query));
 }
 /** Each part of a joint write counts as a call. */
 const weightOf = ({ parts }: CallRecord): number => parts?.length ?? 1;

@@ -40,6 +40,8 @@ function closed(value: unknown): unknown {
   };
 }
 
+const asItIs = (value: unknown): unknown => value;
+
 const hasAtMostBytes = (maxBytes: number, value: unknown): boolean =>
   Buffer.byteLength(typeof value === 'string' ? value : (JSON.stringify(value) ?? '')) <= maxBytes;
 
@@ -55,12 +57,13 @@ export class OpenApiValidator {
   /** By the schema's text, because many operations share their schemas, and compiling is slow. */
   readonly #compiled = new Map<string, ValidateFunction>();
 
-  constructor(document: OpenApi) {
+  /** With `isExact`, an object may have properties that its schema does not list, unless the schema forbids that. */
+  constructor(document: OpenApi, { isExact = false } = {}) {
     this.#document = document;
     this.#ajv
       .addKeyword({ keyword: 'x-maxBytes', validate: hasAtMostBytes })
       .addKeyword('components')
-      .addSchema({ components: closed(JSON.parse(JSON.stringify(document.components))) }, 'api');
+      .addSchema({ components: (isExact ? asItIs : closed)(JSON.parse(JSON.stringify(document.components))) }, 'api');
   }
 
   /** Throws if the schema itself is invalid. */
