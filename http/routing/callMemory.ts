@@ -14,8 +14,8 @@ import { type Call, waitsForNews } from '../api/call.ts';
 
 const shares = { readOfNews: 0.8, read: 0.9, write: 1 } as const;
 
-/** A request, its response, and the promises and timers of its handler. */
-const bytesPerCall = 12 * 1024;
+/** A connection, a request, its response, and the promises and timers of its handler. This was measured for live readers and claims. */
+const bytesPerCall = 20 * 1024;
 /** A string takes two bytes for each character, if any of them needs that. */
 const bytesPerCharacter = 2;
 /** A body stays as bytes and as a string, because any value that was cut from that string keeps all of it alive. */

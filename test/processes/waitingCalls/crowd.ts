@@ -38,8 +38,9 @@ export class Crowd {
     else for (let i = 0; i < count; i++) await this.#sendOnSocket();
   }
 
+  /** It resets the connections, because a write whose client has only closed its side goes on waiting for its answer. */
   hangUp(): void {
-    for (const connection of this.#connections) connection.destroy();
+    for (const connection of this.#connections) connection.resetAndDestroy();
     for (const socket of this.#sockets) socket.terminate();
   }
 

@@ -47,7 +47,7 @@ async function assertServes(node: RealNode): Promise<void> {
 
 /** An idle node holds only the call that asks for its metrics. */
 async function assertRecovers(node: RealNode): Promise<void> {
-  await untilTrue('the calls to end', async () => (await gaugeAt(node, 'held_bytes')) < 20_000, 2 * maxTimeoutMs);
+  await untilTrue('the calls to end', async () => (await gaugeAt(node, 'held_bytes')) < 30_000, 2 * maxTimeoutMs);
   await assertServes(node);
 }
 
