@@ -17,6 +17,7 @@ import { defaultLimits } from '../../../http/limits.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { atNodes, callAt, type Listening } from '../../support/nodeCalls.ts';
 import { isSoak, slow } from '../../support/seeds.ts';
+import { largeWrites } from '../../support/testCluster.ts';
 import { unlimitedIn, Variants } from './variants.ts';
 
 const maxErrorBytes = 1_024;
@@ -41,6 +42,8 @@ const beyondSchemas: readonly RegExp[] = [
   /cursor.* must come from|first_offset.* needs a new cluster/,
   // These share their limit with others.
   /messages and appends together|is too long by \d+ bytes/,
+  // The limit on a timer's value leaves out its indentation.
+  /the timer .* has a value of \d+ bytes/,
   // The span of an incident report has forms of its own.
   /(?:from|to|since) must be a (?:time such as|number with s)/,
 ];
@@ -169,7 +172,7 @@ slow(Limits)(
       assert.ok(faults.length === 0, faults.join('\n'));
       assert.ok(count > 2_000, `only ${count} requests were tried`);
     },
-    { nodes: 1 },
+    { ...largeWrites, nodes: 1 },
   ),
 );
 
