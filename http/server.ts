@@ -268,8 +268,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     access.replace(tokens);
     const revoked = [...edge.callSockets].filter((socket) => socket.hasRevokedCall);
     for (const socket of revoked) socket.terminate();
-    const isRevoked = (req: ClientRequest): boolean => req.needs !== undefined && !!access.refusalOf(req, req.needs);
-    return revoked.length + connections.closeWhere(isRevoked);
+    return revoked.length + connections.closeWhere((req) => access.hasLostRight(req));
   };
   const endLongLivedRequests = (): void => {
     edge.liveCalls.endAll();

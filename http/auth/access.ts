@@ -13,7 +13,7 @@ import type { IncomingMessage } from 'node:http';
 import { HttpError } from '../answer/errors.ts';
 import { calls } from '../api/calls.ts';
 import { isEncrypted } from '../connections/tls.ts';
-import { opensWrites } from '../connections/upgrades.ts';
+import { type ClientRequest, opensWrites } from '../connections/upgrades.ts';
 import { requestTestOf } from '../routing/paths.ts';
 import { covers, prefixWarning } from './covers.ts';
 import { type Caller, type Grant, rights, type TokenFor } from './rights.ts';
@@ -109,14 +109,25 @@ export class Access {
     return new HttpError('RIGHT_MISSING', warning ? `${detail}. Check the prefix of the call: ${warning}` : detail);
   }
 
+  /** Whether the caller's token no longer has one of the rights that the request has needed so far. */
+  hasLostRight(req: ClientRequest): boolean {
+    return req.needs?.some((need) => this.refusalOf(req, typeof need === 'string' ? [need] : need)) ?? false;
+  }
+
   /**
    * Refuses an idempotency key that is reserved for other tokens. Keys are never rewritten for a token, because a retry with a
    * rotated token, or at an older node, would then become a second write.
    */
   keyRefusalOf(req: IncomingMessage, key: string | undefined): HttpError | undefined {
+    const reserving = this.rightsToKey(req, key);
+    return reserving && this.refusalOf(req, reserving);
+  }
+
+  /** The rights of which the caller needs one to use this key, or undefined if it needs none. */
+  rightsToKey(req: IncomingMessage, key: string | undefined): readonly Grant[] | undefined {
     if (key === undefined || this.#keyGrants.length === 0 || this.callerOf(req) === this.#owner) return undefined;
     const reserving = this.#keyGrants.filter((grant) => covers(grant, `key:${key}`));
-    return reserving.length > 0 ? this.refusalOf(req, reserving) : undefined;
+    return reserving.length > 0 ? reserving : undefined;
   }
 
   #asks(req: IncomingMessage): boolean {

@@ -5,17 +5,29 @@ import type { Exchange } from '../answer/exchange.ts';
 import type { Need } from '../api/call.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { covers } from './covers.ts';
 import type { Grant } from './rights.ts';
 
-/** Checks that the caller has one of these rights. The call is remembered, so that it ends if its token is withdrawn. */
+/** A call can name a thousand jobs. Beyond this many needs, it remembers the token's own rights that met them, which calls share. */
+const maxExactNeeds = 8;
+
+/** Checks that the caller has one of these rights. The need is remembered, so that the call ends if its token loses the right. */
 export function requireRights(
   { access }: Pick<Edge, 'access'>,
   { req }: Exchange,
   needs: readonly Grant[],
 ): HttpError | undefined {
   const refusal = access.refusalOf(req, needs);
-  if (!refusal && req instanceof ClientRequest) req.needs = needs;
+  if (!refusal && access.isNeeded && req instanceof ClientRequest) remember(access, req, needs);
   return refusal;
+}
+
+function remember(access: Edge['access'], req: ClientRequest, enough: readonly Grant[]): void {
+  req.needs ??= [];
+  const exact = enough.length === 1 ? enough[0] : enough;
+  const meetsNeed = (held: Grant): boolean => enough.some((right) => covers(held, right));
+  const need = req.needs.length < maxExactNeeds ? exact : access.callerOf(req)?.may.find(meetsNeed);
+  if (need !== undefined && !req.needs.includes(need)) req.needs.push(need);
 }
 
 /** Throws unless the caller meets all these needs. */

@@ -34,10 +34,8 @@ export class ClientRequest extends IncomingMessage {
   /** The parser's verdict: true for CONNECT, or for an Upgrade header that the Connection header lists. */
   asksForUpgrade = false;
   opens: 'read' | 'write' | null | undefined;
-  /**
-   * The rights, any one of which admitted the request. They are checked again when the tokens change. Undefined if not routed.
-   */
-  needs: readonly Grant[] | undefined;
+  /** The rights that have admitted the request. Of a list, any one is enough. They are checked again when the tokens change. */
+  needs: (Grant | readonly Grant[])[] | undefined;
   /** Undoes the answer, if the client cancels the call without having read it. */
   takeBack: (() => void) | undefined;
   /** The bytes that followed the head of an accepted upgrade request. */

@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { QueryOf } from '../api/call.ts';
 import * as api from '../api/messages.ts';
+import { requireRights } from '../auth/routeRights.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -34,7 +35,7 @@ export const appendStream = koaRoute(api.appendStream, async ({ edge, ctx, query
   const { format, timeout: timeoutMs, session, from } = query;
   const resent = resentOf(query);
   const lamportTime = orThrow(lamportTimeOf(edge.node, ctx.req));
-  orThrow(edge.access.keyRefusalOf(ctx.req, session));
+  orThrow(requireRights(edge, ctx, edge.access.rightsToKey(ctx.req, session) ?? []));
   const webSocket = acceptWebSocket(edge.webSockets, ctx);
   if (!webSocket) return answered;
   // The frames are counted apart from the call, because the node keeps submitted writes after their stream has ended.

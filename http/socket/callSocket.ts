@@ -95,7 +95,7 @@ export class CallSocket implements AnswerSink {
 
   /** Whether a running call has lost its rights. */
   get hasRevokedCall(): boolean {
-    return this.#running.all.some(({ req }) => req.needs && this.#edge.access.refusalOf(req, req.needs));
+    return this.#running.all.some(({ req }) => this.#edge.access.hasLostRight(req));
   }
 
   /** Refuses the calls that have not started, and closes the socket once the others are answered. */
