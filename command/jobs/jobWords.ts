@@ -45,7 +45,8 @@ function linesOf(job: string, status: JobStatus): string[] {
     case 'retrying':
       return [
         `${job} will be retried at ${status.until.toISOString()}, after ${counted(status.failures, 'failure')}.`,
-        `Error: ${status.error}`,
+        // A token for one job does not see the errors of its tries.
+        ...(status.error ? [`Error: ${status.error}`] : []),
       ];
     case 'done':
       return [`${job} is done.`, ...labelled('Result', status.result)];

@@ -180,13 +180,7 @@ export const awaitJobs = call({
 export const includesDead = ({ state }: { readonly state: JobState | undefined }): boolean =>
   state === undefined || state === 'dead';
 
-const listing = {
-  ...readingQueue,
-  needs: needsToRead,
-  needsForInput: (input: { params: { name: string }; query: { state: JobState | undefined } }): readonly Need[] =>
-    includesDead(input.query) ? [`read=${deadLettersOf(input.params.name)}`] : [],
-  errors: jobErrors,
-};
+const listing = { ...readingQueue, needs: needsToRead, errors: jobErrors };
 
 const page = shape.object('A page of jobs. It can be empty although more follow.', {
   jobs: shape.list('The jobs, with their values.', job),
@@ -217,6 +211,7 @@ export const listJobs = call({
     cursor: field.optional(sought('The cursor of the previous page.')),
     ...readQuery,
   },
+  needsForInput: ({ params, query }) => (includesDead(query) ? [`read=${deadLettersOf(params.name)}`] : []),
   answers: [jsonAnswer(200, 'A page.', shape.named('JobPage', page), 'Lamport-Time')],
   examples: [
     {

@@ -1,11 +1,11 @@
 /** The calls that declare, change, pause and resume a queue. Pure. */
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { type ErrorCode, invalid } from '../answer/errors.ts';
-import { type Call, call, type Need } from './call.ts';
+import { type Call, call } from './call.ts';
 import { type Body, jsonAnswer, jsonBody } from './content.ts';
 import { example } from './examples.ts';
 import * as field from './fields.ts';
-import { needsToUse, settingFields } from './groupSettings.ts';
+import { settingFields } from './groupSettings.ts';
 import { committed } from './groups.ts';
 import { changingQueue, keepFinished, mailSettings, mails, needsToWork, queue } from './queues.ts';
 import * as shape from './shapes.ts';
@@ -56,10 +56,7 @@ const noChoice: Body<unknown, Record<string, never>> = {
 const controlling = {
   ...changingQueue,
   body: noChoice,
-  needs: (params: { readonly name: string }): readonly Need[] => [
-    { toLook: `read:${prefixOf(params.name)}` },
-    ...needsToUse(params),
-  ],
+  needs: needsToWork,
   isKeyed: true,
   isRepeatable: true,
   answers: [committed],

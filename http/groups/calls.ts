@@ -11,6 +11,7 @@ import type { Exchange } from '../answer/exchange.ts';
 import { grantFor } from '../auth/covers.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
+import { objectionToGroup } from '../queues/rights.ts';
 import { type FailureReason, failureOf, setHeaders } from '../streams/answers.ts';
 import { viewAt } from '../streams/views.ts';
 
@@ -19,8 +20,9 @@ type Needs = Pick<Edge, 'node' | 'access'>;
 type Named = Pick<GroupRow, 'name' | 'streams'>;
 
 /** If only writes need a token, anyone may read. The error does not name the streams, which the caller may not know. */
-export function denialToLook({ access }: Needs, { req }: Exchange, group: Named): HttpError | undefined {
-  const denial = access.tokenFor === 'all' ? access.refusalOf(req, [grantFor('read', group.streams)]) : undefined;
+export function denialToLook(edge: Needs, ctx: Exchange, group: Named): HttpError | undefined {
+  const denial =
+    edge.access.tokenFor === 'all' ? requireRights(edge, ctx, [grantFor('read', group.streams)]) : undefined;
   if (denial?.code !== 'RIGHT_MISSING') return denial;
   return new HttpError(denial.code, `this needs read for all streams of the group ${JSON.stringify(group.name)}`);
 }
@@ -28,7 +30,10 @@ export function denialToLook({ access }: Needs, { req }: Exchange, group: Named)
 export const denialToUse = (edge: Needs, ctx: Exchange, group: Named): HttpError | undefined =>
   denialToLook(edge, ctx, group) ?? requireRights(edge, ctx, [grantFor('write', deadLettersOf(group.name))]);
 
-/** Finds a group whose streams the caller may read. Only a linearizable read can tell that there is none (R52). */
+/**
+ * Finds a group that the caller wants to change, and checks the rights that depend on it. Only a linearizable read can tell that there is
+ * none (R52), or whether it belongs to a queue.
+ */
 export async function groupFor(
   edge: Needs,
   ctx: Exchange,
@@ -40,10 +45,12 @@ export async function groupFor(
   const view = isFresh && !read.linearizable ? now : await viewAt(edge.node, read);
   if (view instanceof HttpError) return view;
   const group = view.table.groups.named(name);
-  if (group) return denialToLook(edge, ctx, group.row) ?? group;
-  return read.linearizable
-    ? groupFailureOf('groupNotFound', name)
-    : groupFor(edge, ctx, name, { ...read, linearizable: true });
+  const denial = group && denialToLook(edge, ctx, group.row);
+  if (denial) return denial;
+  const objection = group && objectionToGroup(edge, ctx, group.row);
+  if (group && !objection) return group;
+  if (!read.linearizable) return groupFor(edge, ctx, name, { ...read, linearizable: true });
+  return objection?.(view) ?? group ?? groupFailureOf('groupNotFound', name);
 }
 
 /** Finds a group in a view, and throws unless the caller may read its streams. */

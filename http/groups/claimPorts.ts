@@ -27,7 +27,7 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
   read(range: StreamRange, archiveWaitMs: number): Task<readonly StreamChunk[] | RequestError>;
   /** Runs a task beside the current one. */
   spawn(task: Task<unknown>): void;
-  /** Whether the worker has disconnected. */
+  /** Whether the worker has disconnected, or may no longer get the group's messages. */
   isWorkerGone(): boolean;
 }
 

@@ -8,6 +8,7 @@ import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/claims.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { type Objection, objectionToGroup } from '../queues/rights.ts';
 import { defaultTimeoutMs } from '../request/query.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { JsonText, route } from '../routing/route.ts';
@@ -80,11 +81,21 @@ export async function runClaim(
   const { socket } = ctx.req;
   let token: number | undefined;
   let failed: (bug: unknown) => void;
+  // While the claim waits, its group can become a queue to which the worker has no right.
+  let objection: Objection | undefined;
+  const isShutOut = (): boolean => {
+    const view = objection && node.streams.view();
+    return view?.kind === 'view' && objection?.(view) !== undefined;
+  };
   const ports: ClaimPorts = {
     clock,
     queue: edge.claims,
     view: () => node.streams.view(),
-    findGroup: (linearizable) => awaited(groupFor(edge, ctx, name, { ...step, lamportTime, linearizable })),
+    *findGroup(linearizable) {
+      const group = yield* awaited(groupFor(edge, ctx, name, { ...step, lamportTime, linearizable }));
+      objection = group instanceof HttpError ? undefined : objectionToGroup(edge, ctx, group.row);
+      return group;
+    },
     *write(steps, waiting) {
       const result = yield* awaited(write(edge, steps, { ...step, ...waiting }));
       if (result instanceof HttpError) return result;
@@ -93,7 +104,7 @@ export async function runClaim(
     },
     read: (range, waitMs) => awaited(readWithArchiveWait(node.streams, range, waitMs)),
     spawn: (task) => void runAsync(task).catch((bug) => failed(bug)),
-    isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded,
+    isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded || isShutOut(),
   };
   const claim = new Claim(ports, {
     worker: shortened(worker),

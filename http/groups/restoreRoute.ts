@@ -11,6 +11,7 @@ import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/restore.ts';
 import { refusalIn } from '../cluster/clusterRoutes.ts';
 import { putQueues, releasesFor } from '../queues/restoring.ts';
+import { objectionToGroup } from '../queues/rights.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import { route } from '../routing/route.ts';
 import { setHeaders } from '../streams/answers.ts';
@@ -68,10 +69,10 @@ async function skipOffsets(
   return undefined;
 }
 
-function usableGroupIn(edge: WriteNeeds, ctx: Exchange, { table }: StreamsView, name: string): GroupId {
-  const row = table.groups.named(name)?.row;
+function usableGroupIn(edge: WriteNeeds, ctx: Exchange, view: StreamsView, name: string): GroupId {
+  const row = view.table.groups.named(name)?.row;
   if (!row) throw groupFailureOf('groupNotFound', name);
-  return orThrow(denialToUse(edge, ctx, row) ?? row.id);
+  return orThrow(denialToUse(edge, ctx, row) ?? objectionToGroup(edge, ctx, row)?.(view) ?? row.id);
 }
 
 function placementOf({ table }: StreamsView, group: GroupId, position: api.RestoredPosition): GroupRequest {

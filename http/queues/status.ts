@@ -1,6 +1,6 @@
 /** `GET /v1/queues/NAME/job`: the status of one job. */
+import { siblingOf } from '../../actors/protocol/jobs/names.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
-import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/jobs.ts';
@@ -38,9 +38,16 @@ export const getJob = route(api.getJob, async ({ edge, ctx, params: { name }, qu
   return answered;
 });
 
-/** A token may have the right to read only the job's record. */
+/** A token may have the right to read only the job's record. That holds an error only once the job is dead. */
 function readablePartOf({ access }: Edge, { req }: LiveExchange, snapshot: Snapshot): Snapshot {
-  const readable = (row: StreamRow | undefined): StreamRow | undefined =>
-    row && access.refusalOf(req, [`read=${row.name}`]) ? undefined : row;
-  return { ...snapshot, progress: readable(snapshot.progress), attempts: readable(snapshot.attempts) };
+  const { record, status, progress, attempts } = snapshot;
+  const mayRead = (folder: 'progress' | 'attempts'): boolean =>
+    !access.refusalOf(req, [`read=${siblingOf(record.name, folder)}`]);
+  const seesTries = mayRead('attempts');
+  return {
+    ...snapshot,
+    status: seesTries || status.state === 'dead' ? status : { ...status, error: undefined },
+    progress: mayRead('progress') ? progress : undefined,
+    attempts: seesTries ? attempts : undefined,
+  };
 }

@@ -12,9 +12,10 @@ import { newestFormat } from '../../actors/protocol/membership/configuration.ts'
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import { formatFor, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { HttpError, refusalOf } from '../answer/errors.ts';
+import { HttpError, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
+import { queueDenials } from '../queues/rights.ts';
 import { nextToken } from '../request/lamportTime.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
@@ -68,13 +69,15 @@ export async function write(
   return resultOf(outcome, options);
 }
 
-/** Throws if the write fails without a logged result. Otherwise it gives the answer the write's Lamport time. */
+/** Throws if a queue's rights forbid the write, or if it fails without a logged result. Otherwise it gives the answer the write's Lamport time. */
 export async function commit(
   edge: WriteNeeds,
   ctx: Exchange,
   steps: readonly Step<StreamRequest>[],
   options: WriteOptions,
 ): Promise<Result> {
+  const checking = queueDenials(edge, ctx, [{ steps }], options.timeoutMs);
+  if (checking) orThrow((await checking)[0]);
   const result = await write(edge, steps, options);
   if (result instanceof HttpError)
     throw steps.some(({ head }) => head.kind !== 'append' || head.producer) ? result.repeatable() : result;

@@ -12,6 +12,7 @@ import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/streams.ts';
+import { objectionToStream } from '../queues/rights.ts';
 import type { WriteOptions } from '../request/writes.ts';
 import { answered, route } from '../routing/route.ts';
 import { answer, type FailureReason, failureOf, setHeaders } from './answers.ts';
@@ -68,6 +69,7 @@ export const deleteStreams = route(api.deleteStreams, async ({ edge, ctx, body, 
   const range = { ...rangeBelow(prefix), low: from > prefix ? from : prefix };
   const choose = (stream: Stream): Deletion | null => deletionOf(view, stream, idleSince, finished);
   const { deletions, next } = await chosenIn(view, range, choose, isDry ? deleteLimits.examined : deleteLimits.deleted);
+  for (const { name } of deletions) orThrow(objectionToStream(edge, ctx, name)?.(view));
   if (isDry) {
     setHeaders(ctx, { 'Lamport-Time': view.commit });
     return { streams: deletions.length, next };

@@ -11,6 +11,7 @@ import type { Part } from '../../actors/facade.ts';
 import { jsonType, refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import { queueDenials } from '../queues/rights.ts';
 import { checkKey, type Write, type WriteOptions } from '../request/writes.ts';
 import { setHeaders } from './answers.ts';
 import { formatError, type Result, resultOf, type WriteNeeds } from './calls.ts';
@@ -35,8 +36,26 @@ export function partsIn<T>(
   });
 }
 
-/** Writes the parts that have not failed yet, and gives the answer a Lamport time that covers them all. */
-export async function writeParts(
+/** Writes the parts that have not failed yet and that no queue's rights forbid. The answer's Lamport time covers them all. */
+export function writeParts(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  parts: Each<Part>,
+  options: WriteOptions,
+): Promise<Each<Result>> {
+  const checking = queueDenials(edge, ctx, parts, options.timeoutMs);
+  if (!checking) return writeAllowed(edge, ctx, parts, options);
+  return checking.then((denials) =>
+    writeAllowed(
+      edge,
+      ctx,
+      mapParts(parts, (part, i) => denials[i] ?? part),
+      options,
+    ),
+  );
+}
+
+async function writeAllowed(
   edge: WriteNeeds,
   ctx: Exchange,
   parts: Each<Part>,

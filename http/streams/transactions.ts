@@ -1,13 +1,16 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
 
 import type { StreamsView } from '../../actors/facade.ts';
+import { prefixOf, queueNameOf } from '../../actors/protocol/jobs/names.ts';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { formatOfTimers } from '../../actors/protocol/streams/limits.ts';
+import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { StreamId } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/appends.ts';
 import type { AnswerOf } from '../api/call.ts';
+import type { Grant } from '../auth/rights.ts';
 import { type Appends, appendsIn } from '../request/appends.ts';
 import { answered, directRoute } from '../routing/route.ts';
 import { type FailureReason, failureOf } from './answers.ts';
@@ -34,7 +37,13 @@ export const appendToStreams = directRoute(api.appendToStreams, async ({ edge, c
 
 export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
   if (!access.isNeeded) return undefined;
-  return steps.map(({ head }) => access.refusalOf(req, [`write=${head.name}`])).find((refusal) => refusal);
+  return steps.map(({ head }) => access.refusalOf(req, [rightToAppend(head)])).find((refusal) => refusal);
+}
+
+/** A unique key is shared by all jobs of a queue. It can cancel another job or reveal its id, and it declares the queue. */
+function rightToAppend({ name, unique }: AppendRequest): Grant {
+  const queue = unique && queueNameOf(name);
+  return queue === undefined ? `write=${name}` : `write:${prefixOf(queue)}`;
 }
 
 /** The streams that each node has already warned about. */

@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks';
 import type { LetterCount } from '../../client/wire.ts';
 import type { SentBodyOf } from '../../http/api/call.ts';
 import type { replayDeadLetters } from '../../http/api/deadLetters.ts';
+import type { Grant } from '../../http/auth/rights.ts';
 import { may } from '../access.ts';
 import { post } from '../api.ts';
 import { onFirstClick } from '../clicks.ts';
@@ -11,8 +12,13 @@ import { Confirm } from '../confirm.tsx';
 import { format } from '../preferences.ts';
 import { words } from './parts.tsx';
 
-interface ActionProps {
+export interface Target {
   readonly group: string;
+  /** Whether the group is that of a queue, which needs a further right. */
+  readonly isQueue?: boolean | undefined;
+}
+
+interface ActionProps extends Target {
   readonly action: 'pause' | 'resume' | 'retry' | 'replay' | 'discard';
   /** There is one call for each. Default: one for the whole group. */
   readonly targets?: readonly Pick<SentBodyOf<typeof replayDeadLetters>, 'stream' | 'letter'>[];
@@ -42,15 +48,21 @@ async function act({ group, action, targets = [{}], about }: ActionProps): Promi
   actionCount.value++;
 }
 
+/** A right that the user lacks to control the group, if there is one. */
+export function missingRight({ group, isQueue }: Target): Grant | undefined {
+  const rights: readonly Grant[] = [`write=dead/${group}`, ...(isQueue ? [`write:jobs/${group}/` as const] : [])];
+  return rights.find((right) => !may(right));
+}
+
 export function Action(props: ActionProps) {
   const w = words.value;
-  const grant = `write=dead/${props.group}` as const;
+  const missing = missingRight(props);
   return (
     <button
       type="button"
       class={props.action === 'discard' ? 'small danger' : 'small'}
-      disabled={!may(grant)}
-      title={may(grant) ? undefined : w.needsRight(grant)}
+      disabled={!!missing}
+      title={missing && w.needsRight(missing)}
       onClick={props.about ? () => (asked.value = props) : onFirstClick(() => act(props))}
     >
       {w[props.action]}

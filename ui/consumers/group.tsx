@@ -6,7 +6,7 @@ import { Chart, type Line } from '../overview/chart.tsx';
 import { format } from '../preferences.ts';
 import { Tenants } from '../queues/tenants.tsx';
 import { Count, Table } from '../table.tsx';
-import { Action, Outcome } from './actions.tsx';
+import { Action, missingRight, Outcome } from './actions.tsx';
 import { Stall, type WatchedGroup } from './groups.tsx';
 import { Letters } from './letters.tsx';
 import { StreamLink, words } from './parts.tsx';
@@ -18,6 +18,8 @@ type Props = { readonly summary: WatchedGroup; readonly atMs: number };
 export function Group({ summary, atMs, showsLetters }: Props & { readonly showsLetters: boolean }) {
   const [w, f] = [words.value, format.value];
   const { group, streams, lease_ms, backoff_ms, tries, paused, dead } = summary;
+  const target = { group, isQueue: 'queue' in summary };
+  const missing = missingRight(target);
   return (
     <>
       <div>
@@ -25,12 +27,12 @@ export function Group({ summary, atMs, showsLetters }: Props & { readonly showsL
           <h3>
             <a href="#consumers">{w.groups}</a> / {group} <code class="faint">{streams}</code>
           </h3>
-          <Action group={group} action={paused ? 'resume' : 'pause'} />
+          <Action {...target} action={paused ? 'resume' : 'pause'} />
         </div>
         <Stall {...summary} />
         <p class="note">
           {w.settings(f.span(lease_ms), (backoff_ms < 1000 ? f.duration : f.span)(backoff_ms), tries)}{' '}
-          {!may(`write=dead/${group}`) && w.needsRight(`write=dead/${group}`)}
+          {missing && w.needsRight(missing)}
         </p>
       </div>
       <nav class="tabs" aria-label={group}>

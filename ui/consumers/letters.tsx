@@ -6,7 +6,7 @@ import { idIn, linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { format } from '../preferences.ts';
 import { Count, Table } from '../table.tsx';
-import { Action, actionCount } from './actions.tsx';
+import { Action, actionCount, type Target } from './actions.tsx';
 import { Progress, StreamLink, words } from './parts.tsx';
 
 export const pageRows = 20;
@@ -21,6 +21,7 @@ export const useLetters = ({ group, dead }: GroupSummary, query: Readonly<Record
 export function Letters(summary: GroupSummary) {
   const w = words.value;
   const { group, dead } = summary;
+  const target = { group, isQueue: 'queue' in summary };
   /** `ends` has the last letter of each earlier page. */
   const [{ contains, ends }, setPlace] = useState({ contains: '', ends: [] as readonly string[] });
   const after = ends.at(-1);
@@ -53,7 +54,7 @@ export function Letters(summary: GroupSummary) {
       </div>
       <Progress {...read} />
       {read.value?.length === 0 && <p class="faint">{dead === 0 ? w.noLetters : w.noneHere}</p>}
-      {letters.length > 0 && <LetterTable group={group} letters={letters} />}
+      {letters.length > 0 && <LetterTable {...target} letters={letters} />}
       <div class="panel-head paging">
         <span>
           {turn(w.older, ends.length > 0 && ends.slice(0, -1))} {w.page(ends.length + 1)}{' '}
@@ -61,8 +62,8 @@ export function Letters(summary: GroupSummary) {
         </span>
         {letters.length > 0 && (
           <span>
-            {chosen.about}: <Action group={group} action="replay" {...chosen} />{' '}
-            <Action group={group} action="discard" {...chosen} />
+            {chosen.about}: <Action {...target} action="replay" {...chosen} />{' '}
+            <Action {...target} action="discard" {...chosen} />
           </span>
         )}
       </div>
@@ -70,24 +71,24 @@ export function Letters(summary: GroupSummary) {
   );
 }
 
-export function LetterTable({ group, letters }: { readonly group: string; readonly letters: readonly Letter[] }) {
+export function LetterTable({ group, isQueue, letters }: Target & { readonly letters: readonly Letter[] }) {
   const w = words.value;
   return (
     <Table kind="letters" label={w.tableOf(`${w.dead} (${group})`)} texts={[w.message, w.error]} numbers={[w.actions]}>
       {letters.map((letter) => (
-        <LetterRow key={letter.letter} group={group} letter={letter} />
+        <LetterRow key={letter.letter} group={group} isQueue={isQueue} letter={letter} />
       ))}
     </Table>
   );
 }
 
-function LetterRow({ group, letter }: { readonly group: string; readonly letter: Letter }) {
+function LetterRow({ group, isQueue, letter }: Target & { readonly letter: Letter }) {
   const [w, f] = [words.value, format.value];
   const { stream, offset, time, failures, error, lost } = letter;
   const name = typeof stream === 'string' && /^\P{Cs}{1,255}$/u.test(stream) ? stream : null;
   const id = (typeof offset === 'string' && idIn(offset)) || undefined;
   const atMs = typeof time === 'string' ? Date.parse(time) : 0;
-  const chosen = { group, about: oneLine(name ?? letter.letter), targets: [{ letter: letter.letter }] };
+  const chosen = { group, isQueue, about: oneLine(name ?? letter.letter), targets: [{ letter: letter.letter }] };
   return (
     <tr>
       <th scope="row">

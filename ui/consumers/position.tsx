@@ -28,7 +28,7 @@ function stateOf({ summary, position, done }: PositionProps): ComponentChildren 
 
 export function PositionRow(props: PositionProps) {
   const { stream, lag, failures, error, retry_at, paused } = props.position;
-  const target = { group: props.summary.group, targets: [{ stream }] };
+  const target = { group: props.summary.group, isQueue: 'queue' in props.summary, targets: [{ stream }] };
   return (
     <tr>
       <th scope="row">{props.children}</th>

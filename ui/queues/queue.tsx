@@ -42,7 +42,7 @@ export function Queue({ name }: { readonly name: string }) {
           <h3>
             <a href="#queues">{w.queues}</a> / {name}
           </h3>
-          {group && <Action group={name} action={group.paused ? 'resume' : 'pause'} />}
+          {group && <Action group={name} isQueue={'queue' in group} action={group.paused ? 'resume' : 'pause'} />}
         </div>
         {(group?.paused || group?.stalled) && <QueueState group={group} />}
       </div>

@@ -110,7 +110,7 @@ const calls: readonly (readonly [method: string, path: string, body: object | un
   ['GET', '/jobs?state=dead', undefined, ''],
   ['GET', '/jobs', undefined, ''],
   ['GET', '/count?state=done', undefined, 'reader canceller'],
-  ['GET', '/count?state=dead', undefined, ''],
+  ['GET', '/count?state=dead', undefined, 'reader canceller'],
   ['GET', '/activity', undefined, 'reader canceller'],
   ['POST', '/job/cancel', { id: 'a' }, 'canceller'],
   ['POST', '/outcomes', { ids: ['a'] }, 'follower reader canceller'],

@@ -114,7 +114,7 @@ const streams: Samples = {
       'queue',
       appends({
         stream: 'jobs/mails/u',
-        values: [{ value: 1 }],
+        values: [{ value: 1, unique: 'k' }],
         expected: '-1',
         keep: true,
         unique: { key: 'k', replace: true },

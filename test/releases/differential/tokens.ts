@@ -10,7 +10,7 @@ const rightsByToken = {
   'prefix-reader': 'read:chat/,read:bank/,read:jobs/mails/',
   'prefix-writer': 'write:chat/,write:bank/,write:jobs/mails/,no-fork',
   'prefix-owner': 'read:chat/,write:chat/,read:bank/,write:bank/,read:jobs/mails/,write:jobs/mails/',
-  'one-stream': 'read=chat/tea,write=chat/tea,read=bank/a,read=jobs/mails/bob',
+  'one-stream': 'read=chat/tea,write=chat/tea,read=bank/a,read=jobs/mails/bob,read=jobs/mails/cy,write=jobs/mails/u',
   consumer: 'read:bank/,write=dead/audit,read:jobs/mails/,write=dead/mails',
   'letter-reader': 'read=dead/audit,read=dead/mails',
   worker:

@@ -1,0 +1,90 @@
+/**
+ * The rights that a declared queue adds to those of groups and streams. Without them, a right to the queue's dead letters or to one
+ * sequence would be enough to end, replay or hold up its jobs.
+ *
+ * A group or a stream with such a name is an ordinary one until the queue is declared, and this node may not have heard of that yet.
+ * So a caller who lacks such a right only meets an *objection*, which a linearizable read then upholds or dismisses. Callers who have
+ * the right pay for no read.
+ */
+import type { Part, StreamsView } from '../../actors/facade.ts';
+import { deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
+import { companionOf, folderOf, isLine, prefixOf, queueNameOf, streamsOf } from '../../actors/protocol/jobs/names.ts';
+import { queueNamed } from '../../actors/protocol/jobs/state.ts';
+import { formatOfJobs } from '../../actors/protocol/streams/limits.ts';
+import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import type { Grant } from '../auth/rights.ts';
+import { requireRights } from '../auth/routeRights.ts';
+import type { Edge } from '../edge.ts';
+import { viewAt } from '../streams/views.ts';
+
+type Needs = Pick<Edge, 'node' | 'access'>;
+type Named = Pick<GroupRow, 'name' | 'streams'>;
+
+/** Returns the caller's error if the queue is declared in this view. */
+export type Objection = (view: StreamsView) => HttpError | undefined;
+
+const lettersFolder = deadLettersOf('');
+const queueOfLetters = (stream: string): string | undefined =>
+  stream.startsWith(lettersFolder) ? stream.slice(lettersFolder.length) : undefined;
+
+const groupsOf = (queue: string): readonly Named[] => [
+  { name: queue, streams: streamsOf(queue) },
+  { name: companionOf(queue), streams: deadLettersOf(queue) },
+];
+
+function denialFor(edge: Needs, ctx: Exchange, queue: string, part: string, rights: readonly Grant[]) {
+  const denial = rights.map((right) => requireRights(edge, ctx, [right])).find(Boolean);
+  return denial && new HttpError(denial.code, `${part} belongs to the queue ${queue}, so ${denial.detail}`);
+}
+
+/** Both groups of a queue need the rights to manage it. So does creating one of them beside the other, which declares the queue (R93). */
+export function objectionToGroup(edge: Needs, ctx: Exchange, group: Named): Objection | undefined {
+  if (!edge.access.isNeeded) return undefined;
+  const queue = queueOfLetters(group.streams) ?? group.name;
+  const pair = groupsOf(queue);
+  if (!pair.some(({ name, streams }) => name === group.name && streams === group.streams)) return undefined;
+  const toLook: readonly Grant[] = edge.access.tokenFor === 'all' ? [`read:${prefixOf(queue)}`] : [];
+  const rights: readonly Grant[] = [`write:${prefixOf(queue)}`, `write=${deadLettersOf(queue)}`, ...toLook];
+  const denial = denialFor(edge, ctx, queue, `the group ${group.name}`, rights);
+  if (!denial) return undefined;
+  return ({ table, format }) => {
+    const isPair = pair.every(
+      ({ name, streams }) => name === group.name || table.groups.named(name)?.row.streams === streams,
+    );
+    return queueNamed(table, queue) || (isPair && format >= formatOfJobs) ? denial : undefined;
+  };
+}
+
+/** A queue's dead letters and its lines hold many jobs, so changing them needs the right to all jobs. */
+export function objectionToStream(edge: Needs, ctx: Exchange, stream: string): Objection | undefined {
+  if (!edge.access.isNeeded) return undefined;
+  const queue = queueOfLetters(stream) ?? (isLine(folderOf(stream)) ? queueNameOf(stream) : undefined);
+  if (queue === undefined) return undefined;
+  const denial = denialFor(edge, ctx, queue, stream, [`write:${prefixOf(queue)}`]);
+  return denial && (({ table }) => queueNamed(table, queue) && denial);
+}
+
+/** A request that has a group's id instead of a name is checked when the group is found (../groups/calls.ts). */
+function objectionTo(edge: Needs, ctx: Exchange, head: StreamRequest): Objection | undefined {
+  if (head.kind === 'putGroup') return objectionToGroup(edge, ctx, head);
+  return 'name' in head ? objectionToStream(edge, ctx, head.name) : undefined;
+}
+
+/** Returns undefined at once if nothing speaks against any of these writes. Otherwise it resolves with the error of each, if it has one. */
+export function queueDenials(
+  edge: Needs,
+  ctx: Exchange,
+  writes: readonly (Part | HttpError)[],
+  timeoutMs: number,
+): Promise<readonly (HttpError | undefined)[]> | undefined {
+  if (!edge.access.isNeeded) return undefined;
+  const objections = writes.map((write) =>
+    write instanceof HttpError ? [] : write.steps.flatMap(({ head }) => objectionTo(edge, ctx, head) ?? []),
+  );
+  if (objections.every(({ length }) => length === 0)) return undefined;
+  return viewAt(edge.node, { timeoutMs, linearizable: true }).then((view) =>
+    objections.map((all) => all.map((objection) => (view instanceof HttpError ? view : objection(view))).find(Boolean)),
+  );
+}
