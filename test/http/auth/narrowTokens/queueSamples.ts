@@ -1,0 +1,74 @@
+/** The samples for the routes below /v1/queues. */
+import { jobStates } from '../../../../actors/protocol/jobs/names.ts';
+import type { Grant } from '../../../../http/auth/rights.ts';
+import { keepFinished, settings, thrown } from './groupSamples.ts';
+import { toAddJobs, toManage } from './manual.ts';
+import { later, type Sample, sample } from './sample.ts';
+import { hourMs, type Scene } from './scene.ts';
+
+const mail = '/v1/queues/mail';
+const producing = toAddJobs('mail');
+const managing = toManage('mail');
+const watching: readonly Grant[] = ['read:jobs/mail/'];
+const listing: readonly Grant[] = [...watching, 'read=dead/mail'];
+const toFollow = (...ids: readonly string[]): readonly Grant[] => ids.map((id): Grant => `read=jobs/mail/${id}`);
+
+const jobIds = [...jobStates, 'replayed', 'second'].map((state) => `job-${state}`);
+
+function writeSamples({ receipts: { job: receipt } }: Scene): readonly Sample[] {
+  const options = { headers: { trace: '7' }, tenant: 'acme', priority: 2 };
+  const manage = (call: string, body?: object): Sample => sample(managing, `POST ${mail}/${call}`, body);
+  const cancel = (id: string): Sample =>
+    sample([...toFollow(id), `write=jobs/mail/${id}`], `POST ${mail}/job/cancel`, { id });
+  return [
+    sample(managing, `PUT ${mail}`, { keep_finished: keepFinished, ...settings }),
+    sample(toAddJobs('fresh'), 'PUT /v1/queues/fresh', {}),
+    sample(toAddJobs('render'), 'PUT /v1/queues/render', {}),
+    sample(['write=jobs/mail/fresh'], `POST ${mail}/jobs`, { id: 'fresh', value: 1, after_ms: hourMs, ...options }),
+    sample(['write=jobs/mail/job-done'], `POST ${mail}/jobs`, { id: 'job-done', value: 1 }),
+    sample(producing, `POST ${mail}/jobs`, { id: 'fresh', value: 1, sequence: 'line' }),
+    sample(producing, `POST ${mail}/jobs`, { value: 1, unique: 'taken' }),
+    sample(producing, `POST ${mail}/jobs`, { value: 1, unique: 'taken', replace: true, at: later }),
+    sample(toAddJobs('fresh'), 'POST /v1/queues/fresh/jobs', { id: 'fresh', value: 1 }),
+    manage('claim?timeout=0', { worker: 'w' }),
+    manage('renew', { receipt }),
+    manage('complete', { receipt, result: 1 }),
+    manage('fail', { receipt, error: 'no', retry_after_ms: hourMs }),
+    manage('fail', { receipt, error: thrown, permanent: true }),
+    ...['retry', 'cancel'].flatMap((call) => [
+      manage(call, { ids: ['job-delayed'], cursor: null }),
+      manage(call, { state: 'dead' }),
+      manage(call, { state: 'retrying' }),
+      manage(call, { state: 'delayed', tenant: 'acme' }),
+    ]),
+    ...['waiting', 'running'].map((state) => manage('cancel', { state })),
+    ...['job-running', 'job-first', 'job-replayed', 'job-dead'].map(cancel),
+    manage('pause', {}),
+    sample(toManage('fresh'), 'POST /v1/queues/fresh/pause'),
+    sample(toManage('paused'), 'POST /v1/queues/paused/resume', {}),
+  ];
+}
+
+function readSamples({ jobCursor }: Scene): readonly Sample[] {
+  const finished = ['job-done', 'job-dead', 'job-cancelled'];
+  return [
+    sample(watching, 'GET /v1/queues'),
+    sample(watching, `GET ${mail}`),
+    ...jobIds.map((id) => sample(toFollow(id), `GET ${mail}/job?id=${id}&value=true`)),
+    sample(toFollow('job-dead'), `GET ${mail}/job?id=job-dead&wait=true`),
+    sample(toFollow('job-retrying'), `GET ${mail}/job?id=job-retrying&wait=true&timeout=0`),
+    sample(toFollow(...finished), `POST ${mail}/outcomes`, { ids: finished }),
+    sample(toFollow('job-dead', 'job-retrying'), `POST ${mail}/outcomes?timeout=0`, {
+      ids: ['job-retrying', 'job-dead'],
+    }),
+    sample(listing, `GET ${mail}/jobs`),
+    sample(listing, `GET ${mail}/jobs?limit=2&cursor=${jobCursor}`),
+    sample(listing, `GET ${mail}/jobs?state=dead&id=job-dead&tenant=acme`),
+    ...jobStates.map((state) => sample(state === 'dead' ? listing : watching, `GET ${mail}/jobs?state=${state}`)),
+    ...jobStates.map((state) => sample(watching, `GET ${mail}/count?state=${state}&tenant=acme`)),
+    sample(watching, `GET ${mail}/count?cursor=${jobCursor}`),
+    ...['hour', 'day'].map((range) => sample(watching, `GET ${mail}/activity?range=${range}`)),
+  ];
+}
+
+export const queueSamples = (scene: Scene): readonly Sample[] => [...writeSamples(scene), ...readSamples(scene)];
