@@ -37,6 +37,7 @@ export const soakParts: Readonly<Record<string, SoakPart>> = {
     script: (minutes) => ['torture', `--minutes=${minutes / 2}`],
   },
   queue: { about: 'a job queue at full speed for 20 minutes', files: /\/queue\.soak\./ },
+  waits: { about: 'floods of every call that can wait, at a node with a small heap', files: /\/waitingCalls\./ },
   processes: {
     about: 'power cuts, packet faults, floods, mixed releases and Windows',
     files: /^test\/processes\/.*\.soak\./,
