@@ -167,4 +167,10 @@ export const corrections: readonly Correction[] = [
     was: /^403 RIGHT_MISSING/,
     is: /^200/,
   },
+  {
+    reason: 'An error repeats only the start of an id that is too long to exist.',
+    operations: ['cancelJob'],
+    label: /body\.id = "x+… \(\d{3,} characters\)/,
+    is: /^404 JOB_NOT_FOUND/,
+  },
 ];
