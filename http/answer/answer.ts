@@ -46,9 +46,6 @@ export function send(
   discardRest(ctx.req); // Do it now, before Node discards the rest of the body without counting it.
 }
 
-export const sendJson = (ctx: Exchange, status: number, value: unknown, more?: readonly string[]): void =>
-  send(ctx, status, jsonType, `${JSON.stringify(value)}\n`, more);
-
 /** Responds with 204 No Content. */
 export function sendNothing(ctx: Exchange): void {
   ctx.respond = false;
