@@ -4,6 +4,7 @@ import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { HealthNeeds } from '../diagnosis/cluster/problems.ts';
 import type { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
+import type { AnswerRoom } from './answer/answerRoom.ts';
 import type { FixedAnswer } from './answer/fixedAnswer.ts';
 import type { LimitedReads } from './answer/limitedReads.ts';
 import type { LiveCalls } from './answer/liveCalls.ts';
@@ -53,6 +54,7 @@ export interface Edge extends HealthNeeds {
   readonly liveReaders: LiveReaders;
   readonly bodyRoom: BodyBudget;
   readonly callMemory: CallMemory;
+  readonly answerRoom: AnswerRoom;
   readonly turns: Turns;
   /** A separate queue for long responses, so that short ones don't wait behind them. */
   readonly longTurns: Turns;

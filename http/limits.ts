@@ -8,7 +8,7 @@ export interface HttpLimits {
   readonly maxSurplus: number;
   /** Requests in progress. Above this, admission control stops reading from connections for a while (connections/admissionControl.ts). */
   readonly maxWaiting: number;
-  /** How long admission control may hold a connection before rejecting it, and a slow live reader may hold up others. */
+  /** How long admission control may hold a connection before rejecting it, and a client that does not read may hold up others. */
   readonly holdMs: number;
   /** Unanswered requests across all connections, not counting live tails and readers. Any more are rejected without being processed. */
   readonly maxRequests: number;
@@ -18,6 +18,8 @@ export interface HttpLimits {
   readonly maxBodyBytes: number;
   /** Total memory of the calls that have begun and not ended, most of which wait (routing/callMemory.ts). */
   readonly maxHeldBytes: number;
+  /** Total memory of the large answers that are being built, or that clients have not taken yet (answer/answerRoom.ts). */
+  readonly maxAnswerBytes: number;
   /** Live tails (SSE). Each holds a connection and at most one block of messages. */
   readonly maxTails: number;
   /** Live readers of named streams. With the tails, they must leave some of `maxConnections` for writers. */
@@ -71,6 +73,7 @@ export const defaultLimits: HttpLimits = {
   maxPipelined: 1_000,
   maxBodyBytes: 256 * 1024 * 1024,
   maxHeldBytes: Math.floor(0.6 * getHeapStatistics().heap_size_limit), // The rest is for the node's tables.
+  maxAnswerBytes: 256 * 1024 * 1024,
   maxTails: 1_000,
   maxLiveReaders: 7_000,
   maxJobWaits: 1_500,

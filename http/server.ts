@@ -17,6 +17,7 @@ import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
+import { AnswerRoom } from './answer/answerRoom.ts';
 import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { LimitedReads } from './answer/limitedReads.ts';
 import { LiveCalls } from './answer/liveCalls.ts';
@@ -116,7 +117,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const longReads = new LimitedReads(maxLongReads, (begin) => longTurns.run(begin));
   const admission: AdmissionControl = new AdmissionControl({
     limits,
-    withClients: () => edge.bodyRoom.coming + edge.liveCalls.size,
+    withClients: () => edge.bodyRoom.coming + edge.liveCalls.size + edge.answerRoom.waitingReads,
     tails: () => edge.liveCalls.size,
     turnAway: (socket, isBrowser) => {
       edge.metrics.observe('surplus', 503, 0, false);
@@ -144,6 +145,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     liveReaders: new LiveReaders(limits),
     bodyRoom: new BodyBudget(limits.maxBodyBytes),
     callMemory: new CallMemory(limits.maxHeldBytes),
+    answerRoom: new AnswerRoom(limits),
     turns: new Turns(),
     longTurns,
     longReads,

@@ -2,9 +2,11 @@
  * Writes responses directly to Node's response object, in a single write. That costs half as much as going through Koa, which
  * sees `respond = false` and stays out of the way. Routes that are not on a hot path still use Koa.
  */
+
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { isEventSource } from '../request/accept.ts';
 import { discardRest } from '../request/body.ts';
+import { offHeapIfLarge } from './answerTurn.ts';
 import type { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import { signInPageFor, signInPolicy } from './signInPage.ts';
@@ -41,8 +43,9 @@ export function send(
   more: readonly string[] = [],
 ): void {
   if (ctx.res.headersSent) return;
-  begin(ctx, status, type, ['Content-Length', String(Buffer.byteLength(body)), ...more]);
-  ctx.res.end(ctx.req.method === 'HEAD' ? undefined : body);
+  const data = ctx.isOnSocket ? body : offHeapIfLarge(body); // A socket does that for a whole frame.
+  begin(ctx, status, type, ['Content-Length', String(Buffer.byteLength(data)), ...more]);
+  ctx.res.end(ctx.req.method === 'HEAD' ? undefined : data);
   discardRest(ctx.req); // Do it now, before Node discards the rest of the body without counting it.
 }
 

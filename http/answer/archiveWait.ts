@@ -14,6 +14,8 @@ export const archiveWaitFor = (timeoutMs: number): number => Math.max(timeoutMs,
 const pacing = new ArchivePacing();
 
 const sizeOf = (part: Batch | StreamChunk): number => ('bytes' in part ? part.bytes.length : bytesOf(part.messages));
+export const sizeOfParts = (parts: readonly (Batch | StreamChunk)[] | RequestError): number =>
+  'kind' in parts ? 0 : parts.reduce((sum, part) => sum + sizeOf(part), 0);
 
 /** After `waitMs`, the read itself goes on and fills the node's cache, so even a slow bucket serves a client that retries. */
 export async function archiveRead<Part extends Batch | StreamChunk>(
@@ -26,7 +28,7 @@ export async function archiveRead<Part extends Batch | StreamChunk>(
     timer = setTimeout(resolve, waitMs, { kind: errorKind, code: 'ARCHIVE_UNAVAILABLE', outcome: 'not_done', detail });
   });
   const parts = await Promise.race([read, late]).finally(() => clearTimeout(timer));
-  if (!('kind' in parts)) await pacing.pay(parts.reduce((sum, part) => sum + sizeOf(part), 0));
+  if (!('kind' in parts)) await pacing.pay(sizeOfParts(parts));
   return parts;
 }
 

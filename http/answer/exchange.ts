@@ -15,6 +15,9 @@ declare module 'koa' {
 export interface Answer {
   readonly headersSent: boolean;
   readonly statusCode: number;
+  /** Only a `LiveAnswer` has these two. */
+  readonly closed?: boolean;
+  readonly writableLength?: number;
   setHeader(name: string, value: string): unknown;
   writeHead(status: number, headers: string[]): { end(): unknown };
   end(body?: string | Buffer): unknown;

@@ -63,10 +63,10 @@ export class ResponseStream {
   beat(text: string): void {
     if (!this.closed && !this.full) this.ctx.res.write(text);
   }
-  end(text: string): void {
+  end(data: string | Buffer): void {
     if (this.closed) return;
     this.closed = true;
-    this.ctx.res.end(text);
+    this.ctx.res.end(data);
     this.wake();
   }
   /** Destroys the connection, so that the client does not mistake this for the end of the list. */

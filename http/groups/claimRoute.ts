@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../actors/ports.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { readWithArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
@@ -54,9 +55,9 @@ interface Wish {
   readonly asJob?: boolean;
 }
 
-export const claimMessages = route(api.claimMessages, ({ edge, ctx, params, query, body, write: options }) => {
+export const claimMessages = route(api.claimMessages, ({ edge, ctx, turn, params, query, body, write: options }) => {
   const { leases, shared, supervised, id } = query;
-  return runClaim(edge, ctx, params.name, options, {
+  return runClaim(edge, ctx, turn, params.name, options, {
     worker: body.worker,
     max: body.max,
     leases,
@@ -70,6 +71,7 @@ export const claimMessages = route(api.claimMessages, ({ edge, ctx, params, quer
 export async function runClaim(
   edge: Needs,
   ctx: LiveExchange,
+  turn: AnswerTurn,
   name: string,
   { timeoutMs, lamportTime = 0 }: WriteOptions,
   { worker = '', max, leases, shared = false, supervised: isSupervised = false, id, asJob = false }: Wish,
@@ -92,6 +94,7 @@ export async function runClaim(
     queue: edge.claims,
     view: () => node.streams.view(),
     *findGroup(linearizable) {
+      turn.pass(); // Each try begins here, and may wait long for a message.
       const group = yield* awaited(groupFor(edge, ctx, name, { ...step, lamportTime, linearizable }));
       objection = group instanceof HttpError ? undefined : objectionToGroup(edge, ctx, group.row);
       return group;
@@ -102,7 +105,7 @@ export async function runClaim(
       token = Math.max(token ?? 0, result.token);
       return result.steps?.map(({ head }) => head) ?? []; // Only a write with a key can lack its steps.
     },
-    read: (range, waitMs) => awaited(readWithArchiveWait(node.streams, range, waitMs)),
+    read: (range, waitMs) => awaited(turn.readParts(() => readWithArchiveWait(node.streams, range, waitMs))),
     spawn: (task) => void runAsync(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded || isShutOut(),
   };
@@ -124,6 +127,7 @@ export async function runClaim(
   }).finally(() => {
     leave();
     unregister?.();
+    failed = () => {}; // The response keeps the claim alive until it is sent, and `reject` would keep the answer on the heap.
   });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
     ctx.req.takeBack = givingBack(edge, claim.giveBacks);

@@ -42,13 +42,13 @@ function lineOf({ message, members }: Letter): string {
 }
 
 /** A page ends at `limit`, or at about a megabyte. Only an empty one means that there are no more. */
-export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, params, query }) => {
+export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, turn, params, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
   const group = groupIn(edge, ctx, view, params.name);
   const orphans = query.orphaned ? orphansOf(group) : null;
   let lines: string[] = [];
   if (orphans?.length !== 0) {
-    const streams = streamsWithArchiveWait(edge);
+    const streams = turn.counting(streamsWithArchiveWait(edge));
     const choice = { stream: query.stream ?? null, letters: orphans, withReplaying: query.replaying || query.orphaned };
     const open = new OpenLetters(streams, view, group, choice, query.after);
     const isWanted = containing(query.contains ?? '');

@@ -133,9 +133,13 @@ function tenantsOf(view: StreamsView, group: Group): GroupTenant[] | undefined {
   }));
 }
 
+/** An estimate of one line in a list of groups or queues. */
+export const summaryBytes = 512;
+
 /** Lists the groups whose streams the caller may read. With `stream`, it lists those that read it, with their positions there. */
-export const listGroups = route(api.listGroups, async ({ edge, ctx, query }) => {
+export const listGroups = route(api.listGroups, async ({ edge, ctx, turn, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
+  await turn.expect(view.table.groups.all.length * summaryBytes);
   const name = query.stream;
   const stream = name === undefined ? undefined : view.table.named(name);
   const groups = view.table.groups.all

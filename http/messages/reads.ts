@@ -125,9 +125,12 @@ async function lookUp(node: NodeFacade, { point, waitMs }: Opened, id: number): 
   return found;
 }
 
-export const getMessage = route(api.getMessage, async ({ edge: { node }, ctx, params, query }) => {
+export const getMessage = route(api.getMessage, async ({ edge: { node }, ctx, turn, params, query }) => {
   const opened = await open(node, ctx, query);
-  const { message } = await lookUp(node, opened, params.id);
+  const { message } = await turn.read(
+    () => lookUp(node, opened, params.id),
+    (found) => found.message.content.length,
+  );
   sendMessages(ctx, `${encodeMessage(message)}\n`, opened.tokenOf(message.lamport));
   return answered;
 });

@@ -23,6 +23,7 @@ type Needs = Pick<
   | 'node'
   | 'metrics'
   | 'callMemory'
+  | 'answerRoom'
   | 'eventLoop'
   | 'liveCalls'
   | 'streams'
@@ -250,8 +251,20 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
   }),
 ];
 
-const edgeFamilies = ({ metrics, callMemory, liveCalls, streams, feed, openConnections }: Needs): Family[] => [
-  gauge('http_held_bytes', 'The estimated memory of the calls that are waiting or running.', callMemory.heldBytes),
+const edgeFamilies = ({
+  metrics,
+  callMemory,
+  answerRoom,
+  liveCalls,
+  streams,
+  feed,
+  openConnections,
+}: Needs): Family[] => [
+  gauge(
+    'http_held_bytes',
+    'The estimated memory of the calls that are waiting or running, and of their large answers.',
+    callMemory.heldBytes + answerRoom.heldBytes,
+  ),
   gauge('http_open_connections', 'Open client connections.', openConnections()),
   gauge('http_open_tails', 'Open live tails (server-sent events).', liveCalls.size),
   gauge('http_open_streams', 'Open append streams (WebSockets).', streams.size),

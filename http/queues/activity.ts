@@ -19,11 +19,11 @@ type Figures = Omit<AnswerOf<typeof api.getQueueActivity>, 'failures'>;
 
 const emptyStep = new ActivityStep();
 
-export const getQueueActivity = route(api.getQueueActivity, async ({ edge, ctx, params: { name }, query }) => {
+export const getQueueActivity = route(api.getQueueActivity, async ({ edge, ctx, turn, params: { name }, query }) => {
   const queue = await queueToRead(edge, ctx, name, query);
   const figures = figuresOf(queue, query.range);
   const mayReadLetters = !edge.access.refusalOf(ctx.req, [`read=${deadLettersOf(name)}`]);
-  const failures = await newestFailures(streamsFor(edge, query.timeout), queue, mayReadLetters);
+  const failures = await newestFailures(turn.counting(streamsFor(edge, query.timeout)), queue, mayReadLetters);
   return finishRead(edge, ctx, { ...figures, failures });
 });
 

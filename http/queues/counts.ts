@@ -1,10 +1,12 @@
 /** `GET /v1/queues` and `GET /v1/queues/NAME`: the settings of queues, and how many jobs they have in each state. */
+
 import { countsOf, isActive } from '../../actors/protocol/jobs/state.ts';
 import { send } from '../answer/answer.ts';
 import type { AnswerOf } from '../api/call.ts';
 import { mediaTypes } from '../api/content.ts';
 import * as api from '../api/queues.ts';
 import { denialToLook } from '../groups/calls.ts';
+import { summaryBytes } from '../groups/listing.ts';
 import { answered, route } from '../routing/route.ts';
 import { viewToRead } from '../streams/views.ts';
 import { requireQueueFormat } from './access.ts';
@@ -17,9 +19,10 @@ const summaryOf = ({ view, group }: Queue): AnswerOf<typeof api.getQueue> => ({
   counts: isActive(group) ? countsOf(view.table, group) : undefined,
 });
 
-export const listQueues = route(api.listQueues, async ({ edge, ctx, query }) => {
+export const listQueues = route(api.listQueues, async ({ edge, ctx, turn, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
   requireQueueFormat(view);
+  await turn.expect(view.table.groups.all.length * summaryBytes);
   const lines = view.table.groups.all
     .filter(({ row }) => row.queue && !denialToLook(edge, ctx, row))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))

@@ -12,6 +12,7 @@ import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { asJob, type JobRow, recordsIn, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { nextAfter, rangeBelow } from '../../actors/protocol/streams/streamMap.ts';
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { invalid, orThrow } from '../answer/errors.ts';
 import * as api from '../api/jobs.ts';
 import { deadRowOf, openCountOf } from '../groups/letters.ts';
@@ -41,13 +42,13 @@ interface PageStart {
 }
 
 export const listJobs = route(api.listJobs, async (input) => {
-  const { edge, ctx, params, query } = input;
+  const { edge, ctx, turn, params, query } = input;
   const { state, tenant, id, limit } = query;
   if (id !== undefined && state !== 'dead') throw invalid('id needs state=dead; for any other job, use /job');
   const listing: Listing = { queue: params.name, state, tenant, id, limit };
   const { streams, queue, cursor } = await pageStartOf(input, listing);
   const { jobs, next } = await (typeof cursor === 'string'
-    ? recordPage(streams, queue, listing, cursor)
+    ? recordPage(turn, streams, queue, listing, cursor)
     : letterPage(streams, queue, listing, cursor));
   const cursorJson = JSON.stringify(next && cursorText(listing, next));
   return finishRead(edge, ctx, new JsonText(`{"jobs":[${jobs}],"cursor":${cursorJson}}`));
@@ -67,14 +68,17 @@ export const countJobs = route(api.countJobs, async (input) => {
   return finishRead(edge, ctx, { count: length, cursor: page.next && cursorText(listing, page.next) });
 });
 
-async function pageStartOf({ edge, ctx, query }: Input<typeof api.countJobs>, listing: Listing): Promise<PageStart> {
+async function pageStartOf(
+  { edge, ctx, turn, query }: Input<typeof api.countJobs>,
+  listing: Listing,
+): Promise<PageStart> {
   const { queue: name, state } = listing;
   const given = query.cursor === undefined ? undefined : parseCursor(listing, query.cursor);
   const found = await queueToRead(edge, ctx, name, query);
   // The jobs that have died by now must get their letters first.
   const queue = api.includesDead(listing) ? await activeQueue(edge, name, found.view, query.timeout) : found;
   const cursor = given ?? (state === 'dead' ? allLettersOf(queue) : prefixOf(name));
-  return { streams: streamsFor(edge, query.timeout), queue, cursor };
+  return { streams: turn.counting(streamsFor(edge, query.timeout)), queue, cursor };
 }
 
 const allLettersOf = ({ view, group }: Queue): LetterRange => ({ after: 0, upTo: deadRowOf(view, group)?.tail ?? 0 });
@@ -100,9 +104,16 @@ function chooseRecords(queue: Queue, listing: Listing, after: string): { records
   return { records, next: api.includesDead(listing) && openCountOf(view, group) > 0 ? allLettersOf(queue) : null };
 }
 
-async function recordPage(streams: StreamsFacade, queue: Queue, listing: Listing, after: string): Promise<Page> {
+async function recordPage(
+  turn: AnswerTurn,
+  streams: StreamsFacade,
+  queue: Queue,
+  listing: Listing,
+  after: string,
+): Promise<Page> {
   const { records, next } = chooseRecords(queue, listing, after);
   const texts = await readPiece(
+    turn,
     records.map((record) => snapshotOf(queue, record)),
     ({ record, progress }) => record.bytes + (progress?.bytes ?? 0),
     async (snapshot) => {

@@ -22,16 +22,15 @@ import { readOutcome } from './snapshots.ts';
 
 type Outcome = TypeOf<typeof outcomeShape>;
 
-export const awaitJobs = route(api.awaitJobs, async ({ edge, ctx, params, query, body }) => {
+export const awaitJobs = route(api.awaitJobs, async ({ edge, ctx, turn, params, query, body }) => {
   const finished = await waitForJobs(edge, ctx, params.name, body.ids, query);
   if (ctx.res.closed) return answered;
-  const streams = streamsFor(edge, query.timeout);
-  const outcomes = await edge.jobWaits.answers.run(() =>
-    readPiece(
-      [...finished],
-      ([, job]) => job?.record.bytes ?? 0,
-      ([id, job]) => outcomeJson(streams, id, job),
-    ),
+  const streams = turn.counting(streamsFor(edge, query.timeout));
+  const outcomes = await readPiece(
+    turn,
+    [...finished],
+    ([, job]) => job?.record.bytes ?? 0,
+    ([id, job]) => outcomeJson(streams, id, job),
   );
   return finishRead(edge, ctx, new JsonText(`{"outcomes":[${outcomes}]}`));
 });

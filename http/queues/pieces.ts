@@ -1,24 +1,27 @@
 /** Reads many jobs for one answer, with a bound on the reads in progress and on the size of the answer. */
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { pieceBytes } from '../streams/reader.ts';
 
 const maxReadsAtOnce = 32;
 
 /** Resolves with the JSON of the first jobs, up to the one that fills about a megabyte. `bytesOf` estimates how much a job's read takes. */
 export async function readPiece<Job>(
+  turn: AnswerTurn,
   jobs: readonly Job[],
   bytesOf: (job: Job) => number,
   read: (job: Job) => Promise<string>,
 ): Promise<string[]> {
   const texts: string[] = [];
   for (let bytes = 0; texts.length < jobs.length; ) {
-    const reads: Promise<string>[] = [];
+    const batch: Job[] = [];
     let expectedBytes = 0;
     for (const job of jobs.slice(texts.length, texts.length + maxReadsAtOnce)) {
-      reads.push(read(job));
+      batch.push(job);
       expectedBytes += bytesOf(job);
       if (expectedBytes >= pieceBytes) break;
     }
-    for (const text of await Promise.all(reads)) {
+    await turn.expect(bytes + expectedBytes);
+    for (const text of await Promise.all(batch.map(read))) {
       texts.push(text);
       bytes += Buffer.byteLength(text);
       if (bytes >= pieceBytes) return texts;

@@ -14,7 +14,7 @@ import { waitForJobs } from './outcomes.ts';
 import { finishRead, queueToRead, streamsFor } from './reads.ts';
 import { readContents, recordNamed, type Snapshot, snapshotOf } from './snapshots.ts';
 
-export const getJob = route(api.getJob, async ({ edge, ctx, params: { name }, query }) => {
+export const getJob = route(api.getJob, async ({ edge, ctx, turn, params: { name }, query }) => {
   const { id, wait, timeout } = query;
   if (timeout === 0 && !wait) throw invalid(`without wait, timeout must be an integer from 1 to ${maxTimeoutMs}`);
   await (wait ? waitForJobs(edge, ctx, name, [id], query) : queueToRead(edge, ctx, name, query, [id]));
@@ -27,12 +27,14 @@ export const getJob = route(api.getJob, async ({ edge, ctx, params: { name }, qu
     }
     // A dead job without a letter would look discarded. If the letter is late, the job is still shown.
     if (record.job.state === 'dying' && !hasAwaitedLetter) {
+      turn.pass();
       await waitForLetters(edge.node.streams, queue.group.row.id, queue.group.dying, timeout);
       hasAwaitedLetter = true;
       continue;
     }
     const snapshot = readablePartOf(edge, ctx, snapshotOf(queue, record));
-    const contents = await readContents(streamsFor(edge, timeout), snapshot);
+    await turn.expect(record.bytes);
+    const contents = await readContents(turn.counting(streamsFor(edge, timeout)), snapshot);
     if (contents !== 'outdated') return finishRead(edge, ctx, new JsonText(jobJson(snapshot, contents, query.value)));
   }
   return answered;

@@ -11,11 +11,11 @@ import { type Input, JsonText, route } from '../routing/route.ts';
 import { activeQueue } from './access.ts';
 import { declareQueue, findQueue } from './calls.ts';
 
-export const claimJob = route(api.claimJob, async ({ edge, ctx, params: { name }, body, write }) => {
+export const claimJob = route(api.claimJob, async ({ edge, ctx, turn, params: { name }, body, write }) => {
   // The call's own timeout is about the wait for a job, and may be 0.
   const { group, view } = await declareQueue(edge, ctx, name, { ...write, timeoutMs: defaultTimeoutMs });
   if (!isActive(group)) await activeQueue(edge, name, view, defaultTimeoutMs);
-  return runClaim(edge, ctx, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
+  return runClaim(edge, ctx, turn, name, write, { worker: body.worker, max: defaultLeaseMessages, asJob: true });
 });
 
 async function settleJob(

@@ -7,6 +7,7 @@
  */
 
 import { abandon, jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
+import { AnswerTurn } from '../answer/answerTurn.ts';
 import { HttpError, invalid, orThrow, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { type Call, writesToLog } from '../api/call.ts';
@@ -43,6 +44,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
   return async (edge, ctx, texts) => {
     let options: WriteOptions | undefined;
     let holding: Holding | undefined;
+    const turn = new AnswerTurn(edge.answerRoom, ctx, call.effect === 'read');
     try {
       if (call.isLocalOnly && !isLocal(ctx)) throw new HttpError('NOT_FOUND');
       if (call.rights !== 'none') orThrow(requireRights(edge, ctx, plainRights));
@@ -63,7 +65,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       if (call.needsForInput && edge.access.isNeeded)
         requireNeeds(edge, ctx, call.needsForInput({ params, query, body }));
       const write = options && writeOf(options, bytes);
-      sendResult(ctx, call, await handle({ edge, ctx, holding, params, query, body, write } as never));
+      sendResult(ctx, call, await handle({ edge, ctx, holding, turn, params, query, body, write } as never));
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
       const isHarmless =
@@ -71,6 +73,7 @@ export function dispatcherOf({ call, handle }: Route): Dispatch {
       refuse(ctx, error, isHarmless || error.outcome === 'not_done');
     } finally {
       holding?.release();
+      turn.end();
       if (isAdmin) writeAuditLog(edge, ctx);
     }
   };

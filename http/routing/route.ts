@@ -1,5 +1,7 @@
 /** Joins a declared call with its handler. A handler gets checked, typed input, and returns its answer or throws an `HttpError`. */
+
 import type { Context } from 'koa';
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import type { Exchange, LiveExchange } from '../answer/exchange.ts';
 import type { BodyOf, Call, ParamsOf, QueryOf } from '../api/call.ts';
 import type { JsonAnswer } from '../api/content.ts';
@@ -12,6 +14,8 @@ export interface Input<C extends Call, Ctx extends Exchange = LiveExchange> {
   readonly ctx: Ctx;
   /** It has counted all that the handler gets. A handler that reads more from the client must add that. */
   readonly holding: Holding;
+  /** A handler whose answer can be large must read through this, or tell it what to expect. */
+  readonly turn: AnswerTurn;
   readonly params: ParamsOf<C>;
   readonly query: QueryOf<C>;
   readonly body: BodyOf<C>;

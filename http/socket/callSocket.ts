@@ -12,6 +12,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { SortedNumberMap } from '../../actors/protocol/numbered.ts';
+import { offHeapIfLarge } from '../answer/answerTurn.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { LiveAnswer } from '../answer/exchange.ts';
 import { waitsForNews } from '../api/call.ts';
@@ -207,7 +208,7 @@ export class CallSocket implements AnswerSink {
     if (records.length === 0) return;
     this.#records = [];
     this.#answers = [];
-    webSocket.send(records.join(separator), () => {
+    webSocket.send(offHeapIfLarge(records.splice(0).join(separator)), { binary: false }, () => {
       for (const answer of answers) answer.close();
     });
     if (isLast) webSocket.end(refusal.code === 'STOPPING' ? 1001 : 1008, refusal.code);

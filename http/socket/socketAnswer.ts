@@ -28,7 +28,7 @@ export interface AnswerSink {
 export class SocketAnswer extends EventEmitter implements LiveAnswer {
   readonly id: number;
   readonly writableNeedDrain = false;
-  readonly writableLength = 0;
+  writableLength = 0;
   headersSent = false;
   statusCode = 200;
   closed = false;
@@ -60,8 +60,10 @@ export class SocketAnswer extends EventEmitter implements LiveAnswer {
     this.#body += data;
   }
   end(body: string | Buffer = ''): void {
-    if (!this.closed)
-      this.#sink.answered(this, answerRecord(this.id, this.statusCode, this.#headers, this.#body + body));
+    if (this.closed) return;
+    const record = answerRecord(this.id, this.statusCode, this.#headers, this.#body + body);
+    this.writableLength = record.length;
+    this.#sink.answered(this, record);
   }
 
   /** The answer has been sent, or the client no longer waits for it. */

@@ -13,20 +13,20 @@ import type { Envelope } from '../api/envelopes.ts';
 import { indexAt, messagesBelow } from './prefixReader.ts';
 import { pieceBytes } from './reader.ts';
 
-/** Yields the lines for one piece of the log at a time. */
+/** Yields the lines for one piece of the log at a time. They are bytes, because they stay in memory until the client has taken them. */
 export async function* messageLinesOf(
   streams: StreamsFacade,
   view: StreamsView,
   snapshot: TableSnapshot,
   prefix: string,
   after: Lamport,
-): AsyncGenerator<string> {
+): AsyncGenerator<Buffer> {
   const table = { named: (name: string) => snapshot.streams.named(name)?.row };
   let index = await indexAt(streams, view, Math.max(after, view.localStart - 1));
   while (!(index instanceof HttpError) && index < view.commitIndex) {
     const batches = await streams.scan(index, pieceBytes);
     if ('kind' in batches) return;
-    yield messagesBelow({ table }, prefix, batches, after, view.commit).map(lineOf).join('');
+    yield Buffer.from(messagesBelow({ table }, prefix, batches, after, view.commit).map(lineOf).join(''));
     index = batches.at(-1)?.endIndex ?? view.commitIndex;
     await nextTurn();
   }

@@ -8,6 +8,7 @@ import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { TableSnapshot } from '../../actors/protocol/streams/table.ts';
 import { timerCountOf, timersOf } from '../../actors/protocol/streams/timers.ts';
 import { begin, send } from '../answer/answer.ts';
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { invalid } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import { ResponseStream } from '../answer/responseStream.ts';
@@ -27,7 +28,7 @@ import { viewToRead } from './views.ts';
 const pieceRows = 1_000;
 const turnMs = 5;
 
-export const listStreams = route(api.listStreams, async ({ edge, ctx, query }) => {
+export const listStreams = route(api.listStreams, async ({ edge, ctx, turn, query }) => {
   const { prefix, after, limit, delimiter, has_timers: needsTimers, messages_after: messagesAfter } = query;
   const contains = query.contains?.toLowerCase();
   if (contains !== undefined && delimiter !== undefined) throw invalid('contains excludes delimiter');
@@ -45,9 +46,11 @@ export const listStreams = route(api.listStreams, async ({ edge, ctx, query }) =
   const entries =
     contains || needsTimers ? matchesOf(snapshot.streams, request, isWanted) : pageOf(snapshot.streams, request);
   const messages =
-    messagesAfter === undefined ? undefined : messageLinesOf(edge.node.streams, view, snapshot, prefix, messagesAfter);
+    messagesAfter === undefined
+      ? undefined
+      : messageLinesOf(turn.counting(edge.node.streams), view, snapshot, prefix, messagesAfter);
   const lines = linesOf(snapshot, groups, entries, query.timers, sourceOf);
-  await sendLines(edge, ctx, lines, messages).finally(snapshot.release);
+  await sendLines(edge, ctx, turn, lines, messages).finally(snapshot.release);
   return answered;
 });
 
@@ -74,33 +77,41 @@ function* linesOf(
 async function sendLines(
   edge: Edge,
   ctx: LiveExchange,
+  turn: AnswerTurn,
   lines: Iterable<string>,
-  more?: AsyncIterable<string>,
+  more?: AsyncIterable<Buffer>,
 ): Promise<void> {
   let response: ResponseStream | undefined;
   let piece: string[] = [];
+  let bytes = 0;
   let turnEndsAt = performance.now() + turnMs;
-  const flush = async (): Promise<void> => {
+  const flush = async (rest?: Buffer): Promise<void> => {
     if (!response) begin(ctx, 200, mediaTypes.ndjson, []);
     response ??= new ResponseStream(edge, ctx);
-    await response.write(piece.join(''));
+    const own = Buffer.from(piece.join(''));
+    const taken = response.write(rest ? Buffer.concat([own, rest]) : own);
     piece = [];
+    bytes = 0;
+    turn.pass();
+    await taken;
   };
   for (const line of lines) {
     if (piece.length === pieceRows) await flush();
     if (response?.closed) return;
     if (line !== '') piece.push(line);
+    bytes += line.length;
+    const waiting = turn.expect(bytes);
+    if (waiting) await waiting;
     if (performance.now() < turnEndsAt) continue;
     await nextTurn();
     if (ctx.res.closed) return;
     turnEndsAt = performance.now() + turnMs;
   }
-  for await (const text of more ?? []) {
-    piece.push(text);
-    await flush();
+  for await (const messageLines of more ?? []) {
+    await flush(messageLines);
     if (response?.closed) return;
   }
-  if (response) response.end(piece.join(''));
+  if (response) response.end(Buffer.from(piece.join('')));
   else send(ctx, 200, mediaTypes.ndjson, piece.join(''));
 }
 

@@ -5,6 +5,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { offsetText } from '../../actors/protocol/streams/envelopes.ts';
 import { cutOf, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
+import type { AnswerTurn } from '../answer/answerTurn.ts';
 import { archiveWaitFor, withArchiveWait } from '../answer/archiveWait.ts';
 import { HttpError, invalid, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
@@ -30,7 +31,7 @@ import { offsetBefore } from './timeSearch.ts';
 import { bodyOf, envelopes, type Form } from './values.ts';
 import { rowIn, viewToRead } from './views.ts';
 
-export const readStream = route(api.readStream, async ({ edge, ctx, params: { name }, query }) => {
+export const readStream = route(api.readStream, async ({ edge, ctx, turn, params: { name }, query }) => {
   // Only a page of envelopes has a bounded size and is always JSON.
   if (ctx.isOnSocket && (!query.envelope || query.live === 'sse'))
     throw invalid('a read on a socket needs envelope=true, and cannot use live=sse');
@@ -39,7 +40,8 @@ export const readStream = route(api.readStream, async ({ edge, ctx, params: { na
   const view = await viewToRead(edge.node, ctx, query, offset);
   if (offset > view.commit) throw invalid(`the log has not reached the offset ${offsetText(offset)}`);
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(query.timeout));
-  await answerRead(edge, ctx, streams, view, name, wanted);
+  // Live readers have a room of their own (liveReaders.ts).
+  await answerRead(edge, ctx, turn, wanted.live ? streams : turn.counting(streams), view, name, wanted);
   return answered;
 });
 
@@ -47,6 +49,7 @@ export const readStream = route(api.readStream, async ({ edge, ctx, params: { na
 async function answerRead(
   edge: LiveNeeds,
   ctx: LiveExchange,
+  turn: AnswerTurn,
   streams: StreamsFacade,
   view: StreamsView,
   name: string,
@@ -64,7 +67,7 @@ async function answerRead(
   }
   if (!row) {
     const after = start === 'first' ? firstIn(view) : typeof start === 'number' ? start : view.commit;
-    return read(edge, ctx, new PrefixReader(streams, view, name.slice(0, -1), after, upTo), envelopes, wanted);
+    return read(edge, ctx, turn, new PrefixReader(streams, view, name.slice(0, -1), after, upTo), envelopes, wanted);
   }
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
@@ -74,7 +77,7 @@ async function answerRead(
   const after = await startOf(streams, view, row, start);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   const part = upTo === undefined || upTo >= row.tail ? row : { ...row, tail: upTo, isClosed: false };
-  return read(edge, ctx, new StreamReader(streams, view, part, after), form, wanted);
+  return read(edge, ctx, turn, new StreamReader(streams, view, part, after), form, wanted);
 }
 
 function sendLast(ctx: LiveExchange, row: StreamRow | null, messages: readonly StreamMessage[], next: Lamport): void {
@@ -114,14 +117,22 @@ function describe(ctx: LiveExchange, row: StreamRow): void {
   answer(ctx, 200, { ...streamHeaders(row, settings), ...positionHeaders(row.tail, row.isClosed), ...lifetime });
 }
 
-async function read(edge: LiveNeeds, ctx: LiveExchange, reader: Reader, form: Form, wanted: ReadQuery): Promise<void> {
+async function read(
+  edge: LiveNeeds,
+  ctx: LiveExchange,
+  turn: AnswerTurn,
+  reader: Reader,
+  form: Form,
+  wanted: ReadQuery,
+): Promise<void> {
   const { maxLiveReaders } = edge.limits;
   if (wanted.live && ctx.req.method === 'GET') {
     if (edge.liveCalls.counts.readers >= maxLiveReaders)
       throw new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`);
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
   }
-  if (reader.row && !form.hasEnvelopes) return sendAll(edge, ctx, reader, reader.row, form, wanted.offset === 'now');
+  if (reader.row && !form.hasEnvelopes)
+    return sendAll(edge, ctx, turn, reader, reader.row, form, wanted.offset === 'now');
   const after = reader.offset;
   const messages = orThrow(await reader.next());
   const etag = wanted.offset === 'now' ? null : etagOf(ctx, reader.row, after, reader.offset);
@@ -134,6 +145,7 @@ async function read(edge: LiveNeeds, ctx: LiveExchange, reader: Reader, form: Fo
 async function sendAll(
   edge: LiveNeeds,
   ctx: LiveExchange,
+  turn: AnswerTurn,
   reader: Reader,
   row: StreamRow,
   form: Form,
@@ -151,12 +163,17 @@ async function sendAll(
   if (reader.isUpToDate) return answer(ctx, 200, headers, bodyOf(form, first));
   beginAnswer(ctx, 200, headers);
   const response = new ResponseStream(edge, ctx);
-  await response.write(bodyOf(form, first, { isLast: false }));
+  const sendPiece = (piece: Buffer): Promise<void> => {
+    const taken = response.write(piece);
+    turn.pass();
+    return taken;
+  };
+  await sendPiece(bodyOf(form, first, { isLast: false }));
   for (let isLast = false; !isLast && !response.closed; ) {
     const next = await reader.next();
     if (next instanceof HttpError) return response.fail(); // A read that was cut short must not look complete.
     isLast = reader.isUpToDate;
-    await response.write(bodyOf(form, next, { isFirst: false, isLast }));
+    await sendPiece(bodyOf(form, next, { isFirst: false, isLast }));
   }
   response.end('');
 }

@@ -12,7 +12,7 @@ import { invalid } from '../answer/errors.ts';
 import { mediaTypes } from '../api/content.ts';
 import * as api from '../api/timers.ts';
 import { answered, route } from '../routing/route.ts';
-import { timerLineOf } from './timers.ts';
+import { lineBytesOf, timerLineOf } from './timers.ts';
 import { viewToRead } from './views.ts';
 
 const turnMs = 5;
@@ -57,7 +57,7 @@ type Named = { readonly stream: string; readonly timer: Timer };
 const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
 const byName = (a: Named, b: Named): number => compare(a.stream, b.stream) || compare(a.timer.name, b.timer.name);
 
-export const listSchedules = route(api.listSchedules, async ({ edge: { node, access }, ctx, query }) => {
+export const listSchedules = route(api.listSchedules, async ({ edge: { node, access }, ctx, turn, query }) => {
   const { prefix, after = '', after_timer: afterTimer, limit } = query;
   if (afterTimer !== undefined && query.after === undefined) throw invalid('after_timer needs after');
   const view = await viewToRead(node, ctx, query);
@@ -88,6 +88,7 @@ export const listSchedules = route(api.listSchedules, async ({ edge: { node, acc
     snapshot.release();
   }
   page = page.sort(byName).slice(0, limit);
+  await turn.expect(page.reduce((sum, { stream, timer }) => sum + lineBytesOf(stream, timer), 0));
   send(ctx, 200, mediaTypes.ndjson, page.map(({ stream, timer }) => timerLineOf(stream, timer)).join(''));
   return answered;
 });

@@ -21,17 +21,22 @@ export function timerLineOf(stream: string, { name, dueAt, value, repeats }: Tim
   return `${JSON.stringify(line).slice(0, -1)},"value":${value}}\n`;
 }
 
+/** Estimates the size of a timer's line. */
+export const lineBytesOf = (stream: string, { name, value }: Timer): number =>
+  stream.length + name.length + value.length + 100;
+
 const fieldsOf = ({ schedule, lastAt }: Repetition): Partial<api.ListedTimer> => ({
   ...('cron' in schedule ? { cron: schedule.cron, time_zone: schedule.timeZone } : { every_ms: schedule.everyMs }),
   last_at: lastAt > 0 ? timeText(lastAt) : undefined,
 });
 
-export const listTimers = route(api.listTimers, async ({ edge, ctx, params: { name }, query }) => {
+export const listTimers = route(api.listTimers, async ({ edge, ctx, turn, params: { name }, query }) => {
   const view = await viewToRead(edge.node, ctx, query);
   const row = orThrow(rowIn(view, name));
-  const lines: string[] = [];
+  const page: Timer[] = [];
   for (const timer of timersOf(view.table.timers.all, row.id, nextAfter(query.after)))
-    if (lines.push(timerLineOf(name, timer)) === query.limit) break;
-  send(ctx, 200, mediaTypes.ndjson, lines.join(''));
+    if (page.push(timer) === query.limit) break;
+  await turn.expect(page.reduce((sum, timer) => sum + lineBytesOf(name, timer), 0));
+  send(ctx, 200, mediaTypes.ndjson, page.map((timer) => timerLineOf(name, timer)).join(''));
   return answered;
 });

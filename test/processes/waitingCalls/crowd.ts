@@ -11,6 +11,8 @@ export interface Failure {
 }
 
 const callsPerSocket = 1_000;
+/** A socket whose answers are not read stops starting calls, so it takes many sockets to fill a node. */
+const callsPerUnreadSocket = 4;
 const waveBytes = 16 * 1024 * 1024;
 const maxWaveCalls = 250;
 
@@ -24,6 +26,7 @@ export class Crowd {
   readonly #transport: Transport;
   readonly #connections: Socket[] = [];
   readonly #sockets: WebSocket[] = [];
+  #isReading = true;
 
   constructor(port: number, transport: Transport, request: Request) {
     this.#port = port;
@@ -36,6 +39,15 @@ export class Crowd {
     const count = Math.min(maxWaveCalls, Math.ceil(waveBytes / (this.#request.body.length + 1)));
     if (this.#transport === 'HTTP') await Promise.all(Array.from({ length: count }, () => this.#sendOverHttp()));
     else for (let i = 0; i < count; i++) await this.#sendOnSocket();
+  }
+
+  /** Sends calls whose answers are never read. */
+  async sendWithoutReading(count: number): Promise<void> {
+    this.#isReading = false;
+    for (let i = 0; i < count; i++) {
+      if (this.#transport === 'HTTP') await this.#sendOverHttp();
+      else await this.#sendOnSocket(callsPerUnreadSocket);
+    }
   }
 
   /** It resets the connections, because a write whose client has only closed its side goes on waiting for its answer. */
@@ -60,12 +72,13 @@ export class Crowd {
       const [head = '', text = ''] = data.toString().split('\r\n\r\n');
       if (!head.includes('text/event-stream')) this.#note(Number(head.split(' ')[1]), text);
     });
+    if (!this.#isReading) connection.pause();
     connection.write(`${method} ${path} HTTP/1.1\r\n${lines.map((line) => `${line.join(': ')}\r\n`).join('')}\r\n`);
     return new Promise((resolve) => connection.write(body, resolve));
   }
 
-  async #sendOnSocket(): Promise<unknown> {
-    if (this.sent % callsPerSocket === 0) await this.#openSocket();
+  async #sendOnSocket(callsOnEach = callsPerSocket): Promise<unknown> {
+    if (this.sent % callsOnEach === 0) await this.#openSocket();
     const { body, ...head } = this.#request;
     const frame = Buffer.concat([Buffer.from(`${JSON.stringify({ id: this.sent++, ...head })}\n`), body]);
     return new Promise((resolve) => this.#sockets.at(-1)?.send(frame, resolve));
@@ -82,5 +95,6 @@ export class Crowd {
       }
     });
     await once(socket, 'open');
+    if (!this.#isReading) socket.pause();
   }
 }

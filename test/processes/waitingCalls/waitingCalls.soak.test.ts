@@ -1,8 +1,10 @@
 /**
  * Sends every declared call that can wait as often and as large as is allowed, to a real node with a small heap. Reads are sent
- * with a token that may only read. The node must survive, refuse in a few words, and serve again afterwards.
+ * with a token that may only read. The node must survive, refuse in a few words, and serve again afterwards. It must also
+ * survive crowds that ask for large answers.
  *
  *   OPERATIONS=awaitJobs,claimJob npm test -- waitingCalls     only these calls
+ *   ONLY=answers npm test -- waitingCalls                      only the large answers
  *   RELEASE=0.11.0 npm test -- waitingCalls                    a kept release, instead of today's build
  */
 import { once } from 'node:events';
@@ -23,6 +25,7 @@ import { Crowd, type Failure } from './crowd.ts';
 import { largeSizesOf, numbered, requestOf, type Size, type Transport, type Variant } from './requests.ts';
 
 const chosenIds = process.env.OPERATIONS?.split(',');
+const hasOnlyAnswers = process.env.ONLY === 'answers';
 const chosen = calls.filter(({ id }) => chosenIds?.includes(id) ?? true);
 
 // -------------------------------------------------------------------------------------------------------- the node
@@ -156,7 +159,7 @@ for (const call of chosen.filter(({ waits }) => waits))
       }),
     );
 
-News.run();
+if (!hasOnlyAnswers) News.run();
 
 // --------------------------------------------------------------------------------------------- waiting for the log
 
@@ -226,4 +229,118 @@ for (const call of timed.filter(({ isWebSocket }) => isWebSocket))
     }),
   );
 
-Log.run();
+if (!hasOnlyAnswers) Log.run();
+
+// --------------------------------------------------------------------------------------------------- large answers
+
+const large = `ā${'x'.repeat(4_000_000)}`;
+const crowdSize = 200;
+
+const addLargeJob = (node: RealNode, id = 'ann'): Promise<unknown> =>
+  send(node, 'POST', '/v1/queues/mails/jobs', { id, value: large });
+const appendLarge = (node: RealNode, stream: string): Promise<unknown> =>
+  send(node, 'POST', '/v1/append', { appends: [{ stream, values: [large] }] });
+
+/** Resolves with the function that ends the job. */
+async function startLargeJob(node: RealNode): Promise<(ending: string, fields: object) => Promise<unknown>> {
+  await addLargeJob(node);
+  const { receipt } = JSON.parse(`${(await send(node, 'POST', '/v1/queues/mails/claim', {})).body}`);
+  return (ending, fields) => send(node, 'POST', `/v1/queues/mails/${ending}`, { receipt, ...fields });
+}
+const completeLargeJob = async (node: RealNode): Promise<unknown> =>
+  (await startLargeJob(node))('complete', { result: large });
+const killLargeJob = async (node: RealNode): Promise<unknown> =>
+  (await startLargeJob(node))('fail', { error: 'no', permanent: true });
+
+function setLargeSchedules(node: RealNode): Promise<unknown> {
+  const timer = { every_ms: 3_600_000, value: large.slice(0, 4_000) };
+  const timers = Object.fromEntries(Array.from({ length: 900 }, (_, i) => [`t${i}`, timer]));
+  return send(node, 'POST', '/v1/append', { appends: [{ stream: 'chat/tea', values: [], timers }] });
+}
+
+/** Each claim takes a message for itself, so there must be more of them than fit into the heap. */
+async function repeat(add: (i: number) => Promise<unknown>): Promise<void> {
+  for (let i = 0; i < crowdSize / 2; i++) await add(i);
+}
+
+interface LargeAnswer {
+  prepare(node: RealNode): Promise<unknown>;
+  readonly query?: Variant['query'];
+}
+
+/** What makes the example of each call read or answer with megabytes. */
+const largeAnswers: Readonly<Record<string, LargeAnswer>> = {
+  getMessage: { prepare: (node) => send(node, 'POST', '/messages', [large.slice(0, 1_000_000)]) },
+  listMessages: { prepare: (node) => send(node, 'POST', '/messages', Array(3).fill(large.slice(0, 1_000_000))) },
+  readStream: { prepare: (node) => appendLarge(node, 'chat/tea'), query: { envelope: 'true' } },
+  listStreams: { prepare: setLargeSchedules, query: { timers: 'true' } },
+  listTimers: { prepare: setLargeSchedules, query: { limit: '1000' } },
+  listSchedules: { prepare: setLargeSchedules, query: { limit: '1000' } },
+  getJob: { prepare: completeLargeJob, query: { value: 'true' } },
+  awaitJobs: { prepare: completeLargeJob },
+  listJobs: { prepare: addLargeJob },
+  getQueueActivity: { prepare: killLargeJob },
+  claimJob: { prepare: (node) => repeat((i) => addLargeJob(node, `${i}`)) },
+  claimMessages: {
+    async prepare(node) {
+      await send(node, 'PUT', '/v1/groups/audit', { streams: 'bank/*' });
+      await repeat((i) => appendLarge(node, `bank/${i}`));
+    },
+  },
+  listDeadLetters: {
+    async prepare(node) {
+      await send(node, 'PUT', '/v1/groups/audit', { streams: 'bank/*', tries: 1 });
+      await appendLarge(node, 'bank/ann');
+      const { receipt } = JSON.parse(`${(await send(node, 'POST', '/v1/groups/audit/claim', {})).body}`);
+      await send(node, 'POST', '/v1/groups/audit/fail', { receipt, error: 'no' });
+      await untilTrue('the letter', async () => (await send(node, 'GET', '/v1/groups/audit/dead')).body.length > 0);
+    },
+  },
+};
+
+const Answers = suite('a node with a small heap survives large answers:');
+
+for (const call of chosen) {
+  const { prepare, query } = largeAnswers[call.id] ?? {};
+  if (!prepare) continue;
+  for (const transport of transportsOf(call))
+    Answers(`${call.id} over ${transport}, for clients that do not read`, () =>
+      withNode(async (node) => {
+        await prepare(node);
+        const variant: Variant = { query: { ...query, timeout }, headers: { Authorization: tokenFor(call) } };
+        const request = requestOf(call, 'the example', transport, variant);
+        const crowd = new Crowd(node.port, transport, request);
+        try {
+          await crowd.sendWithoutReading(crowdSize);
+          await assertServes(node);
+          // This call comes last, so the node has dealt with the whole crowd when it is answered.
+          if (call.effect === 'read')
+            await send(node, call.method, request.path, call.body && JSON.parse(`${request.body}`));
+          else
+            await untilTrue(
+              'the room to fill',
+              async () => (await gaugeAt(node, 'held_bytes')) > 128 * 1024 * 1024,
+              maxTimeoutMs,
+            );
+        } finally {
+          crowd.hangUp();
+        }
+        await assertRecovers(node);
+      }),
+    );
+}
+
+if (chosen.some(({ id }) => id === 'getJob'))
+  Answers('every client that waits for one large result gets it', () =>
+    withNode(async (node) => {
+      const end = await startLargeJob(node);
+      const path = `/v1/queues/mails/job?id=ann&wait=true&timeout=${maxTimeoutMs}`;
+      const sizes = Array.from({ length: 300 }, async () => (await send(node, 'GET', path)).body.length);
+      await untilTrue('all to wait', async () => (await gaugeAt(node, 'open_tails')) === sizes.length);
+      await end('complete', { result: large });
+      for (const size of await Promise.all(sizes)) assert.ok(size > large.length);
+      await assertRecovers(node);
+    }),
+  );
+
+Answers.run();

@@ -1,0 +1,126 @@
+/**
+ * Bounds the memory of large answers, from the reads that they are built from until their clients have taken them.
+ *
+ *   small so far --has read much--> waiting --there is room--> building --handler ends--> unsent --flushed or closed--> gone
+ *
+ * - A call needs a *turn* to build a large answer. Calls wait for it in the order in which they came, and none is refused. A call that
+ *   has its turn never waits for room again, so calls cannot block each other for good.
+ * - Reads may fill only a part of the room, so they cannot hold up claims.
+ * - A client that takes nothing for `stallMs` is disconnected. While calls wait, the client of a read gets only `holdMs`, and must take
+ *   its whole answer within `stallMs`. It loses nothing, because it can ask again.
+ */
+import type { Socket } from 'node:net';
+import type { HttpLimits } from '../limits.ts';
+
+type Limits = Pick<HttpLimits, 'maxAnswerBytes' | 'holdMs' | 'stallMs'>;
+
+/** A finished answer that its client has not taken yet. */
+export interface Unsent {
+  readonly bytes: number;
+  readonly socket: Socket;
+  readonly isRead: boolean;
+}
+
+/** Times are sums of the intervals between checks, so that a pause of the node is not blamed on its clients. */
+interface Progress {
+  mark: number;
+  idleMs: number;
+  ageMs: number;
+}
+
+const shareOfReads = 0.75;
+const checkMs = 100;
+
+/** This changes whenever the client takes data. Only the handle knows how far a single large write has come. */
+function progressMarkOf(socket: Socket): number {
+  const { _handle: handle } = socket as { _handle?: { bytesWritten?: number; writeQueueSize?: number } | null };
+  return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
+}
+
+export class AnswerRoom {
+  /** The size of the unsent answers, and what the turns have reserved. */
+  heldBytes = 0;
+  readonly #limits: Limits;
+  readonly #waitingReads = new Set<() => void>();
+  readonly #waitingWrites = new Set<() => void>();
+  readonly #unsent = new Map<Unsent, Progress>();
+  #admission: NodeJS.Immediate | undefined;
+  #check: NodeJS.Timeout | undefined;
+
+  constructor(limits: Limits) {
+    this.#limits = limits;
+  }
+
+  get waitingReads(): number {
+    return this.#waitingReads.size;
+  }
+
+  /** Whether a call may begin without waiting. */
+  isOpenTo(isRead: boolean): boolean {
+    return (isRead ? this.#waitingReads : this.#waitingWrites).size === 0 && this.#hasRoomFor(isRead);
+  }
+  /** Calls `begin` once there is room. It must reserve its bytes before it returns. */
+  wait(isRead: boolean, begin: () => void): void {
+    (isRead ? this.#waitingReads : this.#waitingWrites).add(begin);
+    this.#admitSoon();
+  }
+
+  reserve(bytes: number): void {
+    this.heldBytes += bytes;
+  }
+  release(bytes: number): void {
+    this.heldBytes -= bytes;
+    this.#admitSoon();
+  }
+
+  addUnsent(unsent: Unsent): void {
+    this.#unsent.set(unsent, { mark: progressMarkOf(unsent.socket), idleMs: 0, ageMs: 0 });
+    this.reserve(unsent.bytes);
+    this.#check ??= setInterval(() => this.#checkClients(), checkMs).unref();
+  }
+  removeUnsent(unsent: Unsent): void {
+    if (this.#unsent.delete(unsent)) this.release(unsent.bytes);
+  }
+
+  get #isWanted(): boolean {
+    return this.#waitingReads.size + this.#waitingWrites.size > 0;
+  }
+  #hasRoomFor(isRead: boolean): boolean {
+    return this.heldBytes < this.#limits.maxAnswerBytes * (isRead ? shareOfReads : 1);
+  }
+
+  /** Waiting calls begin in a later iteration of the event loop, so that thousands of them do not hold up peer traffic. */
+  #admitSoon(): void {
+    if (!this.#isWanted) return;
+    this.#admission ??= setImmediate(() => {
+      this.#admission = undefined;
+      this.#admit(this.#waitingWrites, false);
+      this.#admit(this.#waitingReads, true);
+    });
+  }
+  #admit(waiting: Set<() => void>, isRead: boolean): void {
+    for (const begin of waiting) {
+      if (!this.#hasRoomFor(isRead)) return;
+      waiting.delete(begin);
+      begin();
+    }
+  }
+
+  #checkClients(): void {
+    const { holdMs, stallMs } = this.#limits;
+    for (const [unsent, progress] of this.#unsent) {
+      const { socket, isRead } = unsent;
+      const mark = progressMarkOf(socket);
+      progress.idleMs = mark === progress.mark ? progress.idleMs + checkMs : 0;
+      progress.ageMs += checkMs;
+      progress.mark = mark;
+      const isInTheWay = isRead && this.#isWanted && (progress.idleMs >= holdMs || progress.ageMs >= stallMs);
+      if (isInTheWay || progress.idleMs >= stallMs) socket.destroy();
+      // A pipelined response that has not begun is not told when its connection closes.
+      if (socket.destroyed) this.removeUnsent(unsent);
+    }
+    if (this.#unsent.size > 0) return;
+    clearInterval(this.#check);
+    this.#check = undefined;
+  }
+}
