@@ -146,8 +146,10 @@ export class Connections {
       socket.off('end', listener).once('end', () => {
         const { handshake, pendingWrite } = connection;
         if (handshake) return; // The server has given up this socket.
-        if (pendingWrite?.req.complete) pendingWrite.once('finish', () => socket.end());
-        else listener.call(socket);
+        if (!pendingWrite?.req.complete) return listener.call(socket);
+        pendingWrite.once('finish', () => socket.end());
+        // A client that has left looks the same, so a claim must not go on waiting for work.
+        if (pendingWrite.req instanceof ClientRequest) pendingWrite.req.endWait();
       });
     }
   }

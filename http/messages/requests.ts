@@ -7,8 +7,9 @@
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 
+import { elementsOf, namesOf } from '../../actors/protocol/formats/json.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type ErrorFields, HttpError } from '../answer/errors.ts';
+import { type ErrorFields, HttpError, invalid } from '../answer/errors.ts';
 import { maxBodyBytes } from '../api/content.ts';
 import { maxMessageBytes } from '../api/messageShapes.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
@@ -52,7 +53,7 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | HttpError {
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
   if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
-  return value instanceof HttpError ? value : messageOf(value);
+  return value instanceof HttpError ? value : messageOf(value, mayRepeatMessage(text) ? text : undefined);
 }
 
 /** A form encodes a line break as %0A, so a literal one at the end comes from the file that was posted, and is dropped. */
@@ -91,14 +92,17 @@ export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Ht
   if (type !== 'json') {
     return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
   }
-  const value = parseJson(bytes.toString('utf8'));
+  const text = bytes.toString('utf8');
+  const value = parseJson(text);
   if (value instanceof HttpError) return value;
   if (!Array.isArray(value)) return new HttpError('BATCH_MALFORMED', 'the body is not an array');
   if (value.length === 0) return new HttpError('BATCH_EMPTY');
   if (value.length > maxMessagesInWrite) return new HttpError('BATCH_TOO_LARGE', `it has ${value.length} messages`);
+  const objects = value.filter((each) => typeof each === 'object').length;
+  const suspects = objects > 0 && mayRepeatMessage(text, objects) ? elementsOf(text.trim()) : undefined;
   const contents: Buffer[] = [];
   for (let element = 0; element < value.length; element++) {
-    const content = messageOf(value[element]);
+    const content = messageOf(value[element], suspects?.[element]);
     if (content instanceof HttpError) return at(content, `element ${element}`, { element });
     contents.push(content);
   }
@@ -136,7 +140,7 @@ function parseLines(text: string): readonly Buffer[] | HttpError {
     if (contents.length === maxMessagesInWrite)
       return new HttpError('BATCH_TOO_LARGE', `line ${line} exceeds the message limit`);
     const value = parseJson(json);
-    const content = value instanceof HttpError ? value : messageOf(value);
+    const content = value instanceof HttpError ? value : messageOf(value, mayRepeatMessage(json) ? json : undefined);
     if (content instanceof HttpError) return at(content, `line ${line}`, { line });
     contents.push(content);
   }
@@ -162,10 +166,20 @@ function parseJson(text: string): unknown {
   }
 }
 
-function messageOf(value: unknown): Buffer | HttpError {
+/** A quick test of whether JSON with so many objects names `message` more often than that, perhaps with an escaped letter. */
+function mayRepeatMessage(json: string, objects = 1): boolean {
+  let count = 0;
+  for (let at = json.indexOf('"message"'); at >= 0; at = json.indexOf('"message"', at + 1)) count++;
+  return count > objects || /\\u00[67]/.test(json);
+}
+
+/** `suspect` is the value's JSON, if that may have `message` twice. `JSON.parse` would drop the first one in silence. */
+function messageOf(value: unknown, suspect: string | undefined): Buffer | HttpError {
   let message = value;
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
     if (!Object.hasOwn(value, 'message')) return new HttpError('MESSAGE_MISSING');
+    if (suspect && namesOf(suspect.trim()).filter((name) => name === 'message').length > 1)
+      return invalid('"message" was given twice');
     message = (value as { message: unknown }).message;
   }
   if (typeof message !== 'string') return new HttpError('MESSAGE_NOT_TEXT', `found ${kindOf(message)}`);

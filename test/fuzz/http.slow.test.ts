@@ -191,7 +191,7 @@ function messagesOf(path: '/' | '/messages', type: string, bytes: Buffer): strin
     }
     const found =
       kind === 'application/json'
-        ? (JSON.parse(all) as unknown[]).map(messageOf)
+        ? (parsedOnce(all) as unknown[]).map(messageOf)
         : all
             .split('\n')
             .map((line) => line.replace(/^\ufeff/, ''))
@@ -202,7 +202,15 @@ function messagesOf(path: '/' | '/messages', type: string, bytes: Buffer): strin
     return undefined;
   }
 }
-const oneOf = (json: string): string => messageOf(JSON.parse(json));
+const oneOf = (json: string): string => messageOf(parsedOnce(json));
+/** Throws if the value, or an element of it, has `message` twice. */
+function parsedOnce(json: string): unknown {
+  let count = 0;
+  const numbered = JSON.parse(json.replace(/"message"(?=\s*:)/g, () => `"message#${count++}"`));
+  for (const each of [numbered].flat())
+    if (Object.keys(Object(each)).filter((name) => name.startsWith('message#')).length > 1) throw new Error('twice');
+  return JSON.parse(json);
+}
 function messageOf(value: unknown): string {
   const isObject =
     typeof value === 'object' && value !== null && !Array.isArray(value) && Object.hasOwn(value, 'message');

@@ -173,6 +173,14 @@ Bodies('that are invalid get a specific error code', () => {
   }
   assert.is(oneOf('json', '{"message":'), 'MALFORMED_JSON');
 });
+Bodies('must not have two messages in one object', () => {
+  for (const json of ['{"message":"a","message":"b"}', ' {"m\\u0065ssage":"a", "message":"b"}\r']) {
+    assert.is(oneOf('json', json), 'PARAMETER_INVALID');
+    assert.equal(manyOf('json', `[{"message":"x"},${json}]`), { code: 'PARAMETER_INVALID', element: 1 });
+    assert.equal(manyOf('ndjson', `"x"\n${json}`), { code: 'PARAMETER_INVALID', line: 2 });
+  }
+  assert.equal(manyOf('json', '["message",{"message":"message","of":{"message":1}}]'), ['message', 'message']);
+});
 Bodies('are UTF-8, whole characters only', () => {
   assert.is(oneOf('text', Buffer.from([0xc3, 0x28])), 'NOT_UTF8');
   assert.is(

@@ -20,6 +20,12 @@ export function membersOf(json: string): ReadonlyMap<string, string> | undefined
   return members.size * 2 === parts.length ? members : undefined;
 }
 
+/** The names of the members of a valid JSON object, including those that are repeated. */
+export const namesOf = (json: string): unknown[] =>
+  partsOf(json)
+    .filter((_, i) => i % 2 === 0)
+    .map(parsed);
+
 const quote = 0x22;
 const comma = 0x2c;
 const colon = 0x3a;

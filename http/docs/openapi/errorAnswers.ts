@@ -76,7 +76,7 @@ export function ownErrorsOf(call: Call): readonly ErrorCode[] {
 export function errorsOf(call: Call): readonly ErrorCode[] {
   const codes = new Set([...ownErrorsOf(call), ...everyCall, ...(call.effect === 'read' ? [] : everyWrite)]);
   if (call.rights !== 'none') codes.add('TOKEN_REQUIRED');
-  if (rightsOf(call).length > 0) codes.add('RIGHT_MISSING');
+  if (call.rights === 'scoped' || (call.rights !== 'none' && call.rights.length > 0)) codes.add('RIGHT_MISSING');
   return allErrors.filter((code) => codes.has(code));
 }
 

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import * as assert from 'uvu/assert';
 import { aCertificate } from '../../support/certificate.ts';
+import { call } from '../../support/httpCall.ts';
 import { type HttpWorld, httpSuite, RawClient, until } from '../../support/httpWorld.ts';
 
 const host = 'Host: localhost\r\n';
@@ -50,6 +51,17 @@ HalfClosed('ends its live tail', async ({ port }) => {
   await client.hears(/^HTTP\/1.1 200/);
   client.socket.end();
   await client.ends();
+});
+HalfClosed('ends the wait of its claim', async ({ port }) => {
+  const client = new RawClient(port).say(post('/v1/queues/idle/claim?timeout=60000', '{}'));
+  const openTails = async (): Promise<string | undefined> => {
+    const { body } = await call(port, '/metrics', { headers: { Accept: 'text/plain' } });
+    return /^dlog_http_open_tails\S* (\d+)/m.exec(body.toString())?.[1];
+  };
+  while ((await openTails()) !== '1');
+  client.socket.end();
+  assert.equal(statusesIn(await client.ends()), ['204']);
+  assert.is(await openTails(), '0');
 });
 HalfClosed.run();
 

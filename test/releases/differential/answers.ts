@@ -56,7 +56,7 @@ function headerLines({ headers, body }: Answer): readonly string[] {
 
 const offsetPattern = /(\d{16})(?=_\d{16})/g;
 const timeFieldPattern =
-  /(?<="(?:lease|lamport_timestamp|last_index|commit_index)":|"stream":"[^"]{1,999}","id":|stream-id"?: ?"?)(\d+)/g;
+  /(?<="(?:lease|lamport_timestamp|last_index|commit_index|revision)":|etag: "|"stream":"[^"]{1,999}","id":|stream-id"?: ?"?)(\d+)/g;
 const receiptPattern = /(?<="receipt":")(\w+)\.(\w+)\.(\w+)\.(\w+)\.\w+/g;
 
 /** The numbers that the Lamport times of a scene have been given. */

@@ -69,6 +69,8 @@ export const corrections: readonly Correction[] = [
   {
     reason: 'Of a repeated field, the last value counted, so `"dry_run":true,"dry_run":false` deleted streams.',
     operations: [
+      'appendMessage',
+      'appendMessages',
       'changeStream',
       'truncateStream',
       'deleteStreams',
