@@ -11,6 +11,7 @@
  */
 import type { Socket } from 'node:net';
 import type { HttpLimits } from '../limits.ts';
+import { IdleLimits } from './idleLimits.ts';
 
 type Limits = Pick<HttpLimits, 'maxAnswerBytes' | 'holdMs' | 'stallMs'>;
 
@@ -21,21 +22,8 @@ export interface Unsent {
   readonly isRead: boolean;
 }
 
-/** Times are sums of the intervals between checks, so that a pause of the node is not blamed on its clients. */
-interface Progress {
-  mark: number;
-  idleMs: number;
-  ageMs: number;
-}
-
 const shareOfReads = 0.75;
 const checkMs = 100;
-
-/** This changes whenever the client takes data. Only the handle knows how far a single large write has come. */
-function progressMarkOf(socket: Socket): number {
-  const { _handle: handle } = socket as { _handle?: { bytesWritten?: number; writeQueueSize?: number } | null };
-  return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
-}
 
 export class AnswerRoom {
   /** The size of the unsent answers, and what the turns have reserved. */
@@ -43,7 +31,9 @@ export class AnswerRoom {
   readonly #limits: Limits;
   readonly #waitingReads = new Set<() => void>();
   readonly #waitingWrites = new Set<() => void>();
-  readonly #unsent = new Map<Unsent, Progress>();
+  /** The age of each. It is a sum of the intervals between checks, so that a pause of the node is not blamed on its clients. */
+  readonly #unsent = new Map<Unsent, number>();
+  readonly #idleLimits = new IdleLimits();
   #admission: NodeJS.Immediate | undefined;
   #check: NodeJS.Timeout | undefined;
 
@@ -74,7 +64,7 @@ export class AnswerRoom {
   }
 
   addUnsent(unsent: Unsent): void {
-    this.#unsent.set(unsent, { mark: progressMarkOf(unsent.socket), idleMs: 0, ageMs: 0 });
+    this.#unsent.set(unsent, 0);
     this.reserve(unsent.bytes);
     this.#check ??= setInterval(() => this.#checkClients(), checkMs).unref();
   }
@@ -108,17 +98,21 @@ export class AnswerRoom {
 
   #checkClients(): void {
     const { holdMs, stallMs } = this.#limits;
-    for (const [unsent, progress] of this.#unsent) {
+    const idleLimits = new Map<Socket, number>();
+    for (const [unsent, ageMs] of this.#unsent) {
       const { socket, isRead } = unsent;
-      const mark = progressMarkOf(socket);
-      progress.idleMs = mark === progress.mark ? progress.idleMs + checkMs : 0;
-      progress.ageMs += checkMs;
-      progress.mark = mark;
-      const isInTheWay = isRead && this.#isWanted && (progress.idleMs >= holdMs || progress.ageMs >= stallMs);
-      if (isInTheWay || progress.idleMs >= stallMs) socket.destroy();
+      const isInTheWay = isRead && this.#isWanted;
+      this.#unsent.set(unsent, ageMs + checkMs);
+      if (isInTheWay && ageMs >= stallMs) socket.destroy();
       // A pipelined response that has not begun is not told when its connection closes.
       if (socket.destroyed) this.removeUnsent(unsent);
+      else {
+        // The answer has waited for this check already.
+        const limitMs = Math.max(checkMs, (isInTheWay ? holdMs : stallMs) - checkMs);
+        idleLimits.set(socket, Math.min(limitMs, idleLimits.get(socket) ?? limitMs));
+      }
     }
+    this.#idleLimits.apply(idleLimits);
     if (this.#unsent.size > 0) return;
     clearInterval(this.#check);
     this.#check = undefined;
