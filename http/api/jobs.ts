@@ -61,7 +61,7 @@ const waiting = { state: 'waiting', waits_for: 'worker', attempts: [], added_at:
 /** The job's message holds the time in UTC, where it must still be before the year 10000. */
 const startTime = field.parsedText(
   'The job does not start before this time, in RFC 3339, or a shorter form such as `2030-01-31 09:00+0530`.',
-  { maxBytes: 40, accepted: aTime },
+  { maxBytes: 40, accepted: `${aTime}, and before the year 10000 in UTC` },
   (text) => {
     const ms = parseTime(text);
     return ms === undefined ? undefined : parseTime(timeText(ms));
