@@ -31,6 +31,10 @@ export const corrections: readonly Correction[] = [
   {
     reason: 'All calls check in the same order, so a request with two faults may be refused for the other one.',
     operations: [
+      'getMessage',
+      'getRelation',
+      'patchCluster',
+      'appendToStream',
       'listStreams',
       'getQueue',
       'getJob',
@@ -84,12 +88,12 @@ export const corrections: readonly Correction[] = [
     is: /^400 PARAMETER_INVALID/,
   },
   {
-    reason:
-      'The path is checked before the query and the headers, and the body before the headers of a change of the cluster.',
-    operations: ['getMessage', 'getRelation', 'patchCluster'],
-    label:
-      /: (?:an unknown name and a bad Lamport-Time|a bad name and an unknown parameter|a bad Lamport-Time and bad JSON)/,
-    is: /^400 (?:PARAMETER_INVALID|MALFORMED_JSON)/,
+    reason: 'The path is checked before the query, so a bad id with the parameters of a list is refused for that id.',
+    operations: ['listMessages'],
+    label: /: path with another segment/,
+    was: /^400 UNKNOWN_PARAMETER/,
+    is: /^400 PARAMETER_INVALID/,
+    onlyInSoak: true,
   },
   {
     reason: 'A request that has a bad query and is no WebSocket handshake either is refused for its query.',
@@ -172,7 +176,7 @@ export const corrections: readonly Correction[] = [
   {
     reason: 'An error repeats only the start of an id that is too long to exist.',
     operations: ['cancelJob'],
-    label: /body\.id = "x+… \(\d{3,} characters\)/,
+    label: /body\.id = "[xé]+… \(\d{3,} characters\)/,
     is: /^404 JOB_NOT_FOUND/,
   },
 ];
