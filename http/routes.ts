@@ -22,6 +22,7 @@ import * as metrics from './metrics/metrics.ts';
 import * as jobActions from './queues/actions.ts';
 import * as queueActivity from './queues/activity.ts';
 import * as jobAdding from './queues/adding.ts';
+import * as jobBatches from './queues/batches.ts';
 import * as queueControls from './queues/controls.ts';
 import * as queueCounts from './queues/counts.ts';
 import * as jobListing from './queues/listing.ts';
@@ -64,6 +65,7 @@ const files: readonly object[] = [
   jobActions,
   queueActivity,
   jobAdding,
+  jobBatches,
   queueCounts,
   jobListing,
   jobOutcomes,

@@ -216,6 +216,7 @@ export const appendToStreams = call({
       'All messages are committed.',
       shape.named('StreamOffsets', shape.object('The result of an atomic write.', appendOutcome)),
       'Lamport-Time',
+      'Log-Format',
     ),
   ],
   errors: [

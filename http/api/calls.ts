@@ -1,5 +1,6 @@
 /** All calls of the API, in the order in which `/docs` shows them and their examples can be sent. Pure. */
 
+import { batchCalls } from './batches.ts';
 import type { Call } from './call.ts';
 import { chaosCalls } from './chaos.ts';
 import { claimCalls } from './claims.ts';
@@ -42,6 +43,7 @@ export const calls: readonly Call[] = [
   ...queueCalls,
   ...workerCalls,
   ...jobActionCalls,
+  ...batchCalls,
   ...queueControlCalls,
   // The node.
   ...healthCalls,

@@ -286,6 +286,17 @@ export const converted = <From, Value, Sent>(
   fromText: (given) => convert(fromText(given)),
 });
 
+/** An element of a batch. If it is invalid, the handler gets undefined and the request goes ahead. */
+export const lenient = <Value, Sent>(field: Field<Value, Sent>): Field<Value | undefined, Sent> =>
+  inBody(field.schema, field.accepted, (given) => {
+    try {
+      return field.fromJson(given);
+    } catch (error) {
+      if (error instanceof Fault) return undefined;
+      throw error;
+    }
+  });
+
 /** Checks the value, but gives the handler its JSON as the client wrote it. */
 export const verbatim = <Sent>(field: Field<unknown, Sent>): Field<string, Sent> =>
   inBody(field.schema, field.accepted, (given) => {

@@ -105,7 +105,7 @@ export function errorAfter(error: HttpError, count: number, done: string): HttpE
   return new HttpError(error.code, detail, undefined, { outcome: 'unknown' });
 }
 
-/** A worker learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
+/** A client learns from this header what it may ask for. Every node knows the format that the cluster has agreed on. */
 export function sayFormat({ node }: Pick<Edge, 'node'>, ctx: Exchange): void {
   const view = node.streams.view();
   if (!isError(view)) setHeaders(ctx, { 'Log-Format': view.format });

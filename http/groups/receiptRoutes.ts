@@ -2,6 +2,7 @@
 
 import type { Part } from '../../actors/facade.ts';
 import { deadLettersOf, type GroupId, groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { outcomeFor } from '../../actors/protocol/jobs/messages.ts';
 import { prefixOf } from '../../actors/protocol/jobs/names.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
@@ -152,7 +153,5 @@ function requestOf(group: GroupId, { settlement, key }: ReceiptPart): Part {
   const { outcome, appends } = settlement;
   const first = { head: settlement.requestTo(group), messages: [] };
   if (!outcome) return { steps: [first, ...appends], key };
-  const { result } = outcome;
-  const message = Buffer.from(result === undefined ? '{"state":"done"}' : `{"state":"done","result":${result}}`);
-  return { steps: [first, { head: { kind: 'complete' }, messages: [message] }, ...appends], key };
+  return { steps: [first, { head: { kind: 'complete' }, messages: [outcomeFor(outcome.result)] }, ...appends], key };
 }

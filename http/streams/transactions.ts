@@ -11,6 +11,7 @@ import type { Exchange } from '../answer/exchange.ts';
 import * as api from '../api/appends.ts';
 import type { AnswerOf } from '../api/call.ts';
 import type { Grant } from '../auth/rights.ts';
+import { sayFormat } from '../groups/calls.ts';
 import { type Appends, appendsIn } from '../request/appends.ts';
 import { answered, directRoute } from '../routing/route.ts';
 import { type FailureReason, failureOf } from './answers.ts';
@@ -31,6 +32,7 @@ export const appendToStreams = directRoute(api.appendToStreams, async ({ edge, c
     if (head?.kind === 'refused') return failureOf(head.reason as FailureReason, head.name, head.stream);
     return { appends: (parts[i] as { readonly steps: Appends }).steps, result };
   });
+  sayFormat(edge, ctx);
   answerParts(ctx, await outcomesOf(edge, written), ctx.parts !== undefined || write.key !== undefined);
   return answered;
 });

@@ -339,6 +339,8 @@ const requests: Draws<StreamRequest> = {
   ),
   putQueue: record({ kind: kind('putQueue'), name: text, keep: maybe(record(finishLimits)), isRestoring: maybe(flag) }),
   complete: record({ kind: kind('complete') }),
+  addJobs: record({ kind: kind('addJobs'), jobs: list(record({ name: text, routing: maybe(routing) })) }),
+  completeJobs: record({ kind: kind('completeJobs'), queue: text, receipts: list(receipt) }),
   actOnJobs: record({
     kind: kind('actOnJobs'),
     group: number,

@@ -36,13 +36,13 @@ export class Deadlines {
   /** Call this for every `position` operation. */
   replace(settings: GroupSettings, position: Position, now: number): void {
     const { group, stream, lease, isBackingOff } = position;
-    if (!lease && (!isBackingOff || isBackingOff === 'forLetter')) return this.#forget(position);
+    if (!lease && (!isBackingOff || isBackingOff === 'forLetter')) return this.forget(position);
     const deadline = { group, stream, at: now + (lease ? settings.leaseMs : this.#restMsOf(settings, position)) };
     this.#current.set(group, (this.#current.get(group) ?? new Map()).set(stream, deadline));
     this.#heap.add(deadline);
   }
 
-  #forget({ group, stream }: Pick<Position, 'group' | 'stream'>): void {
+  forget({ group, stream }: Pick<Position, 'group' | 'stream'>): void {
     const deadlines = this.#current.get(group);
     deadlines?.delete(stream);
     if (deadlines?.size === 0) this.#current.delete(group);
@@ -62,7 +62,7 @@ export class Deadlines {
     const due: Position[] = [];
     while (this.nextAt <= now && due.length < max) {
       const deadline = this.#heap.takeFirst() as Deadline;
-      this.#forget(deadline);
+      this.forget(deadline);
       const position = groups.get(deadline.group)?.held.get(deadline.stream); // Either may have been deleted.
       if (position) due.push(position);
     }

@@ -429,6 +429,11 @@ export class Group {
     if (stream) this.#handled += finished ? 1 : count - (this.positionOf(stream)?.count ?? 0);
   }
 
+  /** Call this before a job's outcome finishes its record. In a batch, no change of the position comes before that (R95). */
+  noteSuccess(stream: StreamId): void {
+    if (this.row.queue && this.#held.get(stream)?.lease) this.#handled++;
+  }
+
   take(letters: LettersRow): void {
     this.#refresh(this.letters.take(letters));
   }

@@ -12,6 +12,7 @@ import type { StreamRow } from '../streams/rows.ts';
 import type { Step } from '../streams/steps.ts';
 import type { StreamTable } from '../streams/table.ts';
 import { planAction } from './actions.ts';
+import { decideAdds, decideCompletions } from './batches.ts';
 import type { Consequence } from './consequences.ts';
 import { declarationOf } from './declaring.ts';
 import { JobLifecycle } from './lifecycle.ts';
@@ -29,7 +30,10 @@ export function decideWithJobs(
   moment: StreamMoment,
   limits: StreamLimits,
 ): Decision {
-  const first = (requests[0] as Step<StreamRequest>).head;
+  const { head: first, messages } = requests[0] as Step<StreamRequest>;
+  if (first.kind === 'addJobs' && requests.length === 1) return decideAdds(table, first, messages, moment, limits);
+  if (first.kind === 'completeJobs' && requests.length === 1)
+    return decideCompletions(table, first, messages, moment, limits);
   if (first.kind === 'putQueue' && requests.length === 1) {
     const head = declarationOf(table, first, moment);
     return typeof head === 'string' ? refused(table, first, head) : { steps: [{ head, messages: [] }] };

@@ -78,6 +78,10 @@ export const skippedOutcome = Buffer.from('{"state":"skipped"}');
 export const repeatable = (outcome: Buffer): Buffer =>
   outcome.length > 1024 * 1024 ? Buffer.from(`{"state":"${outcomeStateOf(outcome)}"}`) : outcome;
 
+/** What a node sends to the leader for a job that is done. `result` is JSON. */
+export const outcomeFor = (result: string | undefined): Buffer =>
+  Buffer.from(result === undefined ? '{"state":"done"}' : `{"state":"done","result":${result}}`);
+
 /** `outcome` is what the worker's node has built. The try is part of it, so that a success needs no further write. */
 export function doneOutcome(outcome: Buffer, { worker, startedAt }: Lease, now: number): Buffer {
   const attempt = `,"attempt":[${JSON.stringify(worker)},${startedAt ?? now},${now}]}`;

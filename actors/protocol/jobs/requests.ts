@@ -2,18 +2,21 @@
 
 import type { Lamport } from '../epoch.ts';
 import type { ByteReader } from '../formats/bytes.ts';
-import { type GroupId, type Point, readPoint, writePoint } from '../groups/rows.ts';
+import { type GroupId, type Point, type Receipt, readPoint, writePoint } from '../groups/rows.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from '../streams/finish.ts';
 import type { StreamSizes } from '../streams/limits.ts';
 import {
+  type Routing,
   readList,
   readNumber,
   readOptional,
+  readRouting,
   readText,
   type StreamId,
   writeList,
   writeNumber,
   writeOptional,
+  writeRouting,
 } from '../streams/rows.ts';
 import type { HeadCodecs } from '../streams/steps.ts';
 import { type JobState, jobStates } from './names.ts';
@@ -59,7 +62,35 @@ export interface ActionRequest {
   readonly cursor: string | null;
 }
 
+export const maxJobsInBatch = 1_000;
+
+/** A job without a delay, a sequence or a unique key. */
+export interface PlainJob {
+  /** The name of its record. */
+  readonly name: string;
+  readonly routing: Routing | null;
+}
+
+/** Adds each job, unless its record has a message already (R95). The request has one message for each job. */
+export interface AddJobsRequest {
+  readonly kind: 'addJobs';
+  readonly jobs: readonly PlainJob[];
+}
+
+/** Completes the job of each receipt (R95). The request has one message for each, which is its outcome. */
+export interface CompleteJobsRequest {
+  readonly kind: 'completeJobs';
+  readonly queue: string;
+  readonly receipts: readonly Receipt[];
+}
+
+export type BatchRequest = AddJobsRequest | CompleteJobsRequest;
+
+export const isBatchRequest = (request: { readonly kind: string }): request is BatchRequest =>
+  request.kind === 'addJobs' || request.kind === 'completeJobs';
+
 export type JobRequest =
+  | BatchRequest
   | PutQueueRequest
   | ActionRequest
   /** It follows an `ack`. Its one message is the outcome for the job of that lease. */
@@ -107,6 +138,34 @@ export const jobRequestCodecs: HeadCodecs<JobRequest> = {
     }),
   },
   complete: { code: 124, hasMessages: true, write: () => {}, read: () => ({ kind: 'complete' }) },
+  addJobs: {
+    code: 125,
+    hasMessages: true,
+    write: (out, { jobs }) =>
+      writeList(out, jobs, (_, { name, routing }) => writeOptional(out.text(name), routing, writeRouting)),
+    read: (from) => ({
+      kind: 'addJobs',
+      jobs: readList(from, () => ({ name: readText(from), routing: readOptional(from, readRouting) })),
+    }),
+  },
+  completeJobs: {
+    code: 126,
+    hasMessages: true,
+    write: (out, { queue, receipts }) =>
+      writeList(out.text(queue), receipts, (_, receipt) =>
+        out.varint(receipt.stream).varint(receipt.lease).varint(receipt.offset).varint(receipt.count),
+      ),
+    read: (from) => ({
+      kind: 'completeJobs',
+      queue: readText(from),
+      receipts: readList(from, () => ({
+        stream: from.varint(),
+        lease: from.varint(),
+        offset: from.varint(),
+        count: from.varint(),
+      })),
+    }),
+  },
 };
 
 export const isJobRequest = (request: { readonly kind: string }): request is JobRequest =>

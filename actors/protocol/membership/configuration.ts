@@ -30,9 +30,9 @@ export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
 /**
  * The newest log format (R40). Format 2 adds configurations in the log, 3 trimmed logs and id gaps, 4 runs, 5 streams and archives,
- * 6 timers and job control, 7 shared leases, and 8 supervised leases.
+ * 6 timers and job control, 7 shared leases, 8 supervised leases, and 9 batches of jobs.
  */
-export const newestFormat = 8;
+export const newestFormat = 9;
 /** Releases that know this format record the founders' format when they form a cluster. */
 export const formatOfFounding = 8;
 /** From this format on, a configuration lists the disks that operators have removed (R59). */

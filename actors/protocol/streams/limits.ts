@@ -16,6 +16,8 @@ export const formatOfLimits = 7;
 export const formatOfSupervision = 8;
 /** The first log format in which the leader writes dead letters, and keeps the state of jobs (R89 to R94). */
 export const formatOfJobs = 8;
+/** The first log format whose leaders know the requests that add or complete many jobs (R95). */
+export const formatOfJobBatches = 9;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;

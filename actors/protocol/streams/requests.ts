@@ -4,9 +4,9 @@ import type { Lamport } from '../epoch.ts';
 import type { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { formatForGroup, type GroupRequest, groupRequestCodecs, isGroupRequest } from '../groups/requests.ts';
 import { readPoint, writePoint } from '../groups/rows.ts';
-import { isJobRequest, type JobRequest, jobRequestCodecs } from '../jobs/requests.ts';
+import { isBatchRequest, isJobRequest, type JobRequest, jobRequestCodecs } from '../jobs/requests.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
-import { formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
+import { formatOfJobBatches, formatOfJobs, formatOfLimits, formatOfStreams, formatOfTimers } from './limits.ts';
 import {
   given,
   type Producer,
@@ -124,6 +124,7 @@ export const formatFor = (steps: readonly Step<StreamRequest>[]): number =>
 
 function formatForOne(head: StreamRequest): number {
   if (isGroupRequest(head)) return formatForGroup(head);
+  if (isBatchRequest(head)) return formatOfJobBatches;
   if (head.kind === 'append' ? head.unique : isJobRequest(head)) return formatOfJobs;
   if (needsFormat7(head)) return formatOfLimits;
   return needsFormat6(head) ? formatOfTimers : formatOfStreams;

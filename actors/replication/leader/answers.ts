@@ -38,7 +38,9 @@ export class Answers {
     const { origin, write } = submission;
     if (!this.isListening(origin, write.tag.boot)) return;
     if (!earlier) return this.refuse(origin, [submission], 'keyExpired', false);
-    const isSame = earlier.count === write.count && write.key?.bodyHash.toString('latin1').startsWith(earlier.bodyHash);
+    // A batch of jobs is logged with another number of contents than its request has (R95).
+    const isSameSize = write.isStreams || earlier.count === write.count;
+    const isSame = isSameSize && write.key?.bodyHash.toString('latin1').startsWith(earlier.bodyHash);
     if (!isSame) return this.refuse(origin, [submission], 'keyReused');
     const { firstId, firstLamport, origin: first, seen, physicalSeconds } = earlier;
     this.done(origin, [{ n: write.tag.n, firstId, firstLamport, earlier: { origin: first, seen, physicalSeconds } }]);

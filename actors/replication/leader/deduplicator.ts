@@ -164,4 +164,5 @@ function spansIn({ key, run }: Keyed): readonly Span[] {
 /** Whether a key is being reused for other messages. A run has no body hashes, so it is compared only after it is committed. */
 const differs = (earlier: Keyed, { key, count, isStreams }: Keyed): boolean =>
   earlier.isStreams !== isStreams ||
-  (earlier.key !== undefined && !(earlier.count === count && key?.bodyHash.equals(earlier.key.bodyHash)));
+  (earlier.key !== undefined &&
+    !((isStreams || earlier.count === count) && key?.bodyHash.equals(earlier.key.bodyHash)));

@@ -318,11 +318,12 @@ export class StreamWriter {
     }
   };
 
-  /** A lease that a finish has revoked keeps its place for a whole lease time (R88). */
+  /** A lease that a finish has revoked keeps its place for a whole lease time (R88). Any other has ended. */
   #restartRevoked(id: StreamId, name: string): void {
     for (const { row, held } of this.table.groups.covering(name)) {
       const position = held.get(id);
       if (position?.lease) this.#deadlines.replace(row, position, this.#core.clock.now());
+      else this.#deadlines.forget({ group: row.id, stream: id });
     }
   }
 }

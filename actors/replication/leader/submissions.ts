@@ -8,6 +8,7 @@
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { FirstTry } from '../../protocol/formats/frames.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import { isBatchRequest } from '../../protocol/jobs/requests.ts';
 
 export interface Submission {
   /** The node that submitted the write and gets the reply: this node or a peer. */
@@ -28,6 +29,8 @@ const contentsPerJob = 8;
 
 function weightOf({ count, decoded }: EncodedWrite): number {
   const head = decoded?.requests[0]?.head;
+  // Each job of a batch has one message. Its append adds a name and a try, which may be much longer (R95).
+  if (head && isBatchRequest(head)) return contentsPerJob * count;
   return head?.kind === 'actOnJobs' ? count + contentsPerJob * (head.jobs.length + head.letters.length) : count;
 }
 

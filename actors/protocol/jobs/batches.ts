@@ -1,0 +1,140 @@
+/**
+ * Decides a batch of new jobs, or of completions (R95). It is shorthand for one request for each job, and becomes one write: a reply,
+ * followed by an append for each job that it takes. Whatever is not simple is left out, and its client sends it alone.
+ */
+import type { Group } from '../groups/group.ts';
+import { settle } from '../groups/leases.ts';
+import type { Lease, Receipt } from '../groups/rows.ts';
+import { decide } from '../streams/decide.ts';
+import type { StreamMoment } from '../streams/lifetime.ts';
+import type { StreamLimits } from '../streams/limits.ts';
+import type { Operation } from '../streams/operations.ts';
+import { type AppendRequest, keptAppend, noMessage } from '../streams/requests.ts';
+import type { Step } from '../streams/steps.ts';
+import type { StreamTable } from '../streams/table.ts';
+import { JobLifecycle } from './lifecycle.ts';
+import { markAppends } from './marking.ts';
+import type { QueueSettings } from './marks.ts';
+import { doneOutcome } from './messages.ts';
+import { folderOf } from './names.ts';
+import type { AddJobsRequest, CompleteJobsRequest } from './requests.ts';
+import { type JobRow, jobAt, keepsJobs, queueNamed } from './state.ts';
+import type { Decision } from './unique.ts';
+
+/** The leader's reply to a batch. Both lists hold places in the request, in ascending order. */
+export interface BatchReply {
+  /** The jobs whose ids exist already. */
+  readonly known: number[];
+  readonly leftOut: number[];
+}
+
+/** The reply and each append have one message, so each takes two Lamport times. */
+const timesPerStep = 2;
+
+/** How many Lamport times the write of a batch takes. */
+export const timesOfBatch = (jobs: number, { known, leftOut }: BatchReply): number =>
+  timesPerStep * (1 + jobs - known.length - leftOut.length);
+
+export function decideAdds(
+  table: StreamTable,
+  { jobs }: AddJobsRequest,
+  messages: readonly Buffer[],
+  moment: StreamMoment,
+  limits: StreamLimits,
+): Decision {
+  const batch = new BatchWrite(table, moment, limits);
+  const { known, leftOut } = batch.reply;
+  for (const [place, { name, routing }] of jobs.entries()) {
+    const message = messages[place];
+    const request = keptAppend(name, routing ? { expected: noMessage, routing } : onlyIfNew);
+    const outcome = message && !folderOf(name) ? batch.append(request, message) : 'refused';
+    if (outcome !== 'taken') (outcome === 'conflict' ? known : leftOut).push(place);
+  }
+  return { steps: batch.finish() };
+}
+const onlyIfNew = { expected: noMessage };
+
+/** An outcome finishes the job's record, which also ends its lease (R86). So no position is logged. */
+export function decideCompletions(
+  table: StreamTable,
+  { queue, receipts }: CompleteJobsRequest,
+  outcomes: readonly Buffer[],
+  moment: StreamMoment,
+  limits: StreamLimits,
+): Decision {
+  const batch = new BatchWrite(table, moment, limits);
+  const group = queueNamed(table, queue);
+  // A finish would charge a rate for the whole lease, and let the lease keep its place under a limit (R84, R88).
+  if (!keepsJobs(group) || group.row.limits) {
+    for (const place of receipts.keys()) batch.reply.leftOut.push(place);
+    return { steps: batch.finish() };
+  }
+  const finishing = { ifMissing: null, finish: (group.row.queue as QueueSettings).keep };
+  const ended: Lease[] = [];
+  for (const [place, receipt] of receipts.entries()) {
+    const outcome = outcomes[place];
+    const job = outcome && runningJob(table, group, receipt, moment);
+    const message = job && doneOutcome(outcome, job.lease, moment.now);
+    if (message && batch.append(keptAppend(job.record.name, finishing), message) === 'taken') ended.push(job.lease);
+    else batch.reply.leftOut.push(place);
+  }
+  return {
+    steps: batch.finish(),
+    afterwards(journal) {
+      const { running } = new JobLifecycle(journal, group).stats;
+      for (const { startedAt } of ended) if (startedAt) running.add(moment.now - startedAt);
+    },
+  };
+}
+
+/** The job that an `ack` with this receipt would complete, if it runs from its own record and is no replay. */
+function runningJob(
+  table: StreamTable,
+  group: Group,
+  receipt: Receipt,
+  moment: StreamMoment,
+): { readonly record: JobRow; readonly lease: Lease } | undefined {
+  const position = group.held.get(receipt.stream);
+  if (!position?.lease || position.letter || position.isDead || receipt.count !== position.count + 1) return undefined;
+  const record = jobAt(table, position);
+  if (record?.id !== position.stream) return undefined;
+  const acknowledged = settle(table, group, { kind: 'ack', group: group.row.id, receipt }, moment);
+  return typeof acknowledged === 'string' ? undefined : { record, lease: position.lease };
+}
+
+/** Collects the appends of a batch. Each is decided against the table before the write, so only one can go to each stream. */
+class BatchWrite {
+  readonly reply: BatchReply = { known: [], leftOut: [] };
+  readonly #table: StreamTable;
+  readonly #firstAt: number;
+  /** The moment of the next append, and the limits that are left for it. */
+  readonly #moment: Omit<StreamMoment, 'at'> & { at: number };
+  readonly #limits: Omit<StreamLimits, 'streams'> & { streams: number };
+  readonly #names = new Set<string>();
+  readonly #appends: Step<Operation>[] = [];
+
+  constructor(table: StreamTable, moment: StreamMoment, limits: StreamLimits) {
+    this.#table = table;
+    this.#firstAt = moment.at;
+    this.#moment = { ...moment, at: moment.at + timesPerStep };
+    this.#limits = { ...limits };
+  }
+
+  /** A `conflict` means that the stream has a message which the request does not expect. */
+  append(head: AppendRequest, message: Buffer): 'taken' | 'conflict' | 'refused' {
+    if (this.#names.has(head.name)) return 'conflict';
+    const step = decide(this.#table, [{ head, messages: [message] }], this.#moment, this.#limits)[0] as Step<Operation>;
+    if (step.head.kind !== 'append')
+      return step.head.kind === 'refused' && step.head.reason === 'offsetConflict' ? 'conflict' : 'refused';
+    this.#names.add(head.name);
+    this.#appends.push(step);
+    this.#moment.at += timesPerStep;
+    if (step.head.settings) this.#limits.streams--;
+    return 'taken';
+  }
+
+  finish(): Step<Operation>[] {
+    markAppends(this.#table, this.#appends, this.#firstAt);
+    return [{ head: { kind: 'reply' }, messages: [Buffer.from(JSON.stringify(this.reply))] }, ...this.#appends];
+  }
+}

@@ -1,0 +1,84 @@
+/** `POST /v1/queues/NAME/add-many` and `…/complete-many` (R95). This node leaves out the jobs that it cannot pass on, and the leader others. */
+import { type BatchReply, timesOfBatch } from '../../actors/protocol/jobs/batches.ts';
+import { outcomeFor } from '../../actors/protocol/jobs/messages.ts';
+import { prefixOf, streamOf } from '../../actors/protocol/jobs/names.ts';
+import type { BatchRequest, PlainJob } from '../../actors/protocol/jobs/requests.ts';
+import { nameError } from '../../actors/protocol/streams/limits.ts';
+import type { Routing } from '../../actors/protocol/streams/rows.ts';
+import { orThrow } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import * as api from '../api/batches.ts';
+import type { ValueOf } from '../api/fields.ts';
+import { nextToken } from '../request/lamportTime.ts';
+import type { WriteOptions } from '../request/writes.ts';
+import { directRoute } from '../routing/route.ts';
+import { setHeaders } from '../streams/answers.ts';
+import { type WriteNeeds, write } from '../streams/calls.ts';
+import { firstMessageAt } from '../streams/replies.ts';
+
+type GivenJob = ValueOf<typeof api.plainJob>;
+
+/** What the leader gets for one job: an element of the request's list, and a message. */
+interface Passed<Item> {
+  readonly item: Item;
+  readonly message: Buffer;
+}
+
+export const addJobs = directRoute(api.addJobs, async ({ edge, ctx, params: { name: queue }, body, write }) => {
+  const { access } = edge;
+  const mayAddAll = !access.isNeeded || !access.refusalOf(ctx.req, [`write:${prefixOf(queue)}`]);
+  const jobs = body.jobs.map((job): Passed<PlainJob> | undefined => {
+    if (!job) return undefined;
+    const name = streamOf(queue, job.id);
+    if (nameError(name) || (!mayAddAll && access.refusalOf(ctx.req, [`write=${name}`]))) return undefined;
+    return { item: { name, routing: routingOf(job) }, message: messageOf(job) };
+  });
+  const { known, leftOut } = await writeBatch(edge, ctx, jobs, (jobs) => ({ kind: 'addJobs', jobs }), write);
+  return { known, left_out: leftOut };
+});
+
+const messageOf = ({ value, headers }: GivenJob): Buffer =>
+  Buffer.from(headers === undefined ? `{"value":${value}}` : `{"value":${value},"headers":${headers}}`);
+
+const routingOf = ({ tenant, priority }: GivenJob): Routing | null =>
+  tenant || priority ? { ...(tenant && { tenant }), ...(priority && { priority }) } : null;
+
+export const completeJobs = directRoute(api.completeJobs, async ({ edge, ctx, params: { name }, body, write }) => {
+  const jobs = body.jobs.map((job) => job && { item: job.receipt, message: outcomeFor(job.result) });
+  const reply = await writeBatch(
+    edge,
+    ctx,
+    jobs,
+    (receipts) => ({ kind: 'completeJobs', queue: name, receipts }),
+    write,
+  );
+  return { left_out: reply.leftOut };
+});
+
+/** The jobs that are undefined are left out. The places in the result count them too. */
+async function writeBatch<Item>(
+  edge: WriteNeeds,
+  ctx: Exchange,
+  jobs: readonly (Passed<Item> | undefined)[],
+  requestFor: (items: Item[]) => BatchRequest,
+  options: WriteOptions,
+): Promise<BatchReply> {
+  const passed = jobs.filter((job) => job !== undefined);
+  if (passed.length === 0) {
+    setHeaders(ctx, { 'Lamport-Time': options.lamportTime ?? 0 });
+    return { known: [], leftOut: [...jobs.keys()] };
+  }
+  const step = { head: requestFor(passed.map(({ item }) => item)), messages: passed.map(({ message }) => message) };
+  const { at, steps } = orThrow(await write(edge, [step], options));
+  const reply: BatchReply = JSON.parse(`${steps?.[0]?.messages[0] ?? orThrow(await firstMessageAt(edge, at))}`);
+  setHeaders(ctx, { 'Lamport-Time': nextToken(options.lamportTime, at + timesOfBatch(passed.length, reply) - 1) });
+  return passed.length === jobs.length ? reply : withAllPlaces(reply, jobs);
+}
+
+/** Turns places among the jobs that were passed on into places among all jobs. */
+function withAllPlaces({ known, leftOut }: BatchReply, jobs: readonly unknown[]): BatchReply {
+  const passed = [...jobs.keys()].filter((place) => jobs[place]);
+  const others = [...jobs.keys()].filter((place) => !jobs[place]);
+  const placeOf = (i: number): number => passed[i] as number;
+  return { known: known.map(placeOf), leftOut: [...others, ...leftOut.map(placeOf)].sort((a, b) => a - b) };
+}

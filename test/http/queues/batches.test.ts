@@ -1,0 +1,102 @@
+/** Adding and completing jobs in batches over HTTP (R95). */
+
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';
+import { largeWrites } from '../../support/testCluster.ts';
+import { append, get } from '../jobCalls.ts';
+import { anyReceipt, bodyOf, QueueCalls } from './queueCalls.ts';
+
+const Batches = suite('batches of jobs over HTTP');
+const test = clusterTests(Batches, { ...largeWrites, nodes: 1 });
+
+const jobsWith = (...ids: string[]) => ({ jobs: ids.map((id) => ({ id, value: id })) });
+
+test('a batch stores what the library would append, and declares no queue', async ([node]) => {
+  const queue = new QueueCalls(node, 'stored');
+  const job = '{"priority":1,"headers":{"h":"1"},"id":"a/b","tenant":"acme","value":12345678901234567890}';
+  assert.equal(await queue.post('/add-many', `{"jobs":[${job}]}`), { known: [], left_out: [] });
+  const stored = await callAt(node, '/v1/stream/jobs/stored/a%252Fb?offset=-1');
+  assert.is(`${stored.body}`.trim(), '[{"value":12345678901234567890,"headers":{"h":"1"}}]');
+  assert.is(errorOf(await queue.call('GET', '')), '404 QUEUE_NOT_FOUND');
+  await queue.put();
+  const { state, tenant, priority, headers } = await queue.status('a/b');
+  assert.equal([state, tenant, priority, headers], ['waiting', 'acme', 1, { h: '1' }]);
+  assert.is((await get(node, 'streams?prefix=jobs/stored/'))[0]?.keep, true);
+});
+
+test('a job that is known or cannot be added does not fail its neighbours', async ([node]) => {
+  const queue = new QueueCalls(node, 'mixed');
+  await queue.add('old');
+  await callAt(node, '/v1/stream/jobs/mixed/closed', { method: 'PUT', headers: { 'Stream-Closed': 'true' } });
+  const jobs = [
+    { id: 'a', value: 1, priority: 0 },
+    { id: 'old', value: 2 },
+    { id: 'a', value: 3 },
+    { id: 'closed', value: 4 },
+    { id: '/'.repeat(100), value: 5 },
+    { id: 'a', value: 6 },
+    { id: 'b', value: 7, after_ms: 1 },
+    { value: 8 },
+    null,
+    { id: 'c', value: null },
+  ];
+  assert.equal(await queue.post('/add-many', { jobs }), { known: [1, 5], left_out: [0, 3, 4, 6, 7, 8] });
+  assert.equal(await queue.ids(), ['a', 'c', 'old']);
+  assert.is((await queue.get('/job?id=a&value=true')).value, 3);
+  assert.equal(await queue.post('/add-many', { jobs: [{}, 1] }), { known: [], left_out: [0, 1] });
+});
+
+test('a batch completes the jobs that are simple, and wakes those who wait for them', async ([node]) => {
+  const queue = new QueueCalls(node, 'work');
+  await queue.add('failed');
+  await queue.run('/fail', { error: 'no', retry_after_ms: 0 });
+  await queue.post('/add-many', jobsWith('plain', 'cancelled'));
+  await queue.add('line', { sequence: 's' });
+  const receipts = new Map<unknown, unknown>();
+  while (receipts.size < 4) await queue.claim().then(({ id, receipt }) => receipts.set(id, receipt));
+  await queue.post('/job/cancel', { id: 'cancelled' });
+  const waiting = queue.post('/outcomes', { ids: ['plain'] });
+  const jobs = ['typo', 'plain', 'cancelled', 'line', 'plain', 'failed'].map((id) => ({
+    receipt: receipts.get(id) ?? id,
+    ...(id !== 'failed' && { result: id }),
+  }));
+  assert.equal(await queue.post('/complete-many', { jobs }), { left_out: [0, 2, 3, 4] });
+  assert.equal(await waiting, { outcomes: [{ id: 'plain', state: 'done', result: 'plain' }] });
+  assert.equal(await queue.counts(), { running: 1, done: 2, cancelled: 1 });
+  assert.is(((await queue.status('failed')).attempts as unknown[]).length, 2);
+  const missing = new QueueCalls(node, 'missing');
+  assert.equal(await missing.post('/complete-many', { jobs: [{ receipt: anyReceipt }] }), { left_out: [0] });
+});
+
+test(
+  'a repeated key gets the first answer and its time at every node, and writes nothing',
+  async (nodes) => {
+    const queues = nodes.map((node) => new QueueCalls(node, 'q'));
+    const queue = queues[0] as QueueCalls;
+    await queue.add('old');
+    async function repeat(path: string, body: object, expected: object, lastJob: string): Promise<void> {
+      const send = (each: QueueCalls) => each.withKey(path).call('POST', path, body);
+      const answers = await Promise.all(queues.map(send));
+      for (const each of queues) answers.push(await send(each));
+      const { headers } = await callAt(nodes[0], `/v1/stream/jobs/q/${lastJob}`, { method: 'HEAD' });
+      for (const answer of answers) {
+        assert.equal(bodyOf(answer), expected);
+        assert.is(Number(answer.headers['lamport-time']), Number.parseInt(`${headers['stream-next-offset']}`, 10));
+      }
+    }
+    await repeat('/add-many', jobsWith('a', 'old', '', 'b'), { known: [1], left_out: [2] }, 'b');
+    const jobs = [{ receipt: (await queue.claim()).receipt }, { receipt: anyReceipt }];
+    await repeat('/complete-many', { jobs }, { left_out: [1] }, 'old');
+    assert.equal(await queue.counts(), { waiting: 2, done: 1 });
+    const other = await queue.withKey('/add-many').call('POST', '/add-many', jobsWith('c'));
+    assert.match(errorOf(other), 'KEY_REUSED');
+  },
+  { nodes: 3 },
+);
+
+test('an append says which log format the cluster has', async ([node]) => {
+  assert.is((await append(node, { stream: 'a', values: [1] })).headers['log-format'], '9');
+});
+
+Batches.run();
