@@ -92,6 +92,8 @@ export const formatOfSharedLeases = 7;
 export const formatOfSupervision = 8;
 /** From this one on, the nodes keep the state of each job of a declared queue. */
 export const formatOfQueues = 8;
+/** From this one on, they take the adds and the completions of plain jobs in batches. */
+export const formatOfBatches = 9;
 
 // ---------------------------------------------------------------------------------------------------------- sockets
 

@@ -92,6 +92,14 @@ export type JobOutcomes = Parsed<AnswerOf<typeof awaitJobs>>;
 /** The result of one step of counting, retrying or cancelling jobs. */
 export type JobCount = AnswerOf<typeof retryJobs | typeof cancelJobs>;
 
+export interface AddedJobs {
+  readonly known: readonly number[];
+  readonly left_out: readonly number[];
+}
+
+export interface CompletedJobs {
+  readonly left_out: readonly number[];
+}
 export type QueueBody = SentBodyOf<typeof putQueue>;
 export type JobIdsBody = SentBodyOf<typeof awaitJobs>;
 export type JobFilterBody = SentBodyOf<typeof retryJobs>;

@@ -103,6 +103,8 @@ export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 export class Nodes {
   readonly runtime: Runtime;
   readonly urls: readonly string[];
+  /** The cluster's log format, as the answer to the last append has said. Nodes up to 0.11.0 do not say it there. */
+  format = 0;
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;

@@ -26,7 +26,7 @@ interface Occupant {
   waits: number;
 }
 
-class Slot {
+export class Slot {
   static #count = 0;
   readonly name = `handlerInSlot${++Slot.#count}`;
   readonly run = Object.defineProperty(async (handle: () => unknown) => await handle(), 'name', { value: this.name });
@@ -66,17 +66,17 @@ export class Deadlocks {
     return () => watchers.delete(this.#noteWait);
   }
 
-  async run(lease: LeaseControl, sequence: string | undefined, handle: () => unknown): Promise<unknown> {
+  /** Run the handler in the slot that this returns, and then leave that. */
+  enter(lease: LeaseControl, sequence: string | undefined): Slot {
     const slot = this.#free.pop() ?? new Slot();
     this.#occupants[slot.name] = { lease, sequence, waits: 0 };
     this.#running++;
-    try {
-      return await slot.run(handle);
-    } finally {
-      this.#running--;
-      this.#occupants[slot.name] = undefined;
-      this.#free.push(slot);
-    }
+    return slot;
+  }
+  leave(slot: Slot): void {
+    this.#running--;
+    this.#occupants[slot.name] = undefined;
+    this.#free.push(slot);
   }
 
   readonly #noteWait: WaitWatcher = (queue, job) => {

@@ -1,12 +1,12 @@
 /** Runs the application's handler for a job, with its schema and its callbacks. */
 
 import { PermanentFailure } from '../errors.ts';
-import type { Append, Delivery } from '../types.ts';
-import type { LeaseControl } from '../workers/plan.ts';
+import type { Delivery } from '../types.ts';
+import { Completion, type LeaseControl } from '../workers/plan.ts';
 import { reasonOf } from '../workers/reasons.ts';
 import { checkJson, validated } from './checks.ts';
 import type { WorkerContext } from './context.ts';
-import type { Deadlocks } from './deadlocks.ts';
+import type { Deadlocks, Slot } from './deadlocks.ts';
 import { isJob, type JobMessage } from './layout.ts';
 import { type JobFacts, Run } from './run.ts';
 import type { JobHandler, QueueWorkerOptions } from './types.ts';
@@ -24,11 +24,6 @@ export interface Turn {
 /** The application's code. */
 interface Application extends Pick<QueueWorkerOptions<never, never>, 'onDone' | 'onFailed'> {
   readonly handle: JobHandler<never, unknown>;
-}
-
-interface Success {
-  readonly result: unknown;
-  readonly attached: readonly Append[];
 }
 
 /** Call it as soon as a message is delivered. What the library does before the handler counts neither as its start nor as its time. */
@@ -54,7 +49,7 @@ export class Runner {
   }
 
   /** Calls the handler. Resolves with undefined if the job was cancelled meanwhile. */
-  async run({ message, lease, noteStart }: Turn, facts: JobFacts): Promise<Success | undefined> {
+  async run({ message, lease, noteStart }: Turn, facts: JobFacts): Promise<Completion | undefined> {
     const { schema } = this.#context;
     const { stored } = facts;
     const run = new Run(this.#context, message, lease, facts);
@@ -63,20 +58,23 @@ export class Runner {
     const failed = onFailed && ((error: unknown, isLast: boolean) => onFailed(job, asError(error), { isLast }));
     if (failed) lease.observe({ failed });
     lease.restartDeadline();
+    let slot: Slot | undefined;
     try {
       if (schema) Object.assign(job, { value: await permanentIfInvalid(async () => validated(schema, stored.value)) });
-      const handling = this.#deadlocks.run(lease, stored.sequence, () => handle(job));
+      slot = this.#deadlocks.enter(lease, stored.sequence);
+      const handling = slot.run(() => handle(job));
       noteStart();
       const result = await handling;
       if (run.isCancelled) return undefined;
       checkResult(result, lease);
       if (onDone) lease.observe({ failed, done: () => onDone(job, result as never) });
-      return { result, attached: run.attached };
+      return new Completion(result, run.attached);
     } catch (error) {
       run.hasFailed = true;
       if (run.isCancelled) return undefined;
       throw error;
     } finally {
+      if (slot) this.#deadlocks.leave(slot);
       lease.clearDeadline();
       run.end();
     }

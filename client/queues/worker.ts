@@ -2,7 +2,7 @@
 import { folderOf } from '../../actors/protocol/jobs/names.ts';
 import type { Consumer } from '../types.ts';
 import { workerOptions } from '../workers/options.ts';
-import { Completion, type Handled, type LeasedJob } from '../workers/plan.ts';
+import type { Completion, LeasedJob } from '../workers/plan.ts';
 import { checkOptions } from './checks.ts';
 import type { QueueContext } from './context.ts';
 import { Deadlocks } from './deadlocks.ts';
@@ -56,10 +56,10 @@ export function workOnQueue(...[context, handle, options]: Parameters<Work>): Co
 }
 
 /** Handles a message that the nodes have marked as a job. They refuse its result if it has been cancelled, so nothing is read. */
-async function runJob(context: QueueContext, runner: Runner, turn: Turn, job: LeasedJob): Promise<Handled> {
+function runJob(context: QueueContext, runner: Runner, turn: Turn, job: LeasedJob): Promise<Completion | undefined> {
   const { id, record: recordId = id, added_at: addedAt, due } = job;
   const { message } = turn;
-  const success = await runner.run(turn, {
+  return runner.run(turn, {
     stored: jobIn(message),
     id,
     recordId,
@@ -67,5 +67,4 @@ async function runJob(context: QueueContext, runner: Runner, turn: Turn, job: Le
     due: due ? new Date(due) : message.due,
     watch: async (signal) => (await outcomeOf(context, recordId, { signal })).state === 'cancelled',
   });
-  return success ? new Completion(success.result, success.attached) : [];
 }

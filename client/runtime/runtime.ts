@@ -2,6 +2,7 @@
  * The library's one port. Time, randomness and connections enter only through it, so the simulator can run the real library from
  * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
  */
+import { soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
 /** Each process has one runtime, which all its clients share. */
@@ -12,6 +13,8 @@ export interface Runtime {
   monotonicNow(): number;
   /** Calls back once after `ms`. Returns the function that cancels the timer. A background timer keeps no program alive. */
   setTimer(ms: number, callback: () => void, isBackground?: boolean): () => void;
+  /** Calls back once the event loop has read all that has arrived. Where a platform cannot tell, that is the end of the tick. */
+  afterTurn(callback: () => void): void;
   /** Returns a number in [0, 1) with 32 random bits. Idempotency keys are made of these, so they must be unpredictable. */
   random(): number;
   readonly fetch: typeof fetch;
@@ -38,6 +41,7 @@ export const standardRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
+  afterTurn: (callback) => soon(callback),
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,

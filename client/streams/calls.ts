@@ -162,6 +162,7 @@ function appendRequest(
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body, canJoin: true }),
     read: async ({ response }) => {
       const { offsets, not_kept: notKept, duplicates: dropped } = Object(await response.json());
+      source.nodes.format = Number(response.headers.get('log-format'));
       Object.assign(duplicates, dropped);
       noticeNotKept(source, notKept);
       if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
@@ -210,6 +211,15 @@ export interface EncodedAppend {
   readonly items: string[];
   /** The members of `timers`, by name. */
   readonly timers: Map<string, string> | undefined;
+}
+
+/** A value of an append that is JSON already. */
+export class EncodedValue {
+  readonly json: string;
+
+  constructor(json: string) {
+    this.json = json;
+  }
 }
 
 /** JSON would turn NaN and Infinity into null, which means no time to live. As text, the node refuses them. */
@@ -267,7 +277,8 @@ const encodeTimers = (timers: NonNullable<Append['timers']>): Map<string, string
       return [name, `${JSON.stringify(name)}:${timer === null ? null : `${due}${encode(timer.value)}}`}`];
     }),
   );
-const { encode } = json();
+const { encode: toJson } = json();
+const encode = (value: unknown): string => (value instanceof EncodedValue ? value.json : toJson(value));
 
 export const appendsJson = (appends: readonly EncodedAppend[]): string =>
   `"appends":[${appends.map(({ head, items, timers }) => `${head}${items}]${timers?.size ? `,"timers":{${[...timers.values()]}}` : ''}}`)}]`;

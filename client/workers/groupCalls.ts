@@ -21,6 +21,7 @@ import type { Limit, WorkerOptions } from '../types.ts';
 import type {
   AcknowledgementBody,
   ClaimBody,
+  CompletedJobs,
   FailureBody,
   GroupBody,
   GroupSettingsJson,
@@ -93,6 +94,7 @@ const renewalJson = (body: RenewalBody): string => JSON.stringify(body);
 export class GroupCalls {
   outages: OutageWatcher | undefined;
   readonly #source: StreamSource;
+  readonly #group: string;
   readonly #path: string;
   readonly #stopping: Signal;
   readonly #abandoned: Signal;
@@ -110,6 +112,7 @@ export class GroupCalls {
    */
   constructor(source: StreamSource, group: string, stopping: Signal, abandoned: Signal, waits = true) {
     this.#source = source;
+    this.#group = group;
     this.#path = groupPathOf(group);
     this.#stopping = stopping;
     this.#abandoned = abandoned;
@@ -149,6 +152,11 @@ export class GroupCalls {
     const { limit, tenant_limit: tenantLimit } = this.#settings ?? {};
     if (supervised) return limited === true;
     return !!(limit?.concurrency || (tenant !== undefined && tenantLimit?.concurrency));
+  }
+
+  /** Whether the group had any limit at the worker's start. */
+  get hasLimits(): boolean {
+    return !!(this.#settings?.limit ?? this.#settings?.tenant_limit);
   }
 
   get format(): number {
@@ -256,6 +264,12 @@ export class GroupCalls {
     );
   }
 
+  /** Completes jobs of the queue that has the group's name, in one write. Resolves with the places of those that were left out. */
+  async completeMany(jobs: readonly string[]): Promise<readonly number[]> {
+    const answer = await this.#call<CompletedJobs>('/complete-many', `{"jobs":[${jobs}]}`, 'left_out');
+    return (answer as CompletedJobs).left_out;
+  }
+
   /** Ends a lease without handling a message. Only a shared one can keep its place, and only a supervised one can rest. */
   giveBack({ receipt, shared }: Lease, to: 'place' | 'back' | number): Promise<unknown> {
     const fields = typeof to === 'number' ? { rest_ms: to } : { keep_place: to === 'place' ? shared : undefined };
@@ -281,7 +295,9 @@ export class GroupCalls {
     const source = this.#source;
     const { runtime } = source;
     const isClaim = action === '/claim';
-    const isSettling = action === '/ack' || action === '/fail';
+    const isBatch = action === '/complete-many';
+    const isSettling = action === '/ack' || action === '/fail' || isBatch;
+    const path = isBatch ? `/v1/queues/${this.#group}` : this.#path;
     const headers = isSettling ? jsonHeaders(source) : jsonType;
     const cancel = new Stop();
     const watchdog = new Watchdog(source.nodes);
@@ -308,11 +324,11 @@ export class GroupCalls {
         if (activeAt >= (failingSince ?? Infinity) + outageMs) outages?.outage(tries.late);
         isShortTry = tryMs <= readerCheckMs;
         return {
-          path: `${this.#path}${action}?${query ?? `timeout=${tryMs}`}`,
+          path: `${path}${action}?${query ?? `timeout=${tryMs}`}`,
           method: action ? 'POST' : 'PUT',
           headers,
           body,
-          canJoin: isSettling,
+          canJoin: isSettling && !isBatch,
         };
       },
       read: async ({ response }) => {

@@ -13,13 +13,18 @@ const maxStreams = 100;
 const maxCount = 9_999;
 const maxTimers = 1_000;
 
+/** What the results for one stream have in common. */
+interface Joined {
+  readonly isBinary: boolean;
+  readonly routing: string;
+  readonly finishes: boolean;
+}
+
 export class Results {
   /** Each with the place of its message in the lease. */
   #appends: { readonly message: number; readonly stream: string; readonly encoded: EncodedAppend }[] = [];
-  /** Whether each stream gets bytes or JSON. */
-  readonly #isBinary = new Map<string, boolean>();
-  readonly #routings = new Map<string, string>();
-  readonly #finished = new Set<string>();
+  /** Most leases have no results, so this is made on demand. */
+  #streams: Map<string, Joined> | undefined;
   /** The results of each message as its handler returned them, and the streams of `ifNew` that a node has found to exist. */
   readonly #returned: (readonly Append[])[] = [];
   readonly #known: readonly string[];
@@ -62,24 +67,24 @@ export class Results {
       const expected = append.ifNew ? '-1' : (append.expected ?? append.expectedTimers);
       const { head, items, timers } = encoded;
       const isBinary = isBytes(values?.[0]);
-      const isNew = !this.#isBinary.has(stream);
-      // The joined values have one tenant and one priority.
       const routing = `${priority} ${tenant}`;
-      if (!isNew && this.#routings.get(stream) !== routing && (tenant ?? priority) !== undefined) return false;
-      if (isNew) this.#routings.set(stream, routing);
+      this.#streams ??= new Map();
+      const joined = this.#streams.get(stream);
+      const isNew = !joined;
+      // The joined values have one tenant and one priority.
+      if (joined && joined.routing !== routing && (tenant ?? priority) !== undefined) return false;
       // A node checks `expected` once for the joined values, so it cannot apply to the later ones.
-      if (!isNew && (this.#isBinary.get(stream) !== isBinary || expected !== undefined)) return false;
+      if (joined && (joined.isBinary !== isBinary || expected !== undefined)) return false;
       // A finish applies to the joined values too, so it would make the groups pass the later ones.
-      if (!isNew && (append.finish || this.#finished.has(stream))) return false;
-      if (append.finish) this.#finished.add(stream);
+      if (joined && (append.finish || joined.finishes)) return false;
+      if (isNew) this.#streams.set(stream, { isBinary, routing, finishes: !!append.finish });
       this.hasConditions ||= expected !== undefined;
-      this.#isBinary.set(stream, isBinary);
       this.#count += items.length + Number(isNew);
       this.#bytes += byteLength(isNew ? `${head}${items}]},` : `,${items}`);
       this.#timers += timers?.size ?? 0;
       if (timers) this.#bytes += byteLength(`,"timers":{${[...timers.values()]}}`);
     }
-    if (this.#bytes > maxBytes || this.#count > maxCount || this.#isBinary.size > maxStreams) return false;
+    if (this.#bytes > maxBytes || this.#count > maxCount || (this.#streams?.size ?? 0) > maxStreams) return false;
     if (this.#timers > maxTimers) return false;
     this.#appends.push(...added);
     this.#returned.push(returned);

@@ -1,7 +1,7 @@
 /** What a lease is to be settled with: the results of the messages that have succeeded, and the failure of the next one. Pure. */
 import { acceptedWait, isPermanentFailure, isRetryLater, type LogError } from '../errors.ts';
 import type { FailureFields } from './groupCalls.ts';
-import { Completion, isValidResult, Settling, type SettlingHooks } from './plan.ts';
+import { Completion, isValidResult, type Observer, Settling, type SettlingHooks } from './plan.ts';
 import { reasonOf } from './reasons.ts';
 import type { Refusal } from './refusals.ts';
 import { Results } from './results.ts';
@@ -12,6 +12,7 @@ export interface Failure {
   readonly cause: unknown;
   /** Whether the handler has returned, and only its results have failed. */
   readonly hasRun: boolean;
+  isReported?: true;
 }
 
 const tooLarge = 'the results do not fit in one write';
@@ -22,6 +23,11 @@ export class Settlement {
   hooks: SettlingHooks | undefined;
   /** The `outcome` of a job that has succeeded. */
   outcomeJson: string | undefined;
+  /** If the lease is given back, its stream keeps its place in the queue, goes to the back, or rests for so many milliseconds. */
+  returnsTo: 'place' | 'back' | number = 'place';
+  /** A write of the handler that should go first. */
+  earlierWrite: Promise<unknown> | undefined;
+  observer: Observer | undefined;
   /** Whether the group ever gives up on a message by itself. */
   readonly #limitsTries: boolean;
 
@@ -29,8 +35,16 @@ export class Settlement {
     this.#limitsTries = limitsTries;
   }
 
+  /** The number of messages that have succeeded. */
+  get handled(): number {
+    return this.results.messages;
+  }
   get isEmpty(): boolean {
     return this.results.isEmpty && !this.outcomeJson;
+  }
+  /** The group or the tenant that the handler has asked to hold back. */
+  get hold(): FailureFields['hold'] {
+    return this.failure?.fields.hold;
   }
   /** Whether the application's own results expect an offset. */
   get hasConditions(): boolean {

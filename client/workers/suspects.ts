@@ -16,8 +16,8 @@ const maxHoldMs = 10_000;
 
 /** A worker, as the others in its process see it. */
 export interface Neighbour {
-  /** Each lease that is running: when it began, and the promise of its handlers. */
-  runs(): Iterable<{ readonly beganAt: number; readonly handling: Promise<void> }>;
+  /** Each lease that is running: when it began, and a promise that resolves when its run is over. */
+  runs(): Iterable<{ readonly beganAt: number; readonly over: Promise<void> }>;
   /** Called when a hold begins or ends, and when the process can take the next suspect. */
   wake(): void;
   /** Called between handlers that block the event loop. */
@@ -68,8 +68,8 @@ export class Suspects {
     await sleep(runtime, this.#nextHoldAt - runtime.monotonicNow(), signal);
     this.#heldSince = runtime.monotonicNow();
     this.#wakeAll();
-    for (const { beganAt, handling } of [...this.workers].flatMap((worker) => [...worker.runs()]))
-      await within(runtime, beganAt + maxHoldMs - runtime.monotonicNow(), handling, signal);
+    for (const { beganAt, over } of [...this.workers].flatMap((worker) => [...worker.runs()]))
+      await within(runtime, beganAt + maxHoldMs - runtime.monotonicNow(), over, signal);
     this.#cancelTimer = runtime.setTimer(maxHoldMs, () => this.#endHold());
   }
 

@@ -1,7 +1,7 @@
 /**
  * A worker of a consumer group, with its pool of slots.
  *
- *   claim --> waiting leases --a free slot--> running (heldLease.ts) --> settling: ack or fail, with all results
+ *   claim (claim.ts) --> its leases (heldLease.ts) wait --a free slot--> run (leaseRun.ts) --> settle: ack or fail, with all results
  *
  * Nodes accept results only together with the current lease (R53, R54). So whatever a worker repeats or sends too late, the results
  * of a message are in the log once, and the next lease need not wait for an acknowledgement.
@@ -19,8 +19,12 @@ import { type StreamSource, tooOld } from '../streams/calls.ts';
 import type { Lease } from '../wire.ts';
 import { Blocking } from './blocking.ts';
 import { Callbacks } from './callbacks.ts';
+import { Claim } from './claim.ts';
+import { Completions } from './completions.ts';
+import type { LeaseContext } from './context.ts';
 import { GroupCalls } from './groupCalls.ts';
-import { HeldLease, type LeaseContext } from './heldLease.ts';
+import type { HeldLease } from './heldLease.ts';
+import type { LeaseRun } from './leaseRun.ts';
 import { LookAhead, maxWaitingMs } from './lookAhead.ts';
 import type { Crew, GroupWork } from './plan.ts';
 import type { Reporter } from './reporter.ts';
@@ -28,7 +32,7 @@ import { needsShare, Shares } from './shares.ts';
 import { type Neighbour, Suspects } from './suspects.ts';
 import { Yielding } from './yielding.ts';
 
-/** One timer checks the deadlines of all leases. */
+/** One timer checks the deadlines of all claims and runs. */
 const checkEveryMs = 25;
 /** After a worker has left a suspect to others, it rests for at most this long. Its next claim might bring the same lease. */
 const restMs = 1_000;
@@ -58,12 +62,13 @@ export class Worker implements Busy, Neighbour {
   /** The number of leases that the claims in flight ask for. */
   #asked = 0;
 
-  /** All leases that have not been settled. */
-  readonly #held = new TurnoverSet<HeldLease>();
-  /** Those of them that wait for a slot. One that must run alone is not among them. */
+  /** The claims with leases that have not been settled, and the number of those leases. */
+  readonly #claims = new TurnoverSet<Claim>();
+  #held = 0;
+  /** The leases that wait for a slot. One that must run alone is not among them. */
   readonly #waiting = new TurnoverSet<HeldLease>();
-  /** The runs of those that take up a slot. */
-  readonly #running = new TurnoverSet<{ readonly beganAt: number; readonly handling: Promise<void> }>();
+  /** The runs that take up a slot. */
+  readonly #running = new TurnoverSet<LeaseRun>();
   /** For each lease that has begun, a promise that resolves when it is settled. */
   readonly #begun = new TurnoverSet<Promise<void>>();
   /** The leases whose hold has not reached the nodes yet. */
@@ -93,12 +98,25 @@ export class Worker implements Busy, Neighbour {
     let pausing: Promise<void> | undefined;
     // Each refusal is an entry in the log. So all leases share one pause, and together repeat at most 100 a second.
     const pause = (): Promise<void> =>
-      (pausing ??= sleep(runtime, 500 + 10 * this.#held.size, stopping).then(() => {
+      (pausing ??= sleep(runtime, 500 + 10 * this.#held, stopping).then(() => {
         pausing = undefined;
       }));
     const yielding = new Yielding(runtime);
     const callbacks = Callbacks.of(source);
-    this.#context = { runtime, calls, work, handlerMs, stopping, closing, yielding, reporter, callbacks, pause };
+    const completions = new Completions(runtime, calls);
+    this.#context = {
+      runtime,
+      calls,
+      completions,
+      work,
+      handlerMs,
+      stopping,
+      closing,
+      yielding,
+      reporter,
+      callbacks,
+      pause,
+    };
     this.#source = source;
     this.#crew = crew;
     this.#concurrency = concurrency;
@@ -130,18 +148,21 @@ export class Worker implements Busy, Neighbour {
   }
   /** Aborts the signals of the handlers, so that their leases can be given back. */
   interrupt(): void {
-    if (this.#held.size === 0) return;
+    if (this.#held === 0) return;
     const reason = closed();
-    for (const held of this.#held) held.close(reason, handlerGraceMs);
+    for (const held of this.#leases()) held.close(reason, handlerGraceMs);
   }
   /** A lease that ran out would count as a crash, so the worker first gets a moment to give its leases back. */
   async abandon(): Promise<void> {
-    if (this.#held.size > 0 && !this.#skipsGrace) {
+    if (this.#held > 0 && !this.#skipsGrace) {
       this.interrupt();
       await within(this.#context.runtime, closeGraceMs, Promise.allSettled([this.idle]));
     }
     this.#abandoned.abort(closed());
-    for (const held of this.#held) held.abandon(this.#abandoned.reason as Error);
+    for (const held of this.#leases()) held.abandon(this.#abandoned.reason as Error);
+  }
+  #leases(): HeldLease[] {
+    return [...this.#claims].flatMap(({ leases }) => [...leases]);
   }
 
   runs(): ReturnType<Neighbour['runs']> {
@@ -153,7 +174,7 @@ export class Worker implements Busy, Neighbour {
   }
   hurryRenewals(now: number): void {
     this.#source.nodes.excuseSilence();
-    for (const { renewals } of this.#held) renewals.hurry(now);
+    for (const claim of this.#claims) claim.hurry(now);
   }
 
   async #run(): Promise<void> {
@@ -205,7 +226,7 @@ export class Worker implements Busy, Neighbour {
       else if (this.#running.size < this.#concurrency) void this.#start(held);
       else if (this.#holders.size === 0) break;
     }
-    const held = this.#held.size;
+    const held = this.#held;
     // Open claims go on, and what they bring is given back. Aborting one could lose its answer, which would count as a crash.
     if (this.#nextAlone && (isStopping || held === 1)) {
       void this.#startAlone(this.#nextAlone);
@@ -234,9 +255,10 @@ export class Worker implements Busy, Neighbour {
     const now = this.#context.runtime.monotonicNow();
     this.#blocking.tick(now);
     if (this.#owesClaims) this.#advanceSoon();
-    for (const held of this.#held) held.check(now);
+    for (const run of this.#running) run.check(now);
+    for (const claim of this.#claims) claim.check(now);
     for (const held of this.#waiting) {
-      if (now - held.receivedAt < maxWaitingMs && this.#returning === 0) continue;
+      if (now - held.claim.receivedAt < maxWaitingMs && this.#returning === 0) continue;
       this.#lookAhead.reset(); // The handlers have become slower than we thought.
       void this.#returnInOrder(held);
     }
@@ -256,9 +278,12 @@ export class Worker implements Busy, Neighbour {
       if (!first) return;
       yielding.noteLoopRan();
       this.#lookAhead.noteAnswer(first);
-      const now = runtime.monotonicNow();
-      const isStale = Math.min(now - sentAt, this.#blocking.unreadMs(now)) > calls.leaseMsOf(first) / 3;
-      for (const lease of [first, ...(first.more ?? [])]) this.#take(lease, isStale);
+      const claim = new Claim(first, this.#context);
+      const { receivedAt, leaseMs } = claim;
+      const isStale = Math.min(receivedAt - sentAt, this.#blocking.unreadMs(receivedAt)) > leaseMs / 3;
+      this.#claims.add(claim);
+      this.#held += claim.leases.size;
+      for (const held of claim.leases) this.#take(held, isStale);
     } catch (error) {
       this.#failed(error as LogError);
     } finally {
@@ -268,12 +293,11 @@ export class Worker implements Busy, Neighbour {
   }
 
   /** A stale lease has waited so long to be read that it may have run out. */
-  #take(lease: Lease, isStale: boolean): void {
-    const held = new HeldLease(lease, this.#context);
-    this.#held.add(held);
+  #take(held: HeldLease, isStale: boolean): void {
+    const { lease, claim } = held;
     if (isStale) this.#giveBack(held);
     else if (this.#stopping.aborted || this.#suspects.holdsBack(this)) this.#waiting.add(held);
-    else if (needsShare(lease) && !this.#shares.admit(lease, held.receivedAt)) this.#leaveToOthers(held);
+    else if (needsShare(lease) && !this.#shares.admit(lease, claim.receivedAt)) this.#leaveToOthers(held);
     else if (!lease.alone) this.#waiting.add(held);
     else if (this.#suspects.isTaken) this.#leaveToOthers(held);
     else {
@@ -285,8 +309,10 @@ export class Worker implements Busy, Neighbour {
   /** Gives back a suspect that cannot run now, in such a way that it does not block this worker. */
   #leaveToOthers(held: HeldLease): void {
     const { runtime } = this.#context;
-    const { lease, receivedAt } = held;
-    held.returnsTo = lease.supervised ? this.#shares.restMsFor(lease, receivedAt, runtime.random()) : 'back';
+    const { lease, claim, settlement } = held;
+    settlement.returnsTo = lease.supervised
+      ? this.#shares.restMsFor(lease, claim.receivedAt, runtime.random())
+      : 'back';
     this.#giveBack(held);
     // Before log format 8 a stream cannot rest, so the worker does.
     if (lease.supervised || this.#endRest) return;
@@ -313,23 +339,22 @@ export class Worker implements Busy, Neighbour {
 
   async #runAndSettle(held: HeldLease): Promise<void> {
     const { runtime, work } = this.#context;
-    const beganAt = runtime.monotonicNow();
-    const handling = held.run();
+    const { settlement } = held;
+    const run = held.begin();
     this.#waiting.delete(held);
-    const run = { beganAt, handling };
     this.#running.add(run);
-    await handling;
+    await run.over;
     const endedAt = runtime.monotonicNow();
     // The next handler may block the event loop too, before any timer has had its turn.
     if (this.#blocking.isBlocked(endedAt)) for (const worker of this.#suspects.workers) worker.hurryRenewals(endedAt);
     const settling = this.#settle(held);
     // The next handler may read what this one has written, or must not begin because of its hold.
-    if (held.hold) await this.#holdBack(held, settling);
-    else if (work.options.max === 1 || held.hasConditions) await settling;
+    if (settlement.hold) await this.#holdBack(held, settling);
+    else if (work.options.max === 1 || settlement.hasConditions) await settling;
     // `concurrency` is a limit too, so a handler that goes on keeps its slot, even if its job is retried elsewhere.
-    const overrun = held.overrun();
+    const overrun = run.overrun();
     if (overrun) await overrun;
-    this.#lookAhead.noteRun(runtime.monotonicNow() - beganAt, held.handled);
+    this.#lookAhead.noteRun(runtime.monotonicNow() - run.beganAt, settlement.handled);
     this.#running.delete(run);
     this.#advanceSoon();
     await settling;
@@ -344,7 +369,7 @@ export class Worker implements Busy, Neighbour {
   }
   #isHeldBack({ lease }: HeldLease): boolean {
     for (const holder of this.#holders)
-      if (holder.hold === 'group' || holder.lease.tenant === lease.tenant) return true;
+      if (holder.settlement.hold === 'group' || holder.lease.tenant === lease.tenant) return true;
     return false;
   }
 
@@ -362,9 +387,14 @@ export class Worker implements Busy, Neighbour {
   }
 
   async #settle(held: HeldLease): Promise<void> {
-    await held.settle().catch((error) => this.#failed(error, held.lease));
+    try {
+      await held.settle();
+    } catch (error) {
+      this.#failed(error as LogError, held.lease);
+    }
     this.#shares.release(held.lease);
-    this.#held.delete(held);
+    this.#held--;
+    if (held.claim.isSettled) this.#claims.delete(held.claim);
     if (held === this.#alone) {
       this.#alone = undefined;
       this.#suspects.settled();

@@ -169,7 +169,7 @@ export class MessageRunner {
     const watch = record === undefined ? undefined : (signal: AbortSignal) => this.#watch(record, signal);
     try {
       const run = await this.#runner.run(turn, { stored, id, recordId: id, addedAt, due, watch });
-      return run && { outcome: { state: 'done', result: run.result } satisfies Outcome, attached: run.attached };
+      return run && { outcome: { state: 'done', result: run.result } satisfies Outcome, attached: run.appends };
     } catch (error) {
       // A cancellation ends the lease on a job's record, but not the one on its sequence.
       const isElsewhere = record !== undefined && record !== message.stream && !message.signal.aborted;

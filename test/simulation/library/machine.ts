@@ -88,6 +88,7 @@ export class AppProcess {
       now: this.host.now,
       monotonicNow: this.host.monotonicNow,
       setTimer: this.host.setTimer,
+      afterTurn: (callback) => void this.host.setTimer(0, callback),
       random: () => dice.next(),
       warn: (text) => journal.tell(`${name} prints: ${text}`),
       fetch: (url, init) => this.#fetch(`${url}`, init),

@@ -1,0 +1,197 @@
+/**
+ * Sends the plain jobs that `add` gets in batches, which all sessions of a client share. A plain job has no sequence, delay or unique key.
+ *
+ * - A batch is never regrouped under another key. A job goes alone only once it is certain that its batch has not added it.
+ * - A job that is invalid, or that its token may not add, is left out by the nodes. It then goes alone, which finds the reason.
+ * - A caller who aborts cannot take its job out of a batch that has been sent, so its outcome is unknown.
+ */
+import { json } from '../codec.ts';
+import { Attempts } from '../connection/attempts.ts';
+import type { Nodes } from '../connection/nodes.ts';
+import type { ReplyHeaders } from '../connection/request.ts';
+import { SessionPosition } from '../connection/sessionPosition.ts';
+import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
+import { formatOfBatches, shortestTryMs } from '../limits.ts';
+import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
+import { isWorker } from '../runtime/cloudflare.ts';
+import { onAbort, Stop } from '../runtime/waiting.ts';
+import { ask, EncodedValue, jsonHeaders, type StreamSource } from '../streams/calls.ts';
+import type { CallOptions } from '../types.ts';
+import type { AddedJobs } from '../wire.ts';
+import { addOne } from './adding.ts';
+import type { PreparedJob } from './types.ts';
+
+interface Add extends Member {
+  readonly source: StreamSource;
+  readonly job: PreparedJob;
+  /** The job's message as it was at the call. The caller may change its value afterwards. */
+  readonly message: string;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (isNew: boolean | Promise<boolean>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** What a node has said about a batch. */
+interface Answer extends AddedJobs {
+  readonly headers: ReplyHeaders;
+}
+
+interface ClientBatches {
+  /** By queue, timeout and log. */
+  readonly batchers: Map<string, Batcher<Add>>;
+  refusedUntil: number;
+}
+const ofClient = /* @__PURE__ */ new WeakMap<Nodes, ClientBatches>();
+const { encode } = json();
+
+/** A request of a Cloudflare Worker must not wait for the call of another. */
+export const mayJoinBatch = ({ nodes }: StreamSource, job: PreparedJob, { signal }: CallOptions): boolean =>
+  nodes.format >= formatOfBatches && !job.finish && !job.unique && !signal?.aborted && !isWorker;
+
+/** Resolves with whether the job is new. */
+export async function addInBatch(
+  source: StreamSource,
+  queue: string,
+  job: PreparedJob,
+  options: CallOptions,
+): Promise<boolean> {
+  const { signal, timeoutMs = source.timeoutMs } = options;
+  const { id, tenant, priority, values } = job;
+  const message = encode(values?.[0]);
+  // A `toJSON` that returns nothing leaves a message without a value.
+  if (!message.startsWith('{"value":')) return addAlone({ source, job, message, signal }, timeoutMs);
+  const json = `${JSON.stringify({ id, tenant, priority }).slice(0, -1)},${message.slice(1)}`;
+  const batcher = batcherFor(source, queue, timeoutMs);
+  return new Promise((resolve, reject) => batcher.add({ json, source, job, message, signal, resolve, reject }));
+}
+
+/** Call it before jobs are added in another way, so that those do not overtake the earlier ones. */
+export function sendOpenBatches({ nodes }: StreamSource): void {
+  for (const batcher of ofClient.get(nodes)?.batchers.values() ?? []) batcher.close();
+}
+
+function addAlone(
+  { source, job, message, signal }: Pick<Add, 'source' | 'job' | 'message' | 'signal'>,
+  timeoutMs: number,
+): Promise<boolean> {
+  return addOne(source, { ...job, values: [new EncodedValue(message)] }, { ...(signal && { signal }), timeoutMs }, {});
+}
+
+function batcherFor({ nodes, runtime, memory }: StreamSource, queue: string, timeoutMs: number): Batcher<Add> {
+  const client = ofClient.get(nodes) ?? { batchers: new Map<string, Batcher<Add>>(), refusedUntil: 0 };
+  const key = `${queue} ${timeoutMs} ${memory.sharingKey}`;
+  const known = client.batchers.get(key);
+  if (known) return known;
+  const batcher = new Batcher<Add>(
+    runtime,
+    ({ source }) => new AddBatch(source, client, queue, timeoutMs).send,
+    () => client.batchers.delete(key),
+  );
+  client.batchers.set(key, batcher);
+  ofClient.set(nodes, client);
+  return batcher;
+}
+
+/** `close()` waits for a batch from the moment that it opens. */
+class AddBatch {
+  readonly idle: Promise<void>;
+  readonly #source: StreamSource;
+  readonly #client: ClientBatches;
+  readonly #queue: string;
+  readonly #until: number;
+  readonly #stop = new Stop();
+  #ended: (() => void) | undefined;
+
+  constructor(source: StreamSource, client: ClientBatches, queue: string, timeoutMs: number) {
+    this.#source = source;
+    this.#client = client;
+    this.#queue = queue;
+    this.#until = source.runtime.now() + timeoutMs;
+    this.idle = new Promise((resolve) => {
+      this.#ended = resolve;
+    });
+    source.busy.add(this);
+  }
+
+  abandon(reason: unknown): void {
+    this.#stop.abort(reason);
+  }
+
+  get #leftMs(): number {
+    return this.#until - this.#source.runtime.now();
+  }
+
+  readonly send = async (all: readonly Add[]): Promise<void> => {
+    const adds = all.filter(({ signal }) => !signal?.aborted);
+    for (const { signal, reject } of all) if (signal?.aborted) reject(new Attempts('write').aborted(signal.reason));
+    try {
+      const isWorthIt = adds.length > 1 && this.#source.runtime.monotonicNow() >= this.#client.refusedUntil;
+      const alone = isWorthIt ? await this.#addTogether(adds) : adds;
+      if (this.#stop.aborted) throw new Attempts('write').aborted(this.#stop.reason);
+      await Promise.all(alone.map((add) => addAlone(add, this.#leftMs).then(add.resolve, add.reject)));
+    } catch (error) {
+      for (const { reject } of adds) reject(errorForOne(error));
+    } finally {
+      this.#source.busy.delete(this);
+      this.#ended?.();
+    }
+  };
+
+  /** Resolves with the jobs that must still go alone. */
+  async #addTogether(adds: readonly Add[]): Promise<readonly Add[]> {
+    let waiting = adds.length;
+    const subscriptions = adds.map(({ signal, reject }) =>
+      onAbort(signal, () => {
+        reject(withOutcome(new Attempts('write').aborted(signal?.reason), 'unknown'));
+        if (--waiting === 0) this.#stop.abort();
+      }),
+    );
+    try {
+      return settle(adds, await this.#ask(adds));
+    } catch (error) {
+      const isRefusal = Object(error).outcome === 'not_done' && !this.#stop.aborted && this.#leftMs > shortestTryMs;
+      if (!isRefusal) throw error;
+      this.#client.refusedUntil = this.#source.runtime.monotonicNow() + refusedForMs;
+      return adds;
+    } finally {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    }
+  }
+
+  #ask(adds: readonly Add[]): Promise<Answer> {
+    // The write must come after all that any of the sessions has seen.
+    const memory = new SessionPosition(this.#source.memory.bookmark);
+    for (const add of adds) memory.noteTime(add.source.memory.lamport);
+    const source = { ...this.#source, memory };
+    const headers = jsonHeaders(source);
+    const body = `{"jobs":[${adds.map(({ json }) => json)}]}`;
+    return ask(source, {
+      until: this.#until,
+      signal: this.#stop,
+      tries: new Attempts('write'),
+      call: (tryMs) => ({ path: `/v1/queues/${this.#queue}/add-many?timeout=${tryMs}`, headers, body }),
+      read: async ({ response }) => {
+        const { known, left_out } = Object(await response.json());
+        if (!Array.isArray(known) || !Array.isArray(left_out)) throw new InvalidAnswer('a confirmation of this write');
+        return { known, left_out, headers: response.headers };
+      },
+    });
+  }
+}
+
+/** Returns the jobs that were left out. */
+function settle(adds: readonly Add[], answer: Answer): Add[] {
+  const known = new Set(answer.known);
+  const leftOut = new Set(answer.left_out);
+  let memory: SessionPosition | undefined;
+  for (const [place, { source, resolve }] of adds.entries()) {
+    if (memory !== source.memory) source.memory.noteAnswer(answer.headers);
+    memory = source.memory;
+    if (!leftOut.has(place)) resolve(!known.has(place));
+  }
+  return adds.filter((_, place) => leftOut.has(place));
+}
+
+/** Each caller gets an error of its own. A batch that is known to be committed may still have left this job out. */
+const errorForOne = (error: unknown): unknown =>
+  error instanceof LogError ? withOutcome(error, error.outcome === 'done' ? 'unknown' : error.outcome) : error;

@@ -1,0 +1,251 @@
+/**
+ * Calls the handler for each message of a lease, and keeps what it returns in the lease's settlement.
+ *
+ *   between <--> handling --interrupt--> stopping --its time is up--> leftBehind
+ *      |                                    |                             |
+ *      '--> ended <---- the handler ends ---'-----------------------------'
+ *
+ * JavaScript cannot end a running function. So an interrupted handler first gets time to heed its signal, and is then left behind: the
+ * run is *over* and the lease can be settled, but the handler keeps its slot for up to one lease time.
+ *
+ * Invariants: one handler runs at a time, and none begins after an interruption. What an interrupted one returns or throws is dropped.
+ */
+
+import { LogError } from '../errors.ts';
+import { sliceMs } from '../limits.ts';
+import { within } from '../runtime/waiting.ts';
+import type { Lease } from '../wire.ts';
+import { deliveryOf } from './delivery.ts';
+import type { HeldLease } from './heldLease.ts';
+import type { LeaseControl, LeasedJob, Observer } from './plan.ts';
+import { readable } from './reasons.ts';
+import { needsShare } from './shares.ts';
+import { Starts } from './starts.ts';
+import { moved, type Transitions } from './states.ts';
+import { reportCrashes, reportFailure } from './tryReports.ts';
+
+/** A supervised lease has this number of `crashes` once its message has crashed a worker while it ran alone (R87). */
+const crashedAlone = 5;
+
+type State =
+  | { readonly name: 'between' | 'ended' }
+  | { readonly name: 'handling'; deadline: number }
+  | { readonly name: 'stopping'; readonly leaveAt: number; readonly slotEndsAt: number }
+  | { readonly name: 'leftBehind'; slotEndsAt: number; freeSlot?: () => void };
+
+const transitions: Transitions<State['name']> = {
+  between: ['handling', 'ended'],
+  handling: ['between', 'stopping'],
+  stopping: ['stopping', 'leftBehind', 'ended'],
+  leftBehind: ['ended'],
+  ended: [],
+};
+const between: State = { name: 'between' };
+const ended: State = { name: 'ended' };
+const nothing = (): void => {};
+
+export class LeaseRun implements LeaseControl {
+  readonly beganAt: number;
+  /** Resolves when the messages are handled, one has failed, the time slice is used up, or the handler is left behind. */
+  readonly over: Promise<void>;
+  /** Only a group that has a rate counts the starts of handlers. */
+  readonly starts: Starts | undefined;
+  readonly #held: HeldLease;
+  readonly #resolveOver: () => void;
+  #state = between;
+  /** Why the run was cut short. That can also happen after it is over, and still aborts the signal. */
+  #interruption: { readonly reason: Error; byClose: boolean } | undefined;
+  /** It is made only if a handler asks for its signal, because that takes longer than many handlers do. */
+  #controller: AbortController | undefined;
+
+  /** The first handler is called after the current function has returned. */
+  constructor(held: HeldLease) {
+    const { lease, context } = held;
+    let resolveOver = nothing;
+    this.over = new Promise((resolve) => {
+      resolveOver = resolve;
+    });
+    this.#resolveOver = resolveOver;
+    this.#held = held;
+    this.beganAt = context.runtime.monotonicNow();
+    this.starts = lease.rate_ms ? new Starts(lease, lease.rate_ms, context) : undefined;
+    void this.#handleAll();
+  }
+
+  get isOver(): boolean {
+    return this.#state.name === 'ended' || this.isLeftBehind;
+  }
+  get isLeftBehind(): boolean {
+    return this.#state.name === 'leftBehind';
+  }
+  /** Whether the handler has ignored its signal when the client closed. */
+  get outlastsClient(): boolean {
+    return this.isLeftBehind && this.#interruption?.byClose === true;
+  }
+
+  #moveTo(next: State): void {
+    const last = this.#state;
+    moved(transitions, last.name, next.name);
+    this.#state = next;
+    if (last.name === 'leftBehind') last.freeSlot?.();
+    else if (this.isOver) this.#resolveOver();
+  }
+
+  // ------------------------------------------------------------------------------------------------------- running
+
+  async #handleAll(): Promise<void> {
+    const held = this.#held;
+    const { lease, settlement } = held;
+    const { runtime, work, handlerMs, stopping, closing, yielding } = held.context;
+    if (needsShare(lease) && !(await held.confirmSuspect())) return this.#end();
+    const isSuspect = needsShare(lease) || lease.alone;
+    // A suspect has just been confirmed, however long it had to wait for that.
+    const sliceEndsAt = (isSuspect ? runtime.monotonicNow() : held.claim.receivedAt) + sliceMs;
+    try {
+      if (lease.crashes || lease.alone) reportCrashes(held);
+      for (const message of lease.messages) {
+        await yielding.ifDue();
+        const now = runtime.monotonicNow();
+        if (stopping.aborted || this.#interruption || now >= sliceEndsAt) break;
+        this.#moveTo({ name: 'handling', deadline: now + handlerMs });
+        this.starts?.expect(message);
+        const handling = work.handle(deliveryOf(message, this), this);
+        this.starts?.noteUnlessDelayed();
+        const returned = await handling;
+        if (this.#interruption) break;
+        this.#moveTo(between);
+        if (!settlement.keep(returned)) break;
+      }
+    } catch (thrown) {
+      const error = readable(thrown);
+      // Closing the client makes a handler's own calls fail, and that is not the message's fault.
+      const isFailure = !this.#interruption && !(closing.aborted && Object(error).code === 'CLOSED');
+      if (isFailure) settlement.fail(error);
+    }
+    this.#end();
+  }
+
+  /** Call it when no handler is running, and none is to begin. */
+  #end(): void {
+    if (this.#state.name === 'handling') this.#moveTo(between);
+    if (this.#state.name !== 'ended') this.#moveTo(ended);
+  }
+
+  // ------------------------------------------------------------------------------------------------------ stopping
+
+  /** Times the handler out, leaves it behind and reports its start, when any of that is due. */
+  check(now: number): void {
+    const state = this.#state;
+    if (state.name === 'handling' && now >= state.deadline) this.#timeOut();
+    if (state.name === 'stopping' && now >= state.leaveAt) this.#leave(state.slotEndsAt);
+    if (!this.isOver) this.starts?.check(now);
+  }
+
+  #timeOut(): void {
+    const held = this.#held;
+    const late = new LogError('TIMEOUT', `the handler took more than ${held.context.handlerMs} ms`);
+    held.settlement.fail(late);
+    reportFailure(held);
+    this.interrupt(late, held.mustRunByItself ? held.claim.leaseMs : 0);
+  }
+
+  /** Aborts the signal, and ends the run. A handler that ignores its signal for `waitMs` is left behind. */
+  interrupt(reason: Error, waitMs: number): void {
+    const { context, claim } = this.#held;
+    const state = this.#state;
+    this.#interruption ??= { reason, byClose: false };
+    if (state.name === 'between') this.#moveTo(ended);
+    else if (state.name === 'handling' || state.name === 'stopping') {
+      const now = context.runtime.monotonicNow();
+      const earlier = state.name === 'stopping' ? state : { leaveAt: Infinity, slotEndsAt: now + claim.leaseMs };
+      const { slotEndsAt } = earlier;
+      this.#moveTo({ name: 'stopping', leaveAt: Math.min(earlier.leaveAt, now + waitMs), slotEndsAt });
+      if (waitMs === 0) this.#leave(slotEndsAt);
+    }
+    this.#controller?.abort(this.#interruption.reason);
+  }
+  /** Like `interrupt`, when the client is closing and its time is up. */
+  close(reason: Error, waitMs: number): void {
+    this.#interruption = { reason: this.#interruption?.reason ?? reason, byClose: true };
+    this.interrupt(reason, waitMs);
+  }
+
+  #leave(slotEndsAt: number): void {
+    this.#moveTo({ name: 'leftBehind', slotEndsAt });
+  }
+
+  /** If the handler was left behind, this returns a promise that resolves when it ends, or a lease time after it was told to. */
+  overrun(): Promise<void> | undefined {
+    const state = this.#state;
+    if (state.name !== 'leftBehind') return undefined;
+    const { runtime, stopping } = this.#held.context;
+    const leftMs = state.slotEndsAt - runtime.monotonicNow();
+    if (leftMs <= 0) return undefined;
+    const freed = new Promise<void>((resolve) => {
+      state.freeSlot = resolve;
+    });
+    return within(runtime, leftMs, freed, stopping);
+  }
+
+  // --------------------------------------------------------------------------------------------- what handlers can do
+
+  get lease(): Lease {
+    return this.#held.lease;
+  }
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#interruption) this.#controller.abort(this.#interruption.reason);
+    return this.#controller.signal;
+  }
+  get job(): LeasedJob | undefined {
+    return this.lease.messages[0]?.job;
+  }
+  get provenCrashes(): number {
+    const { supervised, alone } = this.lease;
+    // Without supervision, a message is marked after its second crash, and the lease does not say whether it ran alone (R70).
+    if (!supervised) return alone ? 2 : 0;
+    return this.hasCrashedAlone ? crashedAlone : 0;
+  }
+  get hasCrashedAlone(): boolean {
+    return this.lease.crashes === crashedAlone;
+  }
+  isFirst({ offset }: { readonly offset: string }): boolean {
+    return this.lease.messages[0]?.offset === offset;
+  }
+  delayStart(): () => void {
+    return this.starts?.delay() ?? nothing;
+  }
+  clearDeadline(): void {
+    if (this.#state.name === 'handling') this.#state.deadline = Infinity;
+  }
+  restartDeadline(): void {
+    const { runtime, handlerMs } = this.#held.context;
+    if (this.#state.name === 'handling') this.#state.deadline = runtime.monotonicNow() + handlerMs;
+  }
+  async confirm(): Promise<boolean> {
+    const held = this.#held;
+    const holds = await held.context.calls.renew(held.lease).catch((error) => held.lose(error));
+    if (!holds) this.giveBack();
+    return holds === true;
+  }
+  giveBack(): void {
+    this.#held.settlement.returnsTo = 'back';
+    this.interrupt(new Error('the message was given back'), 0);
+  }
+  leaveHandler(): void {
+    const state = this.#state;
+    if (state.name === 'stopping') this.#leave(0);
+    if (state.name !== 'leftBehind') return;
+    state.slotEndsAt = 0;
+    state.freeSlot?.();
+  }
+  observe(observer: Observer): void {
+    this.#held.settlement.observer = observer;
+  }
+  settleAfter(write: Promise<unknown>): void {
+    this.#held.settlement.earlierWrite = write;
+  }
+  warn(text: string, cause?: unknown): void {
+    this.#held.context.reporter.warn(text, this.#held.stream, cause);
+  }
+}

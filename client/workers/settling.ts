@@ -1,0 +1,66 @@
+/** Writes a lease's settlement. If a node refuses the results, it waits for room, or revises them and tries again. */
+import type { LogError } from '../errors.ts';
+import type { FailureFields } from './groupCalls.ts';
+import type { HeldLease } from './heldLease.ts';
+import { storedErrorOf } from './reasons.ts';
+import { refusalOf } from './refusals.ts';
+import type { Failure } from './settlement.ts';
+import { isLastTry } from './tryReports.ts';
+
+/** With `lingers`, the lease is revoked instead of ended, because its handler is still running (R88). */
+export async function writeSettlement(held: HeldLease, lingers = false): Promise<void> {
+  const { lease, settlement, run } = held;
+  const { calls, stopping, pause } = held.context;
+  for (;;) {
+    try {
+      const settled = settlement.handled + (settlement.failure && !lingers ? 1 : 0);
+      const reporting = run?.starts?.reportBeyond(settled);
+      if (reporting) await reporting;
+      const answer = await send(held, settled, lingers);
+      if (!settlement.failure) settlement.hooks?.written?.(Object(answer).offsets);
+      return;
+    } catch (thrown) {
+      const error = thrown as LogError;
+      const refusal = refusalOf(error);
+      if (refusal === 'over') throw error;
+      if (refusal === 'noRoom' && !stopping.aborted) {
+        reportNoRoom(held, error);
+        await pause();
+      } else if (refusal === 'noRoom' || refusal === 'other' || settlement.isEmpty) {
+        await run?.starts?.reportBeyond(0);
+        await calls.settle(lease.receipt, []);
+        throw error;
+      } else settlement.revise(refusal, error);
+    }
+  }
+}
+
+/** `settled` is the number of messages that have succeeded or failed. */
+function send(held: HeldLease, settled: number, lingers: boolean): Promise<unknown> {
+  const { lease, run } = held;
+  const { calls, completions } = held.context;
+  const { results, failure, outcomeJson, returnsTo } = held.settlement;
+  const last = lease.messages[settled - 1];
+  if (lingers) return calls.linger((last ?? lease).receipt, results.joined());
+  if (!last) return calls.giveBack(lease, returnsTo);
+  if (outcomeJson && !failure && results.isEmpty && isPlainJob(held)) return completions.add(last.receipt, outcomeJson);
+  const fields = failure && fieldsOf(held, failure);
+  return calls.settle(last.receipt, results.joined(), fields, run?.starts?.msAgo, outcomeJson);
+}
+
+/** The nodes would leave any other job out of a batch. */
+const isPlainJob = (held: HeldLease): boolean =>
+  !held.lease.replayed && !held.lease.rate_ms && !held.lease.limited && !held.keepsOrder;
+
+function fieldsOf(held: HeldLease, failure: Failure): FailureFields {
+  const fields = { ...failure.fields, thrown: held.run?.job && storedErrorOf(failure.cause) };
+  // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
+  return held.settlement.observer?.failed && isLastTry(held, failure)
+    ? { ...fields, permanent: true, retry_after_ms: undefined }
+    : fields;
+}
+
+function reportNoRoom({ stream, context: { reporter, work } }: HeldLease, cause: LogError): void {
+  reporter.notice(work.group, new Error(`the results of ${stream} wait for room: ${cause.message}`, { cause }));
+  reporter.print('has results that wait for room', stream, cause);
+}
