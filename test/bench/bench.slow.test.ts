@@ -11,7 +11,7 @@ import { result, row } from './aResult.ts';
 
 const choice: Choice = {
   scenarios: [
-    { name: 'single', words: 'one each' },
+    { name: 'single', words: 'one each', formerNames: ['lone'], rows: ['few', 'many'] },
     { name: 'peaks', words: 'the most' },
     { name: 'soak', words: 'for long', isLong: true },
   ],
@@ -70,7 +70,7 @@ Arguments('that are invalid are all reported at once', () => {
   );
   assert.equal(found, {
     faults: [
-      '--only: nope; accepted: any of single, peaks, soak',
+      '--only: nope; accepted: any of single, peaks, soak, lone',
       '--systems: needs a value; accepted: any of ours, etcd, redis',
       '--runs: 0; accepted: integer 1..100',
       '--seconds: x; accepted: a number from 0.1 to 3600',
@@ -80,15 +80,33 @@ Arguments('that are invalid are all reported at once', () => {
     ],
   });
 });
-Arguments('of --publish choose among its scenarios, and cannot change its sizes', () => {
-  assert.equal(understood('--publish', '--quick', '--only', 'single'), {
-    ok: { only: ['single'], isTrial: true, dir: 'results', out: 'results' },
-  });
-  assert.equal(understood('--publish', '--runs', '1', '--only', 'soak'), {
+Arguments('accept a former name for the scenario that has replaced it', () => {
+  assert.equal(wantedOf('--only', 'lone').scenarios, ['single']);
+  assert.equal(wantedOf('--only', 'lone,single').scenarios, ['single']);
+});
+Arguments('select rows among those of the chosen scenarios, and exact sizes', () => {
+  const wanted = wantedOf('--only', 'single', '--rows', 'many', '--sizes', '2000,100,2000');
+  assert.equal(wanted.rows, ['many']);
+  assert.equal(wanted.sizes, [100, 2000]);
+  assert.equal(understood('--only', 'single', '--rows', 'all', '--sizes', '5'), {
     faults: [
-      '--runs: 1; accepted: only without --publish, whose sizes are fixed',
-      '--only: soak; accepted: any of single',
+      '--rows: all; accepted: any of few, many',
+      '--sizes: 5; accepted: integers 100..4000000, separated by commas',
     ],
+  });
+  assert.equal(understood('--only', 'peaks', '--rows', 'few'), {
+    faults: ['--rows: few; accepted: only with a scenario for which --list names rows'],
+  });
+});
+Arguments('of --publish choose among its scenarios, and cannot change the sizes of a whole run', () => {
+  assert.equal(understood('--publish', '--quick', '--only', 'lone', '--runs', '2'), {
+    ok: { only: ['single'], isTrial: true, overrides: { runs: '2' }, dir: 'results', out: 'results' },
+  });
+  assert.equal(understood('--publish', '--runs', '0', '--only', 'soak'), {
+    faults: ['--only: soak; accepted: any of single, lone', '--runs: 0; accepted: integer 1..100'],
+  });
+  assert.equal(understood('--publish', '--runs', '1'), {
+    faults: ['--runs: 1; accepted: only with --only, because a whole run has fixed sizes'],
   });
   assert.equal(understood('--pages'), { ok: 'pages' });
 });

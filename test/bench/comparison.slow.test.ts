@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SampleStore } from '../../tools/bench/book.ts';
-import { type Contest, compare, type Side } from '../../tools/bench/comparison/compare.ts';
+import { type Contest, compare, judging, noWorse, type Side } from '../../tools/bench/comparison/compare.ts';
 import { readBack, single } from '../../tools/bench/comparison/contests.ts';
 import { allSteps } from '../../tools/bench/publish/plan.ts';
 import { systemOf } from '../../tools/bench/registry.ts';
 import { scenarios } from '../../tools/bench/scenarios.ts';
-import { wanted } from './aResult.ts';
+import { ownTick } from '../../tools/bench/stage.ts';
+import { row, wanted } from './aResult.ts';
 
 const Comparison = suite('bench: comparison');
 
@@ -61,13 +62,46 @@ Comparison('fails a side that has stored less than it acknowledged', async () =>
   assert.match(failures[0]?.words ?? '', /^reading back: a: [\d,]+ acknowledged, 0 stored$/);
 });
 
+Comparison(
+  'judges a count against another side, even if that is 0, and skips a row that was not measured',
+  async () => {
+    const counting: Contest = {
+      words: 'counting',
+      run: async ({ book }) => {
+        for (const [id, own] of Object.entries({ same: 0, worse: 1 })) {
+          book.add(row(id), 'a', own);
+          book.add(row(id), 'b', 0);
+        }
+      },
+    };
+    const aims = judging(['same', 'worse', 'absent'], ['a', 'b'], noWorse('low'));
+    const { verdicts } = await compared([{ ...echo('a'), skipsWarmUp: true }], [counting, aims]);
+    assert.equal(
+      verdicts.map(({ held }) => held),
+      [true, false],
+    );
+  },
+);
+
+Comparison('gives callers that wake together a tick each', async () => {
+  const events: string[] = [];
+  const call = async (name: string): Promise<void> => {
+    await ownTick();
+    events.push(name);
+    process.nextTick(() => events.push('end of tick'));
+  };
+  await Promise.all([call('a'), call('b')]);
+  await ownTick();
+  assert.equal(events, ['a', 'end of tick', 'b', 'end of tick']);
+});
+
 Comparison('keeps every scenario name that a release accepted', () => {
   const released =
     `single batches peaks delivery failover million limits soak overload keyed client learner voters keep catch-up
     versus-single versus-batches versus-delivery aims wan regions profile way viewers page first-views follower readers tls strangers
     changeover stream-appends stream-conditional stream-cold stream-readers stream-table post group-throughput group-wake replica-start
-    group-failover archive`.split(/\s+/);
-  const names = scenarios.map(({ name }) => name);
+    group-failover archive jobs-good-day`.split(/\s+/);
+  const names = scenarios.flatMap(({ name, formerNames = [] }) => [name, ...formerNames]);
   for (const name of [...released, ...allSteps.map(({ scenario }) => scenario)]) assert.ok(names.includes(name), name);
   assert.is(new Set(names).size, names.length);
   assert.equal(

@@ -32,7 +32,16 @@ const sizes = {
   million: 1_000,
   minutes: 0.02,
 };
-const wanted = { ...sizes, systems: ['ours'], scenarios: [], clients: [], tryMs: 0, calmMs: 0, dir: '', out: '' };
+const wanted = {
+  ...sizes,
+  systems: ['ours', '0.11.0'],
+  scenarios: [],
+  clients: [],
+  tryMs: 0,
+  calmMs: 0,
+  dir: '',
+  out: '',
+};
 
 /** The scenarios share one cluster of `system`, apart from the comparisons, which start their own. */
 async function eachRecordsFigures(system: System, names: readonly string[]): Promise<void> {

@@ -125,8 +125,8 @@ async function measure(wanted: BenchOptions): Promise<number> {
 async function main(): Promise<void> {
   const wanted = optionsOrExit('npm run bench', parseBenchArgs(process.argv.slice(2), choice), usage(choice));
   if (wanted === 'list')
-    for (const { name, words, isLong } of choice.scenarios)
-      say(`${name.padEnd(21)} ${words}${isLong ? ' (long)' : ''}`);
+    for (const { name, words, isLong, rows } of choice.scenarios)
+      say(`${name.padEnd(21)} ${words}${isLong ? ' (long)' : ''}${rows ? `; rows: ${rows.join(', ')}` : ''}`);
   else if (wanted === 'pages') process.exitCode = writePages();
   else {
     const folders = { dir: resolve(wanted.dir), out: resolve(wanted.out) };

@@ -1,9 +1,12 @@
 /** Parses the arguments of `npm run bench`. The parser is pure, and reports all invalid arguments together. */
 import { type Arguments, type Parsed, parse } from '../../server/program/arguments.ts';
+import type { Described } from './stage.ts';
 
 export interface BenchOptions {
   readonly scenarios: readonly string[];
   readonly systems: readonly string[];
+  /** Selects parts of the scenarios that name their rows. Default: all. */
+  readonly rows?: readonly string[];
   /** The numbers of clients to measure with. Each client has one message in flight. */
   readonly clients: readonly number[];
   /** How many times each result is measured. */
@@ -35,7 +38,9 @@ export interface BenchOptions {
   readonly minutes?: number;
   /** Overrides the smaller number of jobs in the `jobs-…` scenarios, and the number in `ordinary` and `queue`. */
   readonly jobs?: number;
-  /** Selects the small sizes of `bad-days`, `ordinary`, `queue` and the `jobs-…` scenarios. */
+  /** The exact numbers of jobs in the `jobs-…` scenarios, in ascending order. It overrides `jobs` there. */
+  readonly sizes?: readonly number[];
+  /** Selects the small sizes of the aged log, `bad-days`, `ordinary`, `queue` and the `jobs-…` scenarios. */
   readonly isQuick?: boolean;
   readonly dir: string;
   readonly out: string;
@@ -45,11 +50,13 @@ export interface PublishOptions extends Pick<BenchOptions, 'dir' | 'out'> {
   /** Measures only these scenarios, and keeps the rest of the saved result. */
   readonly only: readonly string[] | undefined;
   readonly isTrial: boolean;
+  /** The values that replace those of the plan, by the option's name. */
+  readonly overrides: Readonly<Record<string, string>>;
 }
 
 /** The available scenarios and systems. */
 export interface Choice {
-  readonly scenarios: readonly { readonly name: string; readonly words: string; readonly isLong?: boolean }[];
+  readonly scenarios: readonly Described[];
   readonly systems: readonly string[];
   /** The scenarios of `--publish`. */
   readonly published: readonly string[];
@@ -58,15 +65,17 @@ export interface Choice {
 export const usage = ({ systems }: Choice): string =>
   `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
                 [--messages N] [--streams N] [--instances N] [--events N] [--log-mb N] [--gb N] [--minutes N]
-                [--jobs N] [--dir FOLDER] [--out FOLDER]
-npm run bench -- --list      lists the scenarios
+                [--jobs N] [--sizes a,b] [--rows a,b] [--dir FOLDER] [--out FOLDER]
+npm run bench -- --list      lists the scenarios, and the rows that --rows can select
 npm run bench -- --publish   measures all published figures in at most 100 minutes, saves them in docs/speed.json, and rewrites
-                             the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
-                             --quick it makes a trial run. A check that does not hold does not change its exit code.
+                             the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and accepts
+                             other systems, rows and sizes, which the page then names. With --quick it makes a trial run.
+                             A check that does not hold does not change its exit code.
 npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring
 
   --only a,b      scenarios to run (default: all except the long ones)
   --systems a,b   systems to measure: ${systems.join(', ')} (default: all)
+  --rows a,b      rows to measure, in the scenarios for which --list names some (default: all)
   --runs N        how often to repeat each measurement; systems take turns, and the median is reported (default: 3)
   --seconds S     duration of each measurement (default: 3)
   --warm S        the basic warm-up time; some scenarios use a multiple of it (default: 3)
@@ -75,22 +84,25 @@ npm run bench -- --pages     rewrites those tables from docs/speed.json, without
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
   --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), page (100,000), stream-table (5,000,000),
-                  and the aged log of application…, bad-days, workflows and versus-release (200,000)
+                  and the aged log of application…, queue, jobs-…, bad-days, workflows and versus-release (200,000, or 100 with --quick)
   --instances N   number of waiting instances in workflows (default: the same as --streams if that is given, or else 100,000)
   --events N      number of events of the long instance in workflows-wake (default: 10,000)
-  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200)
+  --log-mb N      size of the log in MB, for stream-cold (default: 10,000), archive (300) and the aged log (200, or 2 with --quick)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --minutes N     duration of application-steady (default: 10) and memory-cap (20); with --quick, 0.1
   --jobs N        makes the jobs-… scenarios run with N jobs and with ten times N (default: 2,000 to 100,000, or 200 with --quick);
                   also the jobs that each side of ordinary runs after a start (default: 250, or 100 with --quick),
                   and the finished jobs with which queue begins (100,000, or 1,000 with --quick)
+  --sizes a,b     makes the jobs-… scenarios run with exactly these numbers of jobs
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
   --out FOLDER    where to write bench-<time>.json and bench-<time>.svg (default: results)
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.
 `;
 
-const sizes = [
+/** The options that change what a scenario measures. */
+const settings = [
   'systems',
+  'rows',
   'runs',
   'seconds',
   'warm',
@@ -103,10 +115,11 @@ const sizes = [
   'gb',
   'minutes',
   'jobs',
+  'sizes',
 ];
 const accepted = {
   flags: ['quick', 'list', 'publish', 'pages'],
-  values: ['only', ...sizes, 'dir', 'out'],
+  values: ['only', ...settings, 'dir', 'out'],
 };
 
 export const parseBenchArgs = (
@@ -124,21 +137,54 @@ function foldersOf(given: Arguments): Pick<BenchOptions, 'dir' | 'out'> {
   return { dir: given.matching('dir', 'a folder') ?? out, out };
 }
 
-function publishOptionsOf(given: Arguments, { published }: Choice): PublishOptions {
-  for (const name of sizes)
-    if (given.text(name) !== undefined) given.refuse(name, 'only without --publish, whose sizes are fixed');
-  return { only: given.someOf('only', published), isTrial: given.has('quick'), ...foldersOf(given) };
+/** The scenarios of `--only` among `names`. A former name stands for the scenario that has replaced it. */
+function scenariosIn(given: Arguments, { scenarios }: Choice, names: readonly string[]): readonly string[] | undefined {
+  const formerNamesOf = (name: string) => scenarios.find((each) => each.name === name)?.formerNames ?? [];
+  const chosen = given.someOf('only', [...names, ...names.flatMap(formerNamesOf)]);
+  return chosen && names.filter((name) => [name, ...formerNamesOf(name)].some((each) => chosen.includes(each)));
+}
+
+function publishOptionsOf(given: Arguments, choice: Choice): PublishOptions {
+  const only = scenariosIn(given, choice, choice.published);
+  const names = settings.filter((name) => given.has(name));
+  if (!only) for (const name of names) given.refuse(name, 'only with --only, because a whole run has fixed sizes');
+  // Each scenario's process parses these again, but a mistake should show before the first one starts.
+  else settingsOf(given, choice, only);
+  const overrides = Object.fromEntries(names.map((name) => [name, given.text(name)!]));
+  return { only, isTrial: given.has('quick'), overrides, ...foldersOf(given) };
 }
 
 function optionsOf(given: Arguments, choice: Choice): BenchOptions {
-  const inOrder = (name: string, all: readonly string[]): readonly string[] | undefined => {
-    const chosen = given.someOf(name, all);
-    return chosen && all.filter((one) => chosen.includes(one));
-  };
-  const quick = given.has('quick');
   const names = choice.scenarios.map(({ name }) => name);
-  const scenarios = inOrder('only', names) ?? choice.scenarios.filter(({ isLong }) => !isLong).map(({ name }) => name);
-  const systems = inOrder('systems', choice.systems) ?? (quick ? choice.systems.slice(0, 1) : choice.systems);
+  const scenarios =
+    scenariosIn(given, choice, names) ?? choice.scenarios.filter(({ isLong }) => !isLong).map(({ name }) => name);
+  return { scenarios, ...settingsOf(given, choice, scenarios), ...foldersOf(given) };
+}
+
+/** Reads a list of integers, separated by commas. */
+function integersOf(given: Arguments, name: string, min: number, max: number): number[] | undefined {
+  const counts = given.text(name)?.split(',').map(Number);
+  if (counts?.some((count) => !Number.isSafeInteger(count) || count < min || count > max))
+    given.refuse(name, `integers ${min}..${max}, separated by commas`);
+  return counts;
+}
+
+function rowsOf(given: Arguments, choice: Choice, scenarios: readonly string[]): readonly string[] | undefined {
+  const names = new Set(choice.scenarios.flatMap(({ name, rows = [] }) => (scenarios.includes(name) ? rows : [])));
+  if (names.size > 0) return given.someOf('rows', [...names]);
+  return given.has('rows') ? given.refuse('rows', 'only with a scenario for which --list names rows') : undefined;
+}
+
+function settingsOf(
+  given: Arguments,
+  choice: Choice,
+  scenarios: readonly string[],
+): Omit<BenchOptions, 'scenarios' | 'dir' | 'out'> {
+  const quick = given.has('quick');
+  const chosenSystems =
+    given.someOf('systems', choice.systems) ?? (quick ? choice.systems.slice(0, 1) : choice.systems);
+  const systems = choice.systems.filter((name) => chosenSystems.includes(name));
+  const rows = rowsOf(given, choice, scenarios);
   const runs = given.integer('runs', { min: 1, max: 100 });
   const seconds = given.number('seconds', 'a number from 0.1 to 3600', (n) => n >= 0.1 && n <= 3_600);
   const warm = given.number('warm', 'a number from 0.1 to 60', (n) => n >= 0.1 && n <= 60);
@@ -151,11 +197,9 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const gb = given.number('gb', 'a number from 0.5 to 1000', (n) => n >= 0.5 && n <= 1_000);
   const minutes =
     given.number('minutes', 'a number from 0.1 to 600', (n) => n >= 0.1 && n <= 600) ?? (quick ? 0.1 : undefined);
-  const clients = given.text('clients')?.split(',').map(Number) ?? [1, 16, 64, 256];
-  if (clients.some((count) => !Number.isSafeInteger(count) || count < 1 || count > 10_000))
-    given.refuse('clients', 'integers 1..10000, separated by commas');
+  const clients = integersOf(given, 'clients', 1, 10_000) ?? [1, 16, 64, 256];
+  const sizes = integersOf(given, 'sizes', 100, 4_000_000);
   return {
-    scenarios,
     systems,
     clients,
     runs: runs ?? (quick ? 1 : 3),
@@ -165,6 +209,8 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     rounds: quick ? 1 : 5,
     calmMs: quick ? 5_000 : 60_000,
     million: quick ? 100_000 : 1_000_000,
+    ...(rows && { rows }),
+    ...(sizes && { sizes: [...new Set(sizes)].sort((a, b) => a - b) }),
     ...(messages !== undefined && { messages }),
     ...(streams !== undefined && { streams }),
     ...(instances !== undefined && { instances }),
@@ -174,6 +220,5 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     ...(gb !== undefined && { gb }),
     ...(minutes !== undefined && { minutes }),
     ...(quick && { isQuick: true }),
-    ...foldersOf(given),
   };
 }

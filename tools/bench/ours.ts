@@ -10,6 +10,7 @@ import {
   until,
 } from '../../test/support/realCluster.ts';
 import { baselineRelease } from '../../test/support/releases.ts';
+import { comparedRelease } from './badDays/libraries.ts';
 import { said } from './machine.ts';
 import { conditional, toStreams } from './streams/ways.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
@@ -214,6 +215,18 @@ export const ours = {
 
 /** This log as a cluster of one, for scenarios that measure a node's own disk or memory. */
 export const oneNode: System = { ...ours, start: (folder) => startOurs(folder, { nodes: 1 }) };
+
+/** The nodes of the release that the scenarios for jobs compare with. It has no write path, so it takes part in no others. */
+export const comparedReleaseNodes = (options: ClusterOptions = {}): System => ({
+  name: comparedRelease,
+  ackMeans: ours.ackMeans,
+  ways: [],
+  missing: ours.missing,
+  start: async (folder) => ({
+    ...(await startOurs(folder, { ...options, release: comparedRelease })),
+    version: comparedRelease,
+  }),
+});
 
 export const baselineReleaseNodes: System = {
   ...ours,

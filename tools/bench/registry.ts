@@ -1,13 +1,13 @@
 /** Looks up systems by name: this log, the peer systems, and the bare servers that mark the limits of this machine. */
 import { bareServers } from './limits.ts';
-import { ours } from './ours.ts';
+import { comparedReleaseNodes, ours } from './ours.ts';
 import { peers } from './peers/index.ts';
 import { rabbitmq } from './peers/rabbitmq.ts';
 import { reference } from './peers/reference.ts';
 import { restate } from './peers/restate.ts';
 import type { System } from './systems.ts';
 
-export const comparedSystems: readonly System[] = [ours, ...peers, rabbitmq, restate];
+export const comparedSystems: readonly System[] = [ours, comparedReleaseNodes(), ...peers, rabbitmq, restate];
 
 export function systemOf(name: string): System {
   const found = [...comparedSystems, reference, ...bareServers].find((system) => system.name === name);
@@ -15,6 +15,6 @@ export function systemOf(name: string): System {
   return found;
 }
 
-/** Those of the named systems that the load generator can write to. The others take part only in the rows of the application or of workflows. */
+/** Those of the named systems that the load generator can write to. The others take part only in the rows of the application, of jobs or of workflows. */
 export const logsAmong = (names: readonly string[]): System[] =>
   names.map(systemOf).filter(({ ways }) => ways.length > 0);

@@ -29,6 +29,10 @@ export interface Described {
   readonly isLong?: boolean;
   /** Printed before the scenario runs, if its name used to mean another measurement. */
   readonly notice?: string;
+  /** The names of the scenarios that it has replaced. `--only` still accepts them. */
+  readonly formerNames?: readonly string[];
+  /** The names by which `--rows` selects its parts. */
+  readonly rows?: readonly string[];
 }
 /** Measures one system after another, in one run or several. Each run gets a freshly started system in an empty folder. */
 export type Scenario = Described & {
@@ -37,6 +41,14 @@ export type Scenario = Described & {
 } & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/**
+ * Resumes its caller in a callback of its own, as a web server does with each request. Otherwise all the callers that one answer
+ * wakes would go on in the same tick, and a library could join their calls in a way that real programs do not allow.
+ */
+export const ownTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+export const wantsRow = ({ rows }: BenchOptions, row: string): boolean => rows?.includes(row) ?? true;
 
 export const textBytes = 100;
 

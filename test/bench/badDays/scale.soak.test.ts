@@ -13,7 +13,7 @@ import { compare } from '../../../tools/bench/comparison/compare.ts';
 const jobs = 100;
 /** BullMQ is left out if Redis is not installed. */
 const wanted: BenchOptions = {
-  ...{ isQuick: true, jobs, systems: ['ours', 'redis'] },
+  ...{ isQuick: true, jobs, systems: ['ours', '0.11.0', 'redis'] },
   ...{ runs: 1, seconds: 0, warmMs: 0, rounds: 1, million: 0, tryMs: 0, calmMs: 0 },
   ...{ scenarios: [], clients: [], dir: '', out: '' },
 };
@@ -31,13 +31,11 @@ for (const day of scaledDays)
       rmSync(folder, { recursive: true, force: true });
     }
     assert.equal(book.failures, []);
-    assert.equal(
-      book
-        .measured()
-        .figures.filter(({ system }) => system === 'ours')
-        .map(({ row }) => row),
-      sizesOf(jobs).flatMap((size) => Object.keys(day.rows).map((id) => scaledRowIdOf(day, id, size))),
-    );
+    const rowsOf = (side: string): string[] =>
+      book.measured().figures.flatMap(({ row, system }) => (system === side ? [row] : []));
+    const rows = sizesOf(jobs).flatMap((size) => Object.keys(day.rows).map((id) => scaledRowIdOf(day, id, size)));
+    assert.equal(rowsOf('ours'), rows);
+    assert.equal(rowsOf('0.11.0'), rows);
   });
 
 Scale.run();

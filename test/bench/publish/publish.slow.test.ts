@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { VerdictBuilder } from '../../../tools/bench/own.ts';
 import { faultsIn, pagesOf } from '../../../tools/bench/publish/pages.ts';
-import { limitSeconds, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
+import { limitSeconds, optionsOf, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
 import {
   findingsOf,
   isTrial,
@@ -119,6 +119,36 @@ Pages("begin the README's table with the queue, and count its rows", () => {
   assert.is(winsWith(100), winsWith(50) + 1);
 });
 
+Pages("show the queue's ratios and CPU time beside the compared release", () => {
+  const figures = {
+    'queue bill 100': { ours: [90, 0, 0], '0.11.0': [60, 0, 0] },
+    'queue bill 100 ratio': { '0.11.0': [1.5, 0, 0], rabbitmq: [1.2, 0, 0] },
+    'queue bill 100 cpu': { ours: [200, 0, 0], '0.11.0': [300, 0, 0], rabbitmq: [400, 0, 0], bullmq: [100, 0, 0] },
+  } as const;
+  const page = pagesOf(changed('queue', { figures, versions: { '0.11.0': '0.11.0' } }), read)['docs/speed.md']!;
+  assert.match(page, '| work jobs off, concurrency 100 | 60/s | 1.50 | 1.20 |');
+  assert.match(page, '| work jobs off, concurrency 100 | 200 µs | 300 µs | 400 µs | 100 µs |');
+});
+
+Pages('show the rows, sides and sizes that a scenario with many jobs ran with, and name its options', () => {
+  const findings = {
+    overrides: '--rows alone --sizes 500',
+    versions: { ours: 'abc', '0.11.0': '0.11.0' },
+    figures: { 'jobs-retry cpu 500': { ours: [50, 0, 0], '0.11.0': [100, 0, 0] } },
+    values: { 'jobs-retry cpu 500: ours ÷ 0.11.0': 0.5 },
+  } as const;
+  const page = pagesOf(changed('jobs-retry', findings), read)['docs/speed.md']!;
+  const lines = [
+    '| `jobs-retry` | this log, 500 jobs | 0.11.0, 500 jobs |',
+    '| --- | --- | --- |',
+    '| alone: CPU time for retrying | 50 ms | 100 ms |',
+    '',
+    "With 500 jobs, this log's CPU time ÷ that of 0.11.0 is 0.50.",
+  ];
+  assert.match(page, lines.join('\n'));
+  assert.match(page, '`jobs-retry` ran with `--rows alone --sizes 500`');
+});
+
 Pages('say which figures are older than their method, and excuse only those for being incomplete', () => {
   const { method } = steps.find(({ scenario }) => scenario === 'queue')!;
   const older = changed('queue', {});
@@ -191,6 +221,12 @@ Run('leaves out the optional scenarios for which there is no time', async () => 
       short: 'measured',
     },
   );
+});
+
+Run("replaces a step's options with those of the command line", () => {
+  const step = { scenario: 'queue', options: '--runs 5 --seconds 1', seconds: 1 };
+  assert.is(optionsOf(step, false, {}), '--runs 5 --seconds 1 --warm 2');
+  assert.is(optionsOf(step, false, { runs: '3', rows: 'a, b' }), '--seconds 1 --warm 2 --runs 3 --rows a,b');
 });
 
 Run('is planned to fit its time limit', () => {

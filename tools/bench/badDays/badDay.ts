@@ -22,6 +22,8 @@ export interface BadDay<Id extends string = string> {
   readonly words: string;
   /** By default, a lower figure is better. */
   readonly rows: Readonly<Record<Id, Pick<Row, 'words' | 'unit'> & Partial<Pick<Row, 'best'>>>>;
+  /** The rows that must be no worse than with the compared release. */
+  readonly judged: readonly Id[];
   /** How many jobs the queue holds when `run` begins. */
   jobs(sizes: Sizes): number;
   /** It must end within a bounded time, however badly the system does. */

@@ -1,16 +1,27 @@
 /** All bad days, in the order of their rows. */
-import type { Contest } from '../comparison/compare.ts';
-import type { BadDay } from './badDay.ts';
+import type { BenchOptions } from '../commandLine.ts';
+import { type Contest, judging, noWorse } from '../comparison/compare.ts';
+import { wantsRow } from '../stage.ts';
+import { type BadDay, rowIdOf } from './badDay.ts';
 import { deploys } from './deploys.ts';
 import { oneKill, twoKills } from './kills.ts';
+import { comparedRelease } from './libraries.ts';
 import { poison } from './poison.ts';
 import { type Lane, sideBySide } from './sideBySide.ts';
+import { triesCompared } from './sizes.ts';
 
 /** The poisonous job takes longer than all the others together, and leaves the machine idle after its first minute. */
-const waitingDays: readonly Lane[] = [[poison], [oneKill, twoKills, deploys]];
+const lanes: readonly Lane[] = [[poison], [oneKill, twoKills, deploys]];
 
-/** The contests run one after another. */
-const contests: readonly (readonly Lane[])[] = [waitingDays];
+export const badDays: readonly BadDay[] = lanes.flat();
 
-export const badDays: readonly BadDay[] = contests.flat(2);
-export const badDayContests: readonly Contest[] = contests.map(sideBySide);
+const aimsOf = (day: BadDay): Contest[] =>
+  day.judged.map((row) => {
+    const ids = triesCompared.map((tries) => rowIdOf(day, row, tries));
+    return judging(ids, ['ours', comparedRelease], noWorse(day.rows[row]!.best ?? 'low'));
+  });
+
+export function badDayContests(wanted: BenchOptions): readonly Contest[] {
+  const chosen = lanes.map((lane) => lane.filter(({ id }) => wantsRow(wanted, id))).filter((lane) => lane.length > 0);
+  return [sideBySide(chosen), ...chosen.flat().flatMap(aimsOf)];
+}

@@ -71,11 +71,13 @@ const rows = {
   dead: { words: 'healthy jobs that died', unit: '' },
   recovery: { words: 'until the interrupted jobs are done or dead', unit: 's' },
 } as const;
+const judged = ['ratio', 'dead', 'recovery'] as const;
 
 export const oneKill: BadDay<keyof typeof rows> = {
   id: 'one-kill',
   words: 'one kill',
   rows,
+  judged,
   jobs: (sizes) => backlogFor(1, sizes),
   async run(scene) {
     const { at, victims, rateBefore } = await killFirst(scene);
@@ -87,6 +89,7 @@ export const twoKills: BadDay<keyof typeof rows | 'twice'> = {
   id: 'two-kills',
   words: 'two kills',
   rows: { twice: { words: 'jobs that both kills hit', unit: '' }, ...rows },
+  judged,
   jobs: (sizes) => backlogFor(2, sizes),
   async run(scene) {
     const first = await killFirst(scene);

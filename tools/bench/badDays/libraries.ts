@@ -1,14 +1,18 @@
 /** Loads the job library of one side. A worker process starts sooner if it loads no other. */
+import type { Connect } from '../../../client/host.ts';
 import * as releases from '../../../test/support/releases.ts';
 import type { JobLibrary } from './library.ts';
 import { ourJobs } from './ourJobs.ts';
 
-/** The last release whose workers kept a job's state themselves. It is also the name of its side. */
-export const comparedRelease = '0.10.0';
+/** The last release in which each job had a request of its own. It is also the name of its side, and of its system. */
+export const comparedRelease = '0.11.0';
 
-export async function libraryOf(side: string): Promise<JobLibrary> {
-  if (side === 'ours') return ourJobs((await import('../../../client/node.ts')).connect);
-  if (side === comparedRelease) return ourJobs((await releases.libraryOf(side)).connect);
-  if (side === 'bullmq') return (await import('./bullJobs.ts')).bullJobs;
+/** Loads the version of this log's library that belongs to a side's nodes. */
+export async function connectOf(side: string): Promise<Connect> {
+  if (side === 'ours') return (await import('../../../client/node.ts')).connect;
+  if (side === comparedRelease) return (await releases.libraryOf(side)).connect;
   throw new Error(`${side} has no job library`);
 }
+
+export const libraryOf = async (side: string): Promise<JobLibrary> =>
+  side === 'bullmq' ? (await import('./bullJobs.ts')).bullJobs : ourJobs(await connectOf(side));

@@ -1,4 +1,4 @@
-/** Jobs on `log.queue()`. The library of 0.10.0 lacks the calls that count, list and act on many jobs. */
+/** Jobs on `log.queue()`. The caller chooses the version of the library. */
 import type { Connect } from '../../../client/host.ts';
 import type { Endpoint } from '../systems.ts';
 import { metric } from '../workflows/metric.ts';

@@ -18,6 +18,7 @@ export const poison: BadDay<'dead' | 'caught' | 'runs' | 'healthy' | 'total'> = 
     healthy: { words: 'until the last healthy job is done', unit: 's' },
     total: { words: 'until all jobs are done or dead', unit: 's' },
   },
+  judged: ['dead', 'caught', 'healthy', 'total'],
   jobs: ({ jobsWithPoison }) => jobsWithPoison,
   async run(scene) {
     const { sizes, runs, queue } = scene;

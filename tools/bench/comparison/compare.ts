@@ -80,7 +80,13 @@ const ratiosTo = (samples: readonly (readonly number[])[], side: number): number
   samples[0]!.map((first, turn) => first / samples[side]![turn]!);
 
 type Pair = readonly [side: string, divisor: string];
-type Limit = Pick<Aim, 'least' | 'most'>;
+export type Limit = Pick<Aim, 'least' | 'most'>;
+
+/** The limit on a ratio that must not get worse. A difference of less than a tenth is noise. */
+export const noWorse = (best: Row['best']): Limit => (best === 'high' ? { least: 0.9 } : { most: 1.1 });
+
+/** The id under which `judgeRatio` saves a ratio. */
+export const aimIdOf = (row: string, [side, divisor]: Pair): string => `${row}: ${side} ÷ ${divisor}`;
 
 /** Judges the median ratio between two sides in a saved row, if both took part. */
 export function judgeRatio({ book, scenario }: Bench, id: string, [side, divisor]: Pair, limit: Limit): void {
@@ -89,12 +95,13 @@ export function judgeRatio({ book, scenario }: Bench, id: string, [side, divisor
     figures.filter(({ row, system }) => row === id && system === name).map((figure) => figure.samples),
   );
   if (samples.length < 2) return;
-  const ratio = median(ratiosTo(samples, 1));
+  // Two counts of 0 are equal.
+  const ratio = median(ratiosTo(samples, 1).map((each) => (Number.isNaN(each) ? 1 : each)));
   const { words } = rows.find((row) => row.id === id)!;
   const target = limit.least === undefined ? `at most ${limit.most}` : `at least ${limit.least}`;
   const judge = new VerdictBuilder();
   const line = `${words}: ${side} ÷ ${divisor} = ${ratio.toFixed(2)}, target ${target}`;
-  judge.aim(`${id}: ${side} ÷ ${divisor}`, ratio, limit, line);
+  judge.aim(aimIdOf(id, [side, divisor]), ratio, limit, line);
   book.verdicts.push(judge.verdict(scenario, side));
 }
 

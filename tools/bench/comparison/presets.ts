@@ -2,12 +2,13 @@
 
 import type { ClusterOptions } from '../../../test/support/realCluster.ts';
 import { lastRelease } from '../../../test/support/releases.ts';
-import { badDayContests } from '../badDays/index.ts';
+import { badDayContests, badDays } from '../badDays/index.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import { scaledComparisons } from '../badDays/scale/index.ts';
 import type { BenchOptions } from '../commandLine.ts';
 import { rateLimitUse } from '../groups/rateLimit.ts';
 import { bareServers, diskAlone } from '../limits.ts';
-import { ours, startOurs } from '../ours.ts';
+import { comparedReleaseNodes, ours, startOurs } from '../ours.ts';
 import { rabbitmq } from '../peers/rabbitmq.ts';
 import { loneRedis } from '../peers/redis.ts';
 import { logsAmong, systemOf } from '../registry.ts';
@@ -16,12 +17,12 @@ import { bullShop } from '../shop/bullShop.ts';
 import { bill, billing, billWithLimits, place, placeWithConflicts, placing, wake, warmUp } from '../shop/contests.ts';
 import { natsShop } from '../shop/natsShop.ts';
 import { buryingShop } from '../shop/ourShop.ts';
-import { bullQueueShop, fillQueue, queueShop } from '../shop/queueShop.ts';
+import { queueComparison } from '../shop/queueComparison.ts';
 import { rabbitShop } from '../shop/rabbitShop.ts';
 import { textBytes, words } from '../stage.ts';
 import { appendingSides, conditionalSides } from '../streams/sides.ts';
 import type { System } from '../systems.ts';
-import { type Comparison, judging, recordWithRatios, type Side } from './compare.ts';
+import { type Comparison, recordWithRatios, type Side } from './compare.ts';
 import {
   alike,
   atFollower,
@@ -61,7 +62,7 @@ const withHttp = (sides: readonly Side[]): Side[] =>
 const among = ({ systems }: BenchOptions, sides: readonly Side[]): Side[] =>
   sides.filter(({ system }) =>
     system.name === 'reference'
-      ? systems.some((name) => name !== ours.name)
+      ? systems.some((name) => name !== ours.name && name !== comparedRelease)
       : system === ours || systems.includes(system.name),
   );
 
@@ -84,15 +85,7 @@ const onBull = inShop({ ...sideOf(loneRedis, 'bullmq'), openShop: bullShop });
 /** Only this log is aged. The others begin empty. */
 const shops = (wanted: BenchOptions): Side[] =>
   among(wanted, [aged, onRabbit, inShop({ ...sideOf(systemOf('nats')), openShop: natsShop }), onBull]);
-const queues: readonly Side[] = [
-  {
-    ...aged,
-    openShop: queueShop,
-    prepare: (leader, bench) => age(leader, bench).then(() => fillQueue(queueShop, leader, bench)),
-  },
-  onRabbit,
-  { ...onBull, openShop: bullQueueShop, prepare: (leader, bench) => fillQueue(bullQueueShop, leader, bench) },
-];
+const agedRelease = inShop({ name: comparedRelease, system: comparedReleaseNodes(), way: 'none', prepare: age });
 const plainAppends = (clients: number) =>
   throughput(
     'versus-release',
@@ -182,24 +175,14 @@ export const presets: readonly Comparison[] = [
     sides: shops,
     contests: () => [logSize('at first'), warmUp, ...placing, bareAppend, ...billing],
   },
-  {
-    name: 'queue',
-    words: "a queue's add and work with default settings, on an aged log and with cleanup, beside RabbitMQ and BullMQ",
-    isLong: true,
-    sides: (wanted) => among(wanted, queues),
-    contests: () => [
-      warmUp,
-      place(64),
-      bill(10),
-      judging(['queue place 64', 'queue bill 10'], ['ours', 'rabbitmq'], { least: 1.1 }),
-    ],
-  },
+  queueComparison,
   {
     name: 'bad-days',
-    words: 'what killed workers, deploys and a poisonous job cost a queue, on an aged log, beside BullMQ',
+    words: `what killed workers, deploys and a poisonous job cost a queue, on an aged log, beside ${comparedRelease} and BullMQ`,
     isLong: true,
-    sides: (wanted) => among(wanted, [aged, onBull]),
-    contests: () => badDayContests,
+    rows: badDays.map(({ id }) => id),
+    sides: (wanted) => among(wanted, [aged, agedRelease, onBull]),
+    contests: badDayContests,
   },
   ...scaledComparisons,
   {

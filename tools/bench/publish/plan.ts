@@ -1,4 +1,6 @@
 /** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
+import { comparedRelease } from '../badDays/libraries.ts';
+import type { PublishOptions } from '../commandLine.ts';
 import type { Findings, Saved } from './saved.ts';
 
 export const limitSeconds = 100 * 60;
@@ -17,6 +19,7 @@ export interface Step {
 }
 
 const rivals = ['etcd', 'nats', 'redis'];
+const besideRelease = `--systems ours,${comparedRelease},redis`;
 
 /** The optional steps are in order of importance. `overload` is not one of them, because the report cites it. */
 export const steps: readonly Step[] = [
@@ -27,24 +30,29 @@ export const steps: readonly Step[] = [
   { scenario: 'million', options: '--runs 3', seconds: 220, needs: rivals },
   { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
   { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
-  { scenario: 'application', options: '--runs 5 --seconds 1', seconds: 480, needs: ['rabbitmq', 'nats', 'redis'] },
+  {
+    scenario: 'application',
+    options: '--runs 5 --seconds 1',
+    seconds: 480,
+    method: 2,
+    needs: ['rabbitmq', 'nats', 'redis'],
+  },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
   {
     scenario: 'queue',
     options: '--runs 5 --seconds 1',
-    seconds: 220,
-    method: 2,
+    seconds: 540,
+    method: 3,
     isOptional: true,
     needs: ['rabbitmq', 'redis'],
   },
   { scenario: 'ordinary', options: '--runs 3 --jobs 150', seconds: 210, isOptional: true, needs: ['redis'] },
   { scenario: 'release-times', options: '--runs 5 --seconds 0.5', seconds: 130, isOptional: true },
-  { scenario: 'bad-days', options: '--systems ours,redis', seconds: 930, isOptional: true, needs: ['redis'] },
-  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 140, isOptional: true },
-  { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, isOptional: true },
-  { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, isOptional: true },
-  { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 110, isOptional: true },
-  { scenario: 'application-steady', options: '--minutes 10', seconds: 620, isOptional: true },
+  { scenario: 'bad-days', options: besideRelease, seconds: 960, isOptional: true, needs: ['redis'] },
+  { scenario: 'application-aged', options: '--runs 7 --seconds 0.7', seconds: 140, method: 2, isOptional: true },
+  { scenario: 'application-backlog', options: '--runs 5 --seconds 1', seconds: 230, method: 2, isOptional: true },
+  { scenario: 'application-conflicts', options: '--runs 7 --seconds 0.7', seconds: 80, method: 2, isOptional: true },
+  { scenario: 'application-limits', options: '--runs 7 --seconds 0.7', seconds: 110, method: 2, isOptional: true },
   { scenario: 'versus-release', options: '--runs 7 --seconds 0.7', seconds: 300, isOptional: true },
   {
     scenario: 'workflows',
@@ -64,25 +72,20 @@ export const steps: readonly Step[] = [
   { scenario: 'tls', options: '--runs 11 --seconds 0.3', seconds: 100, isOptional: true },
 ];
 
-const secondsWithManyJobs = {
-  deaths: 300,
-  retry: 1_000,
-  cancel: 360,
-  results: 560,
-  lookups: 440,
-  'good-day': 550,
-  memory: 540,
-};
+const withManyJobs: readonly Step[] = [
+  { scenario: 'jobs-deaths', options: besideRelease, seconds: 500, method: 2 },
+  { scenario: 'jobs-retry', options: besideRelease, seconds: 2_900, method: 2 },
+  { scenario: 'jobs-cancel', options: besideRelease, seconds: 800, method: 2 },
+  { scenario: 'jobs-results', options: '--systems ours,redis', seconds: 560, method: 2 },
+  { scenario: 'jobs-lookups', options: '--systems ours,redis', seconds: 440 },
+  { scenario: 'jobs-memory', options: besideRelease, seconds: 540 },
+];
 
-/** `--publish --only` also accepts `memory-cap` and those with many jobs, which a whole run has no time for, and `post`, which appears in no table. */
+/** `--publish --only` also accepts the scenarios that a whole run has no time for, and `post`, which appears in no table. */
 export const allSteps: readonly Step[] = [
   ...steps,
-  ...Object.entries(secondsWithManyJobs).map(([name, seconds]) => ({
-    scenario: `jobs-${name}`,
-    options: '--systems ours,redis --runs 3',
-    seconds,
-    needs: ['redis'],
-  })),
+  ...withManyJobs.map((step) => ({ ...step, options: `${step.options} --runs 3`, needs: ['redis'] })),
+  { scenario: 'application-steady', options: '--minutes 10', seconds: 620 },
   { scenario: 'memory-cap', options: '--minutes 20', seconds: 1_220 },
   { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
@@ -94,10 +97,24 @@ export const outdatedIn = ({ scenarios }: Saved): string[] =>
   );
 
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
-export function optionsOf({ options }: Step, isTrial: boolean): string {
+function plannedOptionsOf({ options }: Step, isTrial: boolean): string {
   if (!isTrial) return `${options} --warm 2`;
-  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals},rabbitmq,restate`;
+  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${comparedRelease},${rivals},rabbitmq,restate`;
   return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --events 100 --log-mb 2`;
+}
+
+type Overrides = PublishOptions['overrides'];
+
+export const overrideWords = (overrides: Overrides): string =>
+  Object.entries(overrides)
+    .map(([name, value]) => `--${name} ${value.replaceAll(' ', '')}`)
+    .join(' ');
+
+/** The options of a step's process, separated by spaces. */
+export function optionsOf(step: Step, isTrial: boolean, overrides: Overrides): string {
+  const planned = plannedOptionsOf(step, isTrial).split(/ (?=--)/);
+  const kept = planned.filter((option) => !Object.keys(overrides).some((name) => option.startsWith(`--${name} `)));
+  return [...kept, overrideWords(overrides)].join(' ').trim();
 }
 
 export interface Runner {

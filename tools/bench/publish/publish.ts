@@ -15,7 +15,7 @@ import { systemOf } from '../registry.ts';
 import type { BenchResult } from '../result.ts';
 import { chartFile, chartOf } from './chart.ts';
 import { faultsIn, pagesOf } from './pages.ts';
-import { allSteps, optionsOf, runSteps, type Step, steps } from './plan.ts';
+import { allSteps, optionsOf, overrideWords, runSteps, type Step, steps } from './plan.ts';
 import { type Findings, findingsOf, nothingFound, type Saved, savedFile, savedText } from './saved.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -76,7 +76,7 @@ export function writePages(): number {
 }
 
 /** Returns the exit code. A check that does not hold is a result like any other, and does not change it. */
-export async function publish({ only, isTrial, dir, out }: PublishOptions): Promise<number> {
+export async function publish({ only, isTrial, overrides, dir, out }: PublishOptions): Promise<number> {
   const chosen = only ? allSteps.filter(({ scenario }) => only.includes(scenario)) : steps;
   const missing = [...new Set(chosen.flatMap(({ needs = [] }) => needs))].flatMap((name) => whyMissing(name) ?? []);
   for (const why of missing) complain(`nothing was measured: ${why}`);
@@ -96,12 +96,13 @@ export async function publish({ only, isTrial, dir, out }: PublishOptions): Prom
     elapsed: () => (Date.now() - beganAt) / 1000,
     run: (step: Step, seconds: number) => {
       stepBeganAt = Date.now();
-      const args = ['--only', step.scenario, ...optionsOf(step, isTrial).split(' '), '--dir', dir];
+      const args = ['--only', step.scenario, ...optionsOf(step, isTrial, overrides).split(' '), '--dir', dir];
       return runInProcess(args, join(folder, step.scenario), seconds);
     },
     save: (step, found) => {
       scenarios[step.scenario] = {
-        options: optionsOf(step, isTrial),
+        options: optionsOf(step, isTrial, overrides),
+        ...(Object.keys(overrides).length > 0 && { overrides: overrideWords(overrides) }),
         ...(step.method && { method: step.method }),
         ...(isElsewhere && { machine }),
         commit,

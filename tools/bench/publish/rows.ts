@@ -82,7 +82,13 @@ export const queueRows: readonly PublishedRow[] = [
     ...queues,
     readme: ['`add` jobs, 64 callers', 'añadir trabajos con `add`, 64 clientes'],
   }),
-  queue('queue bill 10', 'work jobs off', { ...queues, readme: ['`work` them off', 'procesarlos con `work`'] }),
+  queue('queue place 1', 'add jobs, 1 caller', queues),
+  queue('queue bill 10', 'work jobs off, concurrency 10', {
+    ...queues,
+    readme: ['`work` them off', 'procesarlos con `work`'],
+  }),
+  queue('queue bill 100', 'work jobs off, concurrency 100', queues),
+  queue('queue place all', 'add jobs, 1,000 in each call', queues),
 ];
 
 const ordinary = rowsOf('ordinary', '25 jobs a second', 'ms');

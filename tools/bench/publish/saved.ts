@@ -23,6 +23,8 @@ export interface Findings {
 export interface SavedScenario extends Findings {
   /** The options that it ran with. */
   readonly options: string;
+  /** Those of its options that the command line gave in place of the plan's. */
+  readonly overrides?: string;
   /** The `method` that its step had at the time. */
   readonly method?: number;
   /** Where it ran, if that was another machine or version of Node than the rest of the result has. */

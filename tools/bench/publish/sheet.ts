@@ -62,9 +62,11 @@ export class Sheet {
     return unit === 'count' || unit === '' ? local : `${local}${unit === '/s' ? '' : ' '}${unit}`;
   }
 
-  /** Says which figures are older than their method. It is empty if none are. */
-  get outdatedNote(): string {
-    const names = outdatedIn(this.saved).map((name) => `\`${name}\``);
+  /** Says which of the scenarios that a page shows have figures that are older than their method. It is empty if none do. */
+  outdatedNote(shown: readonly string[] = Object.keys(this.saved.scenarios)): string {
+    const names = outdatedIn(this.saved)
+      .filter((name) => shown.includes(name))
+      .map((name) => `\`${name}\``);
     return names.length === 0 ? '' : this.phrases.outdated(new Intl.ListFormat(this.#language).format(names));
   }
 

@@ -1,6 +1,7 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
 import { baselineRelease, lastRelease } from '../../../test/support/releases.ts';
+import { comparedRelease } from '../badDays/libraries.ts';
 import type { Machine } from '../machine.ts';
 import { onBadDays, withManyJobs } from './badDayTables.ts';
 import {
@@ -74,7 +75,7 @@ export function readmeTable(sheet: Sheet, language: Language): string {
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
     table(headOf(sheet, columns), [synced, ...rows]),
-    `${phrases.tally(won, winners.length - won)} ${sheet.outdatedNote}`.trim(),
+    `${phrases.tally(won, winners.length - won)} ${sheet.outdatedNote(publishedRows.map(({ scenario }) => scenario))}`.trim(),
   ].join('\n\n');
 }
 
@@ -108,16 +109,21 @@ export function settingOf(saved: Saved): readonly [when: string, where: string] 
   ];
 }
 
-function setting({ saved, phrases, outdatedNote }: Sheet): string {
+function setting(sheet: Sheet): string {
+  const { saved, phrases } = sheet;
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
     ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
+  const overridden = Object.entries(saved.scenarios).flatMap(([name, { overrides }]) =>
+    overrides ? [`\`${name}\` ran with \`${overrides}\`, in place of the defaults that this page describes.`] : [],
+  );
   const parts = [
     isTrial(saved) ? phrases.trial : '',
     [...settingOf(saved), ...otherMachinesOf(saved)].join('\n'),
-    outdatedNote,
+    sheet.outdatedNote(),
+    overridden.join('\n'),
     troubles.join('\n'),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
@@ -156,13 +162,27 @@ function pairOf(sheet: Sheet, scenario: string, id: string, unit: string, sides:
 }
 
 function queue(sheet: Sheet): string {
-  const [add, work] = queueRows.map(({ row }) => sheet.figure('queue', `${row} ratio`, '', 'rabbitmq'));
-  const { rabbitmq, bullmq } = sheet.saved.scenarios.queue?.versions ?? {};
-  const notes = [
-    `This log ÷ RabbitMQ is ${add} for \`add\`, and ${work} for \`work\`.`,
+  const { rabbitmq, bullmq, [comparedRelease]: release } = sheet.saved.scenarios.queue?.versions ?? {};
+  const ratios = table(
+    ['', comparedRelease, `this log ÷ ${comparedRelease}`, 'this log ÷ RabbitMQ'],
+    queueRows.map(({ row, words }) => [
+      words,
+      sheet.figure('queue', row, '/s', comparedRelease),
+      ...[comparedRelease, 'rabbitmq'].map((side) => sheet.figure('queue', `${row} ratio`, '', side)),
+    ]),
+  );
+  const cpu = table(
+    ['CPU time per job, of the client and all nodes', 'this log', comparedRelease, 'RabbitMQ', 'BullMQ'],
+    queueRows.map(({ row, words }) => [
+      words,
+      ...['ours', comparedRelease, 'rabbitmq', 'bullmq'].map((side) => sheet.figure('queue', `${row} cpu`, 'µs', side)),
+    ]),
+  );
+  return [
+    tableOf(sheet, queueRows),
+    ...(release ? [ratios, cpu] : []),
     ...(rabbitmq && bullmq ? [`RabbitMQ is ${rabbitmq}, and BullMQ's server is ${bullmq}.`] : []),
-  ];
-  return `${tableOf(sheet, queueRows)}\n\n${notes.join('\n')}`;
+  ].join('\n\n');
 }
 
 const unpublished = 'This scenario has no published figures yet.';
@@ -408,7 +428,9 @@ export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   'many-jobs': withManyJobs(sheet),
   conditions: conditions(sheet),
   limits: limits(sheet),
-  steady: results(valuesOf(sheet, 'application-steady', steadyRows)),
+  steady: sheet.saved.scenarios['application-steady']
+    ? results(valuesOf(sheet, 'application-steady', steadyRows))
+    : unpublished,
   release: release(sheet),
   'release-times': releaseTimes(sheet),
   workflows: workflows(sheet),

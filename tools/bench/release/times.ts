@@ -1,7 +1,7 @@
 /** The times that a user waits for, beside those of the baseline release. None of them may get worse. */
 import { regions } from '../../../scripts/wan/regions.ts';
 import { baselineRelease } from '../../../test/support/releases.ts';
-import { type Comparison, judging } from '../comparison/compare.ts';
+import { type Comparison, judging, noWorse } from '../comparison/compare.ts';
 import { delivery } from '../comparison/contests.ts';
 import { failoverGap } from '../comparison/costs.ts';
 import { baselineReleaseNodes, ours } from '../ours.ts';
@@ -28,7 +28,6 @@ export const releaseTimes: Comparison = {
     ...delivery('idle', 1000),
     failoverGap,
     regionWrites,
-    // A difference of less than a tenth is noise.
-    judging(judgedRows, [ours.name, baselineRelease], { most: 1.1 }),
+    judging(judgedRows, [ours.name, baselineRelease], noWorse('low')),
   ],
 };

@@ -10,7 +10,7 @@ const progressSteps = 4;
 
 /** Fills a log with orders: 200 MB in 200,000 streams, unless the options say otherwise. */
 export async function age({ host, port }: Endpoint, { wanted, say }: Bench): Promise<void> {
-  const { streams = 200_000, logMb = 200 } = wanted;
+  const { isQuick, streams = isQuick ? 100 : 200_000, logMb = isQuick ? 2 : 200 } = wanted;
   const writesPerPass = Math.ceil(streams / streamsPerWrite);
   const writes = writesPerPass * Math.ceil((logMb * 1e6) / (streams * ordersPerAppend * textBytes));
   const log = connect(`http://${host}:${port}`);

@@ -13,7 +13,7 @@ export const bullShop: OpenShop = async ([connection]) => ({
       bill: async (concurrency, got) => {
         const written = new Counter();
         const handle = async ({ data: order }: { readonly data: Order }): Promise<void> => {
-          got(order);
+          await got(order);
           await invoices.add('invoice', { order: order.id, due: order.total }, { jobId: `invoice-${order.id}` });
           written.add();
         };

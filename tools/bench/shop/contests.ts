@@ -1,14 +1,15 @@
 /**
  * The rows of the application. Every turn has orders of its own, and as many as the side has lately managed in a turn's
  * time. A billing turn is timed from its first job until the last invoice is durable. Then each order must have exactly one.
+ * Each call and each handler first waits for a tick of its own.
  */
 import { median } from '../book.ts';
 import { type Cluster, type Contest, recordWithRatios } from '../comparison/compare.ts';
-import { type Bench, inTurns, pause, restMs, settleDisk } from '../stage.ts';
+import { type Bench, inTurns, ownTick, pause, restMs, settleDisk } from '../stage.ts';
 import type { Running } from '../systems.ts';
 import { conflictingShop, limitedShop, ourShop } from './ourShop.ts';
 import { type Books, Counter, inParallel, orderOf, type Shop } from './shop.ts';
-import { cpuWords, type Spent, stopwatch } from './stopwatch.ts';
+import { cpuWords, type Spent, stopwatch, totalCpuMs } from './stopwatch.ts';
 
 /** This bounds the time that a turn takes to place its backlog, and to remove it. */
 const maxOrders = 40_000;
@@ -19,7 +20,7 @@ interface Turn extends Spent {
   readonly figure: number;
 }
 /** Handles `count` orders. */
-type Measure = (books: Books, count: number, running: Running) => Promise<Turn>;
+export type Measure = (books: Books, count: number, running: Running) => Promise<Turn>;
 
 interface Seller {
   readonly shop: Shop;
@@ -52,16 +53,26 @@ async function turnsOf({ wanted }: Bench, clusters: readonly Cluster[], measure:
   }
 }
 
-function contest(id: string, words: string, unit: 'orders/s' | 'ms', measure: Measure): Contest {
+/** Also saves the CPU time for each order, in a row whose id ends in `cpu`. */
+export function contest(id: string, words: string, unit: 'orders/s' | 'jobs/s' | 'ms', measure: Measure): Contest {
   const run = async (bench: Bench, clusters: readonly Cluster[]): Promise<void> => {
     const { scenario, say } = bench;
     const row = { id: `${scenario} ${id}`, scenario, words, unit, best: unit === 'ms' ? 'low' : 'high' } as const;
     const results = await turnsOf(bench, clusters, measure);
     const samples = results.map((own) => own.map(({ figure }) => figure));
     recordWithRatios(bench, row, clusters, samples);
+    const noun = unit === 'jobs/s' ? 'job' : 'order';
+    const cpuRow = {
+      id: `${row.id} cpu`,
+      scenario,
+      words: `${words}: CPU time per ${noun}`,
+      unit: 'µs',
+      best: 'low',
+    } as const;
     for (const [i, own] of results.entries()) {
+      for (const turn of own) bench.book.add(cpuRow, clusters[i]!.name, (1000 * totalCpuMs(turn)) / turn.count);
       const orders = own.reduce((sum, { count }) => sum + count, 0);
-      say(`      ${clusters[i]!.name}: ${cpuWords(own, orders)}`);
+      say(`      ${clusters[i]!.name}: ${cpuWords(own, orders, noun)}`);
     }
   };
   return { words, run };
@@ -75,14 +86,34 @@ async function checkInvoices(books: Books, count: number): Promise<void> {
     throw new Error(`${count} orders have ${ids.length} invoices, for ${new Set(ids).size} different orders`);
 }
 
-export const place = (callers: number): Contest =>
-  contest(`place ${callers}`, `place orders, ${callers} at a time`, 'orders/s', async (books, count, running) => {
+export const placeEach =
+  (callers: number): Measure =>
+  async (books, count, running) => {
     const spent = stopwatch(running);
-    await inParallel(callers, count, (id) => books.place(orderOf(id)));
+    await inParallel(callers, count, async (id) => {
+      await ownTick();
+      await books.place(orderOf(id));
+    });
     return rateOf(spent(), count);
-  });
+  };
 
-const billBacklog =
+export const place = (callers: number): Contest =>
+  contest(`place ${callers}`, `place orders, ${callers} at a time`, 'orders/s', placeEach(callers));
+
+/** One caller places `size` orders at a time. A library without a call for that sends them all before it awaits any. */
+export const placeInBulk =
+  (size: number): Measure =>
+  async (books, count, running) => {
+    const spent = stopwatch(running);
+    for (let first = 0; first < count; first += size) {
+      const orders = Array.from({ length: Math.min(size, count - first) }, (_, i) => orderOf(first + i));
+      await ownTick();
+      await (books.placeAll?.(orders) ?? Promise.all(orders.map((order) => books.place(order))));
+    }
+    return rateOf(spent(), count);
+  };
+
+export const billBacklog =
   (concurrency: number): Measure =>
   async (books, count, running) => {
     await inParallel(256, count, (id) => books.place(orderOf(id)));
@@ -92,6 +123,7 @@ const billBacklog =
     const billing = await books.bill(concurrency, () => {
       spent ??= stopwatch(running);
       jobs.add();
+      return ownTick();
     });
     await jobs.reach(count);
     await billing.invoiced(count);
@@ -111,6 +143,7 @@ const wakeIdleWorker: Measure = async (books, count, running) => {
   const billing = await books.bill(1, () => {
     times.push(performance.now() - placedAt);
     jobs.add();
+    return ownTick();
   });
   const spent = stopwatch(running);
   for (let id = 0; id < count; id++) {

@@ -31,7 +31,7 @@ export const natsShop: OpenShop = async (addresses) => {
           const written = new Counter();
           const handle = async (message: JsMsg): Promise<void> => {
             const order = message.json<Order>();
-            got(order);
+            await got(order);
             await publish(invoices, order.id, { order: order.id, due: order.total });
             message.ack();
             written.add();

@@ -20,8 +20,8 @@ function booksOf(log: Log<unknown>, leader: Endpoint, name: string, { tenantOf, 
       log.stream(orders + order.id, { tenant: tenantOf?.(order) }).append([order], { key: `${name}-${order.id}` }),
     bill: async (concurrency, got) => {
       isBilled = true;
-      const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency, ...limits }, ({ value }) => {
-        got(value);
+      const pool = log.consume<Order>(name, { streams: `${orders}*`, concurrency, ...limits }, async ({ value }) => {
+        await got(value);
         return [{ stream: invoices + value.id, values: [{ order: value.id, due: value.total }] }];
       });
       const invoiced = async (): Promise<void> => {

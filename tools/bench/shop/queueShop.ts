@@ -3,7 +3,7 @@
  * filled with as many finished jobs as it keeps, so each further outcome removes one.
  */
 import { Queue, Worker } from 'bullmq';
-import { connect } from '../../../client/node.ts';
+import type { Connect } from '../../../client/host.ts';
 import { type Bench, pause, restMs, settleDisk, times, words } from '../stage.ts';
 import type { Endpoint } from '../systems.ts';
 import { Counter, type OpenShop, type Order, orderOf } from './shop.ts';
@@ -20,52 +20,60 @@ interface Invoice {
 }
 const invoiceOf = ({ id, total }: Order): Invoice => ({ order: id, due: total });
 
-export const queueShop: OpenShop = async (addresses) => {
-  const log = connect(addresses.map(({ host, port }) => `http://${host}:${port}`).sort());
-  const orders = log.queue<Order, Invoice>(name);
-  /** Waits until every job has its outcome, and the cleanup has at most `surplus` jobs left to remove. */
-  const settled = async (surplus: number): Promise<void> => {
-    for (;;) {
-      const { waiting, running, done } = await orders.counts();
-      if (waiting + running === 0 && done <= keptJobs + surplus) return;
-      await pause(restMs);
-    }
+/** `load` supplies the version of the library that belongs to the side's nodes. */
+export const queueShop =
+  (load: () => Promise<Connect>): OpenShop =>
+  async (addresses) => {
+    const connect = await load();
+    const log = connect(addresses.map(({ host, port }) => `http://${host}:${port}`).sort());
+    const orders = log.queue<Order, Invoice>(name);
+    /** Waits until every job has its outcome, and the cleanup has at most `surplus` jobs left to remove. */
+    const settled = async (surplus: number): Promise<void> => {
+      for (;;) {
+        const { waiting, running, done } = await orders.counts();
+        if (waiting + running === 0 && done <= keptJobs + surplus) return;
+        await pause(restMs);
+      }
+    };
+    return {
+      close: () => log.close(),
+      open: async () => {
+        await pause(restMs); // The previous turn's last outcome must lie before `since`.
+        const since = new Date();
+        return {
+          place: (order) => orders.add(order),
+          placeAll: (all) => orders.addAll(all),
+          bill: async (concurrency, got) => {
+            const worker = orders.work(
+              async ({ value }) => {
+                await got(value);
+                return invoiceOf(value);
+              },
+              { concurrency },
+            );
+            return { invoiced: () => settled(maxSurplus), stop: worker.stop };
+          },
+          invoices: async () => {
+            const ids: number[] = [];
+            for await (const { value } of log.stream<{ result?: Invoice }>(`jobs/${name}/*`).read({ since }))
+              if (value.result) ids.push(value.result.order);
+            return ids;
+          },
+          remove: async () => {
+            const worker = orders.work(({ value }) => invoiceOf(value), { concurrency: 256 });
+            await settled(0).finally(worker.stop);
+          },
+        };
+      },
+    };
   };
-  return {
-    close: () => log.close(),
-    open: async () => {
-      await pause(restMs); // The previous turn's last outcome must lie before `since`.
-      const since = new Date();
-      return {
-        place: (order) => orders.add(order),
-        bill: async (_, got) => {
-          const worker = orders.work(({ value }) => {
-            got(value);
-            return invoiceOf(value);
-          });
-          return { invoiced: () => settled(maxSurplus), stop: worker.stop };
-        },
-        invoices: async () => {
-          const ids: number[] = [];
-          for await (const { value } of log.stream<{ result?: Invoice }>(`jobs/${name}/*`).read({ since }))
-            if (value.result) ids.push(value.result.order);
-          return ids;
-        },
-        remove: async () => {
-          const worker = orders.work(({ value }) => invoiceOf(value), { concurrency: 256 });
-          await settled(0).finally(worker.stop);
-        },
-      };
-    },
-  };
-};
 
 /** BullMQ is told to keep as many finished jobs as this log does. By default, it would keep them all. */
 export const bullQueueShop: OpenShop = async ([connection]) => {
   const orders = new Queue<Order, Invoice>(name, { connection });
-  const work = (concurrency: number, got: (order: Order) => void) => {
+  const work = (concurrency: number, got: (order: Order) => Promise<void>) => {
     const handle = async ({ data }: { readonly data: Order }): Promise<Invoice> => {
-      got(data);
+      await got(data);
       return invoiceOf(data);
     };
     return new Worker(name, handle, { connection, concurrency, removeOnComplete: { count: keptJobs } });
@@ -76,6 +84,7 @@ export const bullQueueShop: OpenShop = async ([connection]) => {
       const ids: number[] = [];
       return {
         place: (order) => orders.add('order', order),
+        placeAll: (all) => orders.addBulk(all.map((data) => ({ name: 'order', data }))),
         bill: async (concurrency, got) => {
           const stored = new Counter();
           const worker = work(concurrency, got).on('completed', (_, { order }) => {
@@ -86,7 +95,7 @@ export const bullQueueShop: OpenShop = async ([connection]) => {
         },
         invoices: async () => ids,
         remove: async () => {
-          const worker = work(256, () => {});
+          const worker = work(256, async () => {});
           while ((await orders.getJobCountByTypes('waiting', 'active')) > 0) await pause(restMs);
           await worker.close();
         },

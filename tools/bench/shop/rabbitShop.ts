@@ -40,8 +40,8 @@ export const rabbitShop: OpenShop = async ([leader]) => {
           await channel.consume(orders, (message) => {
             if (message === null) return written.fail(new Error(`RabbitMQ cancelled the consumer of ${orders}`));
             const order = JSON.parse(message.content.toString()) as Order;
-            got(order);
-            publish(publisher, invoices, { order: order.id, due: order.total })
+            got(order)
+              .then(() => publish(publisher, invoices, { order: order.id, due: order.total }))
               .then(() => {
                 channel.ack(message);
                 written.add();

@@ -13,10 +13,12 @@ export const orderOf = (id: number): Order => ({ id, total: 30, note: '.'.repeat
 export interface Books {
   /** Resolves when the order is stored. Placing its id again would change nothing. */
   place(order: Order): Promise<unknown>;
+  /** Places many orders in one call, if the library has such a call. */
+  placeAll?(orders: readonly Order[]): Promise<unknown>;
   /** Runs after a backlog has been placed and before it is billed, and is not timed. */
   afterBacklog?(): Promise<void>;
-  /** Starts a worker that calls `got` with each order, and writes its invoice. */
-  bill(concurrency: number, got: (order: Order) => void): Promise<Billing>;
+  /** Starts a worker that awaits `got` with each order, and then writes its invoice. */
+  bill(concurrency: number, got: (order: Order) => Promise<void>): Promise<Billing>;
   /** The order ids of all stored invoices. */
   invoices(): Promise<number[]>;
   remove(): Promise<void>;

@@ -21,10 +21,13 @@ export function stopwatch(running: Running): () => Spent {
   return () => ({ ms: performance.now() - beganAt, cpuMs: read().map((now, i) => now - before[i]!) });
 }
 
-/** Describes the CPU time for each of `count` orders. The busiest node comes first, and is normally the leader. */
-export function cpuWords(all: readonly Spent[], count: number): string {
-  const perOrder = (i: number): number => (1000 * all.reduce((sum, spent) => sum + spent.cpuMs[i]!, 0)) / count;
-  const [client = 0, ...nodes] = all[0]!.cpuMs.map((_, i) => perOrder(i));
+/** The CPU time of the client and all nodes together. */
+export const totalCpuMs = (spent: Spent): number => spent.cpuMs.reduce((sum, ms) => sum + ms, 0);
+
+/** Describes the CPU time for each of `count` orders or jobs. The busiest node comes first, and is normally the leader. */
+export function cpuWords(all: readonly Spent[], count: number, noun = 'order'): string {
+  const perItem = (i: number): number => (1000 * all.reduce((sum, spent) => sum + spent.cpuMs[i]!, 0)) / count;
+  const [client = 0, ...nodes] = all[0]!.cpuMs.map((_, i) => perItem(i));
   const sorted = nodes.sort((a, b) => b - a).map(words);
-  return `CPU µs per order: client ${words(client)}, nodes ${sorted.join(' / ')}`;
+  return `CPU µs per ${noun}: client ${words(client)}, nodes ${sorted.join(' / ')}`;
 }

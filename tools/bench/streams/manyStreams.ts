@@ -84,7 +84,7 @@ async function rates(running: OwnRunning, count: number) {
   await inParallel(64, count, (id) => books.place(orderOf(id)));
   const placed = performance.now();
   const jobs = new Counter();
-  const billing = await books.bill(64, () => jobs.add());
+  const billing = await books.bill(64, async () => jobs.add());
   await jobs.reach(count);
   await billing.invoiced(count);
   const billed = performance.now();

@@ -1,7 +1,8 @@
 /** Runs a day whose cost depends on the number of jobs, at N and at ten times N. It loads the machine, so the systems take turns. */
-import { type Cluster, type Contest, record } from '../../comparison/compare.ts';
+import { type Cluster, type Contest, judgeRatio, type Limit, record } from '../../comparison/compare.ts';
 import { type Bench, inTurns, settleDisk, words } from '../../stage.ts';
 import type { BadDay } from '../badDay.ts';
+import { comparedRelease } from '../libraries.ts';
 import { Turn } from './turn.ts';
 
 /** A row that does not apply to a system is left out. */
@@ -13,6 +14,12 @@ export interface ScaledDay<Id extends string = string> extends Pick<BadDay<Id>, 
   readonly name: string;
   /** The default of N. */
   readonly jobs: number;
+  /** The names by which `--rows` selects its measurements. Each may fill several rows. */
+  readonly parts?: readonly string[];
+  /** This log's clusters are aged first. */
+  readonly isAged?: true;
+  /** The limit on the row `cpu` at the largest size, as a ratio to the compared release. */
+  readonly cpuAim?: Limit;
   /** It grows one queue from size to size, so it cannot be repeated, and does its own warm-up. */
   readonly isCumulative?: true;
   /** It is called for each measurement, or only once for each system if the day is cumulative. */
@@ -20,6 +27,7 @@ export interface ScaledDay<Id extends string = string> extends Pick<BadDay<Id>, 
 }
 
 const quickJobs = 200;
+const warmUpJobs = 2_000;
 
 export const sizesOf = (jobs: number): readonly number[] => [jobs, 10 * jobs];
 export const scaledRowIdOf = (day: ScaledDay, row: string, jobs: number): string => `${day.name} ${row} ${jobs}`;
@@ -31,7 +39,7 @@ async function play(
   cluster: Cluster,
   sizes: readonly number[],
 ): Promise<Figures<string>[]> {
-  const turn = new Turn(cluster, bench.wanted.isQuick ? 200 : 2_000);
+  const turn = new Turn(cluster, bench.wanted);
   const figures: Figures<string>[] = [];
   try {
     const measure = await day.begin(turn);
@@ -73,10 +81,11 @@ async function compareAt(
 export const contestOf = (day: ScaledDay): Contest => ({
   words: day.words,
   async run(bench, clusters) {
-    const { isQuick, runs, jobs = isQuick ? quickJobs : day.jobs } = bench.wanted;
-    if (day.isCumulative) return compareAt(bench, day, clusters, sizesOf(jobs), 1);
+    const { isQuick, runs, jobs = isQuick ? quickJobs : day.jobs, sizes = sizesOf(jobs) } = bench.wanted;
+    if (day.isCumulative) return compareAt(bench, day, clusters, sizes, 1);
     // These figures are dropped, because the nodes' code is still being compiled.
-    if (!isQuick) for (const cluster of clusters) await play(bench, day, cluster, [Math.min(jobs, day.jobs)]);
-    for (const size of sizesOf(jobs)) await compareAt(bench, day, clusters, [size], runs);
+    if (!isQuick) for (const cluster of clusters) await play(bench, day, cluster, [Math.min(sizes[0]!, warmUpJobs)]);
+    for (const size of sizes) await compareAt(bench, day, clusters, [size], runs);
+    if (day.cpuAim) judgeRatio(bench, scaledRowIdOf(day, 'cpu', sizes.at(-1)!), ['ours', comparedRelease], day.cpuAim);
   },
 });

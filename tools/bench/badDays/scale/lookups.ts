@@ -76,7 +76,7 @@ export const lookups: ScaledDay = {
       count = jobs;
       await pause(2 * turn.settleMs);
       const besideMany = await costsOf(queue, ids, samples, msOf);
-      const requests = turn.side === 'ours' ? await costsOf(counted, ids, 5, requestsOf) : {};
+      const requests = turn.side === 'bullmq' ? {} : await costsOf(counted, ids, 5, requestsOf);
       const figures: Figures<string> = { ...besideMany };
       for (const [name, ms] of Object.entries(besideMany)) figures[`${name} ratio`] = ms / besideFew[name]!;
       for (const [name, sent] of Object.entries(requests)) figures[`${name} requests`] = sent;

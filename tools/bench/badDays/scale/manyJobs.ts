@@ -1,7 +1,10 @@
-/** An operator retries or cancels all jobs of a queue, while another queue is in use. */
+/**
+ * An operator retries or cancels all jobs of a queue. Alone, that shows what the call costs. Beside another queue that is at work, it
+ * shows how a system shares its time: this log lets the call rest, whereas Redis makes the other queue wait.
+ */
 import { pause } from '../../stage.ts';
-import type { ScaledDay } from './day.ts';
-import { expectCount, fill, msOf, type Turn, untilRun } from './turn.ts';
+import type { Figures, ScaledDay } from './day.ts';
+import { type Cost, expectCount, fill, msOf, type OpenQueue, type Turn, untilRun } from './turn.ts';
 import type { Tally } from './worker.ts';
 
 const circulatingJobs = 10;
@@ -31,57 +34,117 @@ async function besideAnotherQueue(turn: Turn, call: () => Promise<unknown>): Pro
   return { beganAt: before.at, ms, share: rateBetween(before, after) / rateBetween(settled, before) };
 }
 
-type SharedRow = 'add' | 'act' | 'ratio' | 'share';
+type AloneRow = 'add alone' | 'act alone' | 'ratio alone' | 'cpu';
+type BesideRow = 'add' | 'act' | 'ratio' | 'share';
 
-const rowsOf = (acting: string): ScaledDay<SharedRow>['rows'] => ({
-  add: { words: 'adding them', unit: 'ms' },
-  act: { words: `${acting} them`, unit: 'ms' },
-  ratio: { words: `${acting} ÷ adding`, unit: '×' },
-  share: { words: `another queue's rate while ${acting} ÷ before`, unit: '×', best: 'high' },
+const rowsOf = (acting: string): ScaledDay<AloneRow | BesideRow>['rows'] => ({
+  'add alone': { words: 'alone: adding them', unit: 'ms' },
+  'act alone': { words: `alone: ${acting} them`, unit: 'ms' },
+  'ratio alone': { words: `alone: ${acting} ÷ adding`, unit: '×' },
+  cpu: { words: `alone: CPU time for ${acting}`, unit: 'ms' },
+  add: { words: 'beside a queue: adding them', unit: 'ms' },
+  act: { words: `beside a queue: ${acting} them`, unit: 'ms' },
+  ratio: { words: `beside a queue: ${acting} ÷ adding`, unit: '×' },
+  share: { words: `that queue's rate while ${acting} ÷ before`, unit: '×', best: 'high' },
 });
-const figuresOf = (adding: Timing, { ms, share }: Timing): Record<SharedRow, number> => ({
+
+const aloneFigures = (addMs: number, { ms, cpuMs }: Cost): Record<AloneRow, number> => ({
+  'add alone': addMs,
+  'act alone': ms,
+  'ratio alone': ms / addMs,
+  cpu: cpuMs,
+});
+
+const besideFigures = (adding: Timing, { ms, share }: Timing): Record<BesideRow, number> => ({
   add: adding.ms,
   act: ms,
   ratio: ms / adding.ms,
   share,
 });
 
-export const retrying: ScaledDay<SharedRow | 'first' | 'work'> = {
+/** A day that measures each of its two parts in a queue of its own. */
+function aloneAndBeside<Id extends string>(
+  parts: Record<'alone' | 'beside', (turn: Turn, queue: OpenQueue, jobs: number) => Promise<Figures<Id>>>,
+): Pick<ScaledDay<Id>, 'parts' | 'isAged' | 'begin'> {
+  return {
+    parts: Object.keys(parts),
+    isAged: true,
+    begin: (turn) => async (jobs) => {
+      const figures: Figures<Id> = {};
+      for (const [name, measure] of Object.entries(parts))
+        if (turn.wants(name)) Object.assign(figures, await measure(turn, await turn.open(), jobs));
+      return figures;
+    },
+  };
+}
+
+async function letDie(turn: Turn, queue: OpenQueue, jobs: number): Promise<void> {
+  await turn.workOff(queue, jobs, 'throw');
+  await expectCounts(queue, { waiting: 0, dead: jobs });
+}
+
+async function expectCounts(queue: OpenQueue, expected: { waiting: number; dead: number }): Promise<void> {
+  const { waiting, dead } = await queue.counts();
+  expectCount('waiting jobs', waiting, expected.waiting);
+  expectCount('dead jobs', dead, expected.dead);
+}
+
+type RetryRow = AloneRow | BesideRow | 'first' | 'work';
+
+export const retrying: ScaledDay<RetryRow> = {
   name: 'jobs-retry',
-  words: 'retrying all dead jobs of a queue',
+  words: 'retrying all dead jobs of a queue, alone and beside another queue',
   jobs: 10_000,
+  cpuAim: { most: 0.6 },
   rows: {
     ...rowsOf('retrying'),
     first: { words: 'until the first runs again', unit: 'ms' },
     work: { words: 'running them afterwards', unit: 'ms' },
   },
-  begin: (turn) => async (jobs) => {
-    const queue = await turn.open();
-    const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
-    await turn.workOff(queue, jobs, 'throw');
-    expectCount('dead jobs', (await queue.counts()).dead, jobs);
-    // No job ran while they were added, so none may finish while they are retried.
-    const worker = await turn.startWorker(queue, 'awaitRelease');
-    const acting = await besideAnotherQueue(turn, queue.retryDead);
-    await worker.ask('release');
-    const work = await msOf(() => untilRun(worker, jobs, queue.isFinished));
-    const { firstAt } = await worker.ask('close');
-    expectCount('dead jobs after the retry', (await queue.counts()).dead, 0);
-    return { ...figuresOf(adding, acting), first: firstAt - acting.beganAt, work };
-  },
+  ...aloneAndBeside<RetryRow>({
+    async alone(turn, queue, jobs) {
+      const addMs = await msOf(() => fill(queue, jobs));
+      await letDie(turn, queue, jobs);
+      await pause(turn.settleMs);
+      const acting = await turn.costOf(queue.retryDead);
+      await expectCounts(queue, { waiting: jobs, dead: 0 });
+      return aloneFigures(addMs, acting);
+    },
+    async beside(turn, queue, jobs) {
+      const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
+      await letDie(turn, queue, jobs);
+      // No job ran while they were added, so none may finish while they are retried.
+      const worker = await turn.startWorker(queue, 'awaitRelease');
+      const acting = await besideAnotherQueue(turn, queue.retryDead);
+      await worker.ask('release');
+      const work = await msOf(() => untilRun(worker, jobs, queue.isFinished));
+      const { firstAt } = await worker.ask('close');
+      await expectCounts(queue, { waiting: 0, dead: 0 });
+      return { ...besideFigures(adding, acting), first: firstAt - acting.beganAt, work };
+    },
+  }),
 };
 
-export const cancelling: ScaledDay<SharedRow> = {
+export const cancelling: ScaledDay<AloneRow | BesideRow> = {
   name: 'jobs-cancel',
-  words: 'cancelling all waiting jobs of a queue',
+  words: 'cancelling all waiting jobs of a queue, alone and beside another queue',
   jobs: 10_000,
   rows: rowsOf('cancelling'),
-  begin: (turn) => async (jobs) => {
-    const queue = await turn.open();
-    const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
-    expectCount('waiting jobs', (await queue.counts()).waiting, jobs);
-    const acting = await besideAnotherQueue(turn, queue.cancelWaiting);
-    expectCount('jobs left', (await queue.counts()).waiting, 0);
-    return figuresOf(adding, acting);
-  },
+  ...aloneAndBeside<AloneRow | BesideRow>({
+    async alone(turn, queue, jobs) {
+      const addMs = await msOf(() => fill(queue, jobs));
+      await expectCounts(queue, { waiting: jobs, dead: 0 });
+      await pause(turn.settleMs);
+      const acting = await turn.costOf(queue.cancelWaiting);
+      await expectCounts(queue, { waiting: 0, dead: 0 });
+      return aloneFigures(addMs, acting);
+    },
+    async beside(turn, queue, jobs) {
+      const adding = await besideAnotherQueue(turn, () => fill(queue, jobs));
+      await expectCounts(queue, { waiting: jobs, dead: 0 });
+      const acting = await besideAnotherQueue(turn, queue.cancelWaiting);
+      await expectCounts(queue, { waiting: 0, dead: 0 });
+      return besideFigures(adding, acting);
+    },
+  }),
 };

@@ -20,7 +20,7 @@ export const results: ScaledDay<'alone' | 'awaited' | 'ratio'> = {
     const plain = await turn.open();
     await fill(plain, jobs);
     await pause(turn.settleMs);
-    const alone = (1000 * jobs) / (await turn.workOff(plain, jobs));
+    const alone = (1000 * jobs) / (await turn.workOff(plain, jobs)).ms;
 
     const queue = await turn.open({ awaitedJobs: jobs });
     const producer = await turn.open(queue.settings);
@@ -29,7 +29,7 @@ export const results: ScaledDay<'alone' | 'awaited' | 'ratio'> = {
     calls.catch(() => {}); // It is awaited below.
     await producer.counts();
     await pause(turn.settleMs);
-    const awaited = (1000 * jobs) / (await turn.workOff(queue, jobs));
+    const awaited = (1000 * jobs) / (await turn.workOff(queue, jobs)).ms;
     await Promise.race([calls, sleep(patienceMs, undefined, { ref: false })]);
     expectCount('results', count, jobs);
     return { alone, awaited, ratio: awaited / alone };

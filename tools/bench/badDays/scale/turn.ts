@@ -1,8 +1,10 @@
 /** One measurement of one system, with the queues, workers and proxies that it opens. */
 import { Cable } from '../../../../scripts/wan/cable.ts';
 import { freePort } from '../../../../test/support/realCluster.ts';
+import type { BenchOptions } from '../../commandLine.ts';
 import type { Cluster } from '../../comparison/compare.ts';
-import { pause, times } from '../../stage.ts';
+import { stopwatch, totalCpuMs } from '../../shop/stopwatch.ts';
+import { pause, settleMs, times, wantsRow } from '../../stage.ts';
 import { libraryOf } from '../libraries.ts';
 import type { JobQueue, QueueSettings } from '../library.ts';
 import { now } from '../messages.ts';
@@ -11,6 +13,12 @@ import { type Conduct, CountingWorker } from './worker.ts';
 
 export interface OpenQueue extends JobQueue {
   readonly settings: QueueSettings;
+}
+
+export interface Cost {
+  readonly ms: number;
+  /** The CPU time of the client and all nodes together. It includes what the nodes do just after the answer. */
+  readonly cpuMs: number;
 }
 
 const jobsPerCall = 5_000;
@@ -24,12 +32,27 @@ export class Turn {
   /** How long a worker gets to reach its rate, and how long a rate is measured. */
   readonly settleMs: number;
   readonly #cluster: Cluster;
+  readonly #wanted: BenchOptions;
   readonly #cleanups: (() => unknown)[] = [];
 
-  constructor(cluster: Cluster, settleMs: number) {
+  constructor(cluster: Cluster, wanted: BenchOptions) {
     this.side = cluster.name;
-    this.settleMs = settleMs;
+    this.settleMs = wanted.isQuick ? 200 : 2_000;
     this.#cluster = cluster;
+    this.#wanted = wanted;
+  }
+
+  /** Whether `--rows` selects this part of the day. */
+  wants(part: string): boolean {
+    return wantsRow(this.#wanted, part);
+  }
+
+  /** Measures a call that this process makes. */
+  async costOf(call: () => Promise<unknown>): Promise<Cost> {
+    const spent = stopwatch(this.#cluster.running);
+    const ms = await msOf(call);
+    await pause(settleMs);
+    return { ms, cpuMs: totalCpuMs(spent()) };
   }
 
   /** Opens a new queue, unless it is given a name. */
@@ -60,14 +83,18 @@ export class Turn {
     return worker;
   }
 
-  /** Lets a new worker finish the queue's jobs. Resolves with the milliseconds from its first run until the last outcome is stored. */
-  async workOff(queue: OpenQueue, jobs: number, conduct: Conduct = 'succeed'): Promise<number> {
+  /** Lets a new worker finish the queue's jobs. The time counts from its first run until the last outcome is stored. */
+  async workOff(queue: OpenQueue, jobs: number, conduct: Conduct = 'succeed'): Promise<Cost> {
+    const spent = stopwatch(this.#cluster.running);
     const worker = await this.startWorker(queue, conduct);
     await untilRun(worker, jobs, queue.isFinished);
-    const { firstAt, at, runs } = await worker.ask('count');
+    const { firstAt, at, runs, cpuMs } = await worker.ask('count');
     await worker.close();
     expectCount('runs', runs, jobs);
-    return at - firstAt;
+    await pause(settleMs);
+    // The client is the worker. This process only watches it, and may be its proxy.
+    const [, ...nodes] = spent().cpuMs;
+    return { ms: at - firstAt, cpuMs: nodes.reduce((sum, ms) => sum + ms, cpuMs) };
   }
 
   async end(): Promise<void> {

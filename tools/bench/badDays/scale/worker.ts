@@ -21,6 +21,8 @@ export interface Tally {
   readonly runs: number;
   readonly firstAt: number;
   readonly at: number;
+  /** The CPU time that the process has used since its first run. */
+  readonly cpuMs: number;
 }
 
 const script = fileURLToPath(new URL('./workerProcess.js', import.meta.url));

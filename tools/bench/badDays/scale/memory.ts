@@ -1,32 +1,12 @@
-/** What a queue costs when nothing goes wrong: its rates, and the memory for a job. */
-import { inParallel } from '../../shop/shop.ts';
+/** The memory that a server needs for a waiting job. */
 import { pause, times } from '../../stage.ts';
 import type { JobQueue } from '../library.ts';
 import type { ScaledDay } from './day.ts';
-import { fill, msOf } from './turn.ts';
+import { fill } from './turn.ts';
 
-const callers = 64;
 const collectEveryMs = 1_000;
 const readings = 20;
 const warmUpJobs = 2_000;
-
-export const goodDay: ScaledDay<'add' | 'work'> = {
-  name: 'jobs-good-day',
-  words: 'add and work when nothing goes wrong',
-  jobs: 5_000,
-  rows: {
-    add: { words: `add, ${callers} callers`, unit: 'jobs/s', best: 'high' },
-    work: { words: 'work', unit: 'jobs/s', best: 'high' },
-  },
-  begin: (turn) => async (jobs) => {
-    const queue = await turn.open();
-    // In 0.10.0, a queue has no group until a worker has run.
-    await fill(queue, 1);
-    await turn.workOff(queue, 1);
-    const addMs = await msOf(() => inParallel(callers, jobs, queue.addOne));
-    return { add: (1000 * jobs) / addMs, work: (1000 * jobs) / (await turn.workOff(queue, jobs)) };
-  },
-};
 
 /** With this environment, a node collects its garbage regularly, so its lowest reading is the memory that it needs. */
 export const collectingEnv: NodeJS.ProcessEnv = {

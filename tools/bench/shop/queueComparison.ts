@@ -1,0 +1,71 @@
+/** The scenario `queue`: what adding and working off jobs cost when nothing goes wrong. */
+import { comparedRelease, connectOf } from '../badDays/libraries.ts';
+import { type Comparison, type Contest, judging, noWorse, type Side } from '../comparison/compare.ts';
+import { comparedReleaseNodes, ours } from '../ours.ts';
+import { rabbitmq } from '../peers/rabbitmq.ts';
+import { loneRedis } from '../peers/redis.ts';
+import { wantsRow } from '../stage.ts';
+import type { System } from '../systems.ts';
+import { age } from './ageing.ts';
+import { billBacklog, contest, placeEach, placeInBulk, warmUp } from './contests.ts';
+import { bullQueueShop, fillQueue, queueShop } from './queueShop.ts';
+import { rabbitShop } from './rabbitShop.ts';
+
+/** The rows have a warm-up of their own, and do not use the load generator. */
+const sideOf = (system: System): Side => ({ name: system.name, system, way: 'none', skipsWarmUp: true });
+
+/** Each version of this log runs with its own library, and gets the same past. */
+function versionOf(system: System): Side {
+  const openShop = queueShop(() => connectOf(system.name));
+  return {
+    ...sideOf(system),
+    openShop,
+    async prepare(leader, bench) {
+      await age(leader, bench);
+      await fillQueue(openShop, leader, bench);
+    },
+  };
+}
+
+const sides: readonly Side[] = [
+  versionOf(ours),
+  versionOf(comparedReleaseNodes()),
+  { ...sideOf(rabbitmq), openShop: rabbitShop },
+  {
+    ...sideOf(loneRedis),
+    name: 'bullmq',
+    openShop: bullQueueShop,
+    prepare: (leader, bench) => fillQueue(bullQueueShop, leader, bench),
+  },
+];
+
+/** By their names in `--rows`. */
+const rows: Readonly<Record<string, Contest>> = {
+  'add-64': contest('place 64', 'add, 64 callers', 'jobs/s', placeEach(64)),
+  'add-1': contest('place 1', 'add, 1 caller', 'jobs/s', placeEach(1)),
+  'work-10': contest('bill 10', 'work, concurrency 10', 'jobs/s', billBacklog(10)),
+  'work-100': contest('bill 100', 'work, concurrency 100', 'jobs/s', billBacklog(100)),
+  'add-all': contest('place all', 'addAll, 1,000 jobs a call', 'jobs/s', placeInBulk(1_000)),
+};
+
+const working = ['queue bill 10', 'queue bill 100'];
+const aims: readonly Contest[] = [
+  judging(['queue place 64'], [ours.name, comparedRelease], { least: 1.6 }),
+  judging(working, [ours.name, comparedRelease], { least: 1.4 }),
+  judging(['queue place 64', ...working], [ours.name, rabbitmq.name], { least: 1 }),
+  judging(['queue place 1'], [ours.name, comparedRelease], noWorse('high')),
+];
+
+export const queueComparison: Comparison = {
+  name: 'queue',
+  formerNames: ['jobs-good-day'],
+  words: `a queue's add, work and addAll, on an aged log and with cleanup, beside ${comparedRelease}, RabbitMQ and BullMQ`,
+  isLong: true,
+  rows: Object.keys(rows),
+  sides: ({ systems }) => sides.filter(({ system }) => system === ours || systems.includes(system.name)),
+  contests: (wanted) => [
+    warmUp,
+    ...Object.entries(rows).flatMap(([name, row]) => (wantsRow(wanted, name) ? [row] : [])),
+    ...aims,
+  ],
+};
