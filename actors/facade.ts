@@ -176,6 +176,8 @@ export interface Part {
   readonly key?: string | undefined;
 }
 
+export type RangeResult = readonly StreamChunk[] | RequestError;
+
 export interface StreamsFacade {
   /** The steps must name different streams, and are appended whole or not at all. */
   write(steps: readonly Step<StreamRequest>[], options: StreamWriteOptions): Promise<Appended | RequestError>;
@@ -186,7 +188,9 @@ export interface StreamsFacade {
   ): Promise<readonly (Appended | RequestError)[]>;
   view(): StreamsView | RequestError;
   /** Returns the first writes of the range that still exist. The first may hold messages before `after` too. */
-  read(range: StreamRange): Promise<readonly StreamChunk[] | RequestError>;
+  read(range: StreamRange): Promise<RangeResult>;
+  /** Like `read` for each of the first ranges, and for at least one. It begins no further read once it has found `maxBytes`. */
+  readMany(ranges: readonly StreamRange[], maxBytes: number): Promise<readonly RangeResult[]>;
   /** Returns about `maxBytes` of committed batches, from the one that holds `after + 1`, or none if that has been trimmed. */
   scan(after: Index, maxBytes: number): Promise<readonly Batch[] | RequestError>;
   /**

@@ -10,6 +10,7 @@ import {
   type ReadPoint,
   type RequestError,
   type StreamsFacade,
+  type StreamsView,
   type StreamWriteOptions,
 } from './facade.ts';
 import { chartsOf } from './observer/chart.ts';
@@ -19,10 +20,11 @@ import { bodyHashOf, isRun, maxKeyBytes } from './protocol/dedup/keys.ts';
 import type { Batch } from './protocol/formats/batch.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
-import { startOf } from './protocol/membership/configuration.ts';
+import { type Configuration, startOf } from './protocol/membership/configuration.ts';
 import { limitsIn } from './protocol/streams/limits.ts';
 import { isRemoval } from './protocol/streams/removals.ts';
 import { formatFor, requestCodec } from './protocol/streams/requests.ts';
+import { type ReadRange, readMany } from './reads/manyRanges.ts';
 import type { HistoryRead } from './runtime/archiveEvents.ts';
 import type { Viewer } from './runtime/events.ts';
 import { type Scope, tell } from './runtime/system.ts';
@@ -110,7 +112,39 @@ export function streamRequestOf(
   };
 }
 
+/** A call may ask for the view once for each of its leases or parts, so there is only one view for each commit. */
+function viewerOf(look: StateReader): StreamsFacade['view'] {
+  let last: { readonly view: StreamsView; readonly configuration: Configuration } | undefined;
+  return () => {
+    const core = look.inside('pipeline')?.core;
+    if (!core?.hasAllStreams) return look.refusal ?? tableIncomplete;
+    const { table } = core.streams;
+    const { commit, commitLamport, configurations } = core.log;
+    const configuration = configurations.committedAt(commit);
+    if (last?.configuration === configuration && last.view.table === table && last.view.commitIndex === commit)
+      return last.view;
+    const start = configuration.archive?.start ?? startOf(configuration);
+    const view: StreamsView = {
+      kind: 'view',
+      table,
+      limits: limitsIn(configuration.format, core.streamLimits),
+      wallClock: core.wallClock,
+      streamClock: () => core.streams.table.clock + core.clock.now() - core.streamClockSeenAt,
+      format: configuration.format,
+      commit: commitLamport,
+      start: start.lamport,
+      commitIndex: commit,
+      startIndex: start.index,
+      localStart: configuration.startLamport,
+      localStartIndex: configuration.start.index,
+    };
+    last = { view, configuration };
+    return view;
+  };
+}
+
 function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['append']): StreamsFacade {
+  const readRange: ReadRange = (range, reply) => readHistory(scope, look, { type: 'stream.read', range, reply });
   return {
     write: (steps, options) => {
       const request = streamRequestOf({ steps, key: options.key }, options);
@@ -131,28 +165,9 @@ function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['
         else tell(scope, 'ingress', { type: 'jointWrite.requested', requests, settle });
       });
     },
-    view: () => {
-      const core = look.inside('pipeline')?.core;
-      if (!core?.hasAllStreams) return look.refusal ?? tableIncomplete;
-      const { commit, commitLamport, configurations } = core.log;
-      const configuration = configurations.committedAt(commit);
-      const start = configuration.archive?.start ?? startOf(configuration);
-      return {
-        kind: 'view',
-        table: core.streams.table,
-        limits: limitsIn(configuration.format, core.streamLimits),
-        wallClock: core.wallClock,
-        streamClock: () => core.streams.table.clock + core.clock.now() - core.streamClockSeenAt,
-        format: configuration.format,
-        commit: commitLamport,
-        start: start.lamport,
-        commitIndex: commit,
-        startIndex: start.index,
-        localStart: configuration.startLamport,
-        localStartIndex: configuration.start.index,
-      };
-    },
-    read: (range) => new Promise((reply) => readHistory(scope, look, { type: 'stream.read', range, reply })),
+    view: viewerOf(look),
+    read: (range) => new Promise((reply) => readRange(range, reply)),
+    readMany: (ranges, maxBytes) => new Promise((done) => readMany(readRange, ranges, maxBytes, done)),
     scan: (after, maxBytes) =>
       new Promise((reply) => readHistory(scope, look, { type: 'log.read', after, maxBytes, reply })),
     watch: (id, listener) => {

@@ -49,6 +49,19 @@ export function readWithArchiveWait(
   return view.kind === 'view' && beginsInArchive(view, range) ? archiveRead(read, waitMs) : read;
 }
 
+/** Reads the first ranges, as `readMany` does. One that begins in the archive is read alone, and fails after `waitMs`. */
+export function readManyWithArchiveWait(
+  streams: StreamsFacade,
+  ranges: readonly StreamRange[],
+  maxBytes: number,
+  waitMs: number,
+): ReturnType<StreamsFacade['readMany']> {
+  const view = streams.view();
+  const archived = view.kind === 'view' ? ranges.findIndex((range) => beginsInArchive(view, range)) : -1;
+  if (archived === 0) return archiveRead(streams.read(ranges[0] as StreamRange), waitMs).then((result) => [result]);
+  return streams.readMany(archived < 0 ? ranges : ranges.slice(0, archived), maxBytes);
+}
+
 /** The same streams, except that each read from the archive fails after `waitMs`. */
 export function withArchiveWait(streams: StreamsFacade, waitMs: number): StreamsFacade {
   return {

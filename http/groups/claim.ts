@@ -1,5 +1,5 @@
-/** A claim: gets a lease on the next messages of each ready stream (grants.ts), and delivers those messages (R52). */
-import { isError, type RequestError } from '../../actors/facade.ts';
+/** A claim: gets a lease on the next messages of each ready stream (grants.ts), reads them (claimReads.ts), and delivers them (R52). */
+import { isError, type RequestError, type StreamsView } from '../../actors/facade.ts';
 import { maxLetterBytes } from '../../actors/protocol/groups/deadLetters.ts';
 import { claimBytes, type LeasedMessage } from '../../actors/protocol/groups/delivery.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
@@ -9,8 +9,9 @@ import { HttpError, refusalOf } from '../answer/errors.ts';
 import { unreadable } from '../streams/reader.ts';
 import { errorFor } from './calls.ts';
 import type { ClaimOptions, ClaimPorts } from './claimPorts.ts';
+import { archiveWaitMs, readLeases } from './claimReads.ts';
 import { Grants } from './grants.ts';
-import { type Found, GrantedLease } from './leases.ts';
+import { type Found, GrantedLease, giveBackOf } from './leases.ts';
 
 /** The leases and their messages as JSON, an error, or null if there is nothing to deliver. */
 export type ClaimAnswer = string | HttpError | null;
@@ -21,13 +22,11 @@ type Attempt = string | HttpError | { readonly postponedBy: HttpError } | null;
 /** A claim gives back the leases that make its answer several times as large as was expected. */
 const maxAnswerBytes = 8 * claimBytes;
 
-/** How long a claim waits for a read from the archive. */
-const archiveWaitMs = 5000;
-/** After one claim has waited that long for nothing, the others hardly wait. Otherwise old streams would keep all workers busy. */
-const afterHang = { forMs: 15_000, waitMs: 250 };
-
 const postponed = new HttpError('ARCHIVE_UNAVAILABLE', "the group's next messages could not be read a moment ago");
 const stillSkipping = new HttpError('OVERLOADED', 'the group is still skipping messages that are trimmed or dead');
+
+/** A list of objects as JSON, from the members of each. */
+const listOf = (members: readonly string[]): string => (members.length === 0 ? '[]' : `[{${members.join('},{')}}]`);
 
 export class Claim {
   readonly #ports: ClaimPorts;
@@ -36,8 +35,8 @@ export class Claim {
   /** The leases that have been granted, and neither delivered nor ended yet. */
   readonly #held = new Set<GrantedLease>();
   #bytes = 0;
-  /** For each lease in the answer, the write that gives it back. */
-  giveBacks: readonly ReturnType<GrantedLease['giveBack']>[] = [];
+  /** The leases in the answer. */
+  delivered: readonly Position[] = [];
 
   constructor(ports: ClaimPorts, options: ClaimOptions) {
     this.#ports = ports;
@@ -71,7 +70,7 @@ export class Claim {
         // The setting may have changed before or after the grant, and the shorter time is the safe one.
         const attempts = yield* this.#useAll({ ...group.row, leaseMs: Math.min(leaseMs, group.row.leaseMs) }, granted);
         const [first, ...more] = attempts.filter((attempt) => typeof attempt === 'string');
-        if (first) return `{${first}${leases ? `,"more":[${more.map((fields) => `{${fields}}`)}]` : ''}}`;
+        if (first) return `{${first}${leases ? `,"more":${listOf(more)}` : ''}}`;
         for (const attempt of attempts) {
           if (attempt instanceof HttpError) return attempt;
           if (typeof attempt === 'string' || !attempt) continue;
@@ -97,16 +96,13 @@ export class Claim {
     };
     let timer = clock.setTimeout(renew, group.leaseMs / 3);
     try {
-      const using = all(
-        granted.map((position) => this.#use(group, position)),
-        ports.spawn,
-      );
-      const attempts = yield* ports.queue.answers.keep(`${group.id} ${this.#options.worker}`, clock, using);
-      this.giveBacks = [...this.#held].map((lease) => lease.giveBack());
+      const preparing = this.#prepare(group, granted);
+      const attempts = yield* ports.queue.answers.keep(`${group.id} ${this.#options.worker}`, clock, preparing);
+      this.delivered = Array.from(this.#held, ({ position }) => position);
       if (!ports.isWorkerGone()) return attempts;
       // If this fails, the leases run out instead.
       yield* all(
-        this.giveBacks.map((steps) => ports.write(steps)),
+        this.delivered.map((position) => ports.write(giveBackOf(position))),
         ports.spawn,
       );
       return [];
@@ -116,25 +112,47 @@ export class Claim {
     }
   }
 
-  /** Prepares the messages of a committed lease for the worker, or ends the lease in the way that its messages call for. */
-  *#use(group: GroupRow, position: Position): Task<Attempt> {
-    const ports = this.#ports;
-    const view = ports.view();
-    if (isError(view)) return refusalOf(view);
-    const stream = view.table.get(position.stream);
-    if (!stream) return null;
-    const lease = new GrantedLease(group, stream, position);
-    this.#held.add(lease);
-    const outcome = yield* this.#read(lease);
-    if (outcome?.kind === 'deliver' && this.#options.asJob)
-      return yield* this.#useAsJob(lease, outcome.messages[0] as LeasedMessage);
-    if (outcome?.kind === 'deliver' && this.#bytes < maxAnswerBytes) {
-      const fields = lease.fieldsWith(outcome.messages);
-      this.#bytes += fields.length;
-      return fields;
+  /** Prepares the messages of the committed leases for the worker, and ends those that have none for it. Keeps the order of the grants. */
+  *#prepare(group: GroupRow, granted: readonly Position[]): Task<Attempt[]> {
+    const view = this.#ports.view();
+    if (isError(view)) return [refusalOf(view)];
+    for (const position of granted) {
+      const stream = view.table.get(position.stream);
+      if (stream) this.#held.add(new GrantedLease(group, stream, position));
     }
+    const leases = [...this.#held];
+    const attempts = new Map<GrantedLease, Attempt>();
+    function* noting(lease: GrantedLease, ending: Task<Attempt>): Task {
+      attempts.set(lease, yield* ending);
+    }
+    yield* readLeases(this.#ports, leases, (lease, found) => {
+      const fields = found?.kind === 'deliver' ? this.#fieldsOf(lease, found.messages) : null;
+      attempts.set(lease, fields);
+      if (!found) this.#held.delete(lease);
+      return found && fields === null ? noting(lease, this.#end(view.table, group, lease, found)) : undefined;
+    });
+    return leases.map((lease) => attempts.get(lease) ?? null);
+  }
+
+  /** Returns null if the worker cannot have these messages. */
+  #fieldsOf(lease: GrantedLease, messages: readonly LeasedMessage[]): string | null {
+    if (this.#options.asJob) return lease.jobFieldsWith(messages[0] as LeasedMessage);
+    if (this.#bytes >= maxAnswerBytes) return null;
+    const fields = lease.fieldsWith(messages);
+    this.#bytes += fields.length;
+    return fields;
+  }
+
+  /** Ends a lease that the worker does not get, in the way that its messages call for. */
+  *#end(
+    table: StreamsView['table'],
+    group: GroupRow,
+    lease: GrantedLease,
+    outcome: Found | RequestError,
+  ): Task<Attempt> {
+    const ports = this.#ports;
     this.#held.delete(lease);
-    if (!outcome) return null;
+    if (outcome.kind === 'deliver') return yield* this.#decline(lease);
     if (outcome.kind === 'noJob') {
       const logged = yield* ports.write(outcome.steps);
       if (logged instanceof HttpError) return logged;
@@ -149,12 +167,11 @@ export class Claim {
     }
     if (outcome.kind !== 'dead' && outcome.kind !== 'lost') {
       // A stream that cannot be read must not block the head of the queue. If this write fails, the lease runs out instead.
-      yield* ports.write(outcome.kind === 'deliver' ? lease.giveBack() : lease.release());
-      if (outcome.kind === 'deliver') return null;
+      yield* ports.write(lease.release());
       return isError(outcome) ? refusalOf(outcome) : unreadable;
     }
     // If the dead letter is refused, the lease stays, so that this stream fails only one claim in each lease time (R56).
-    const skip = lease.skip(outcome, view.table.named(deadLettersOf(group.name))?.settings.keep ?? true);
+    const skip = lease.skip(outcome, table.named(deadLettersOf(group.name))?.settings.keep ?? true);
     if (skip.some(({ messages }) => bytesOf(messages) > maxLetterBytes))
       return new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`);
     const logged = yield* ports.write(skip);
@@ -164,23 +181,15 @@ export class Claim {
     return errorFor(head, group.name);
   }
 
-  *#useAsJob(lease: GrantedLease, message: LeasedMessage): Task<Attempt> {
-    const fields = lease.jobFieldsWith(message);
-    if (fields) return fields;
-    this.#held.delete(lease);
-    yield* this.#ports.write(
-      lease.isJob ? lease.fail('this is not a job, because it has no "value"', true) : lease.release(),
-    );
-    return lease.isJob ? null : new HttpError('QUEUE_NOT_READY');
-  }
-
-  *#read(lease: GrantedLease): Task<Found | RequestError | null> {
+  /** Ends a lease whose messages have been read, but do not fit into the answer or are no job. */
+  *#decline(lease: GrantedLease): Task<Attempt> {
     const ports = this.#ports;
-    const { clock, queue } = ports;
-    const beganAt = clock.now();
-    const waitMs = beganAt < queue.archiveHungAt + afterHang.forMs ? afterHang.waitMs : archiveWaitMs;
-    const outcome = yield* lease.read(ports, (range) => ports.read(range, waitMs));
-    if (isError(outcome) && clock.now() - beganAt > archiveWaitMs / 2) queue.archiveHungAt = clock.now();
-    return outcome;
+    if (!this.#options.asJob) yield* ports.write(giveBackOf(lease.position));
+    else if (lease.isJob) yield* ports.write(lease.fail('this is not a job, because it has no "value"', true));
+    else {
+      yield* ports.write(lease.release());
+      return new HttpError('QUEUE_NOT_READY');
+    }
+    return null;
   }
 }

@@ -1,9 +1,8 @@
 /** A claim reaches the node and time only through these ports, so the HTTP route (claimRoute.ts) and the simulator run the same code. */
-import type { RequestError, StreamsFacade } from '../../actors/facade.ts';
+import type { RangeResult, StreamsFacade } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { ClaimRequest } from '../../actors/protocol/groups/requests.ts';
-import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
@@ -23,8 +22,8 @@ export interface ClaimPorts extends Pick<StreamsFacade, 'view'> {
     steps: readonly Step<StreamRequest>[],
     waiting?: { readonly timeoutMs: number; readonly until: AbortSignal },
   ): Task<readonly Operation[] | HttpError>;
-  /** A read from the archive fails after `archiveWaitMs`. */
-  read(range: StreamRange, archiveWaitMs: number): Task<readonly StreamChunk[] | RequestError>;
+  /** Reads as many of the first ranges as suits it, and at least one. A read from the archive fails after `archiveWaitMs`. */
+  read(ranges: readonly StreamRange[], archiveWaitMs: number): Task<readonly RangeResult[]>;
   /** Runs a task beside the current one. */
   spawn(task: Task<unknown>): void;
   /** Whether the worker has disconnected, or may no longer get the group's messages. */

@@ -1,9 +1,12 @@
 /** `POST /v1/groups/NAME/claim` runs a claim (claim.ts) on the node's facade and real timers, and `…/end-wait` ends its wait. */
 
+import type { RangeResult } from '../../actors/facade.ts';
 import type { Clock } from '../../actors/ports.ts';
+import { claimBytes } from '../../actors/protocol/groups/delivery.ts';
+import type { Position } from '../../actors/protocol/groups/rows.ts';
 import { shortened } from '../../actors/protocol/streams/limits.ts';
 import type { AnswerTurn } from '../answer/answerTurn.ts';
-import { readWithArchiveWait } from '../answer/archiveWait.ts';
+import { readManyWithArchiveWait, sizeOfParts } from '../answer/archiveWait.ts';
 import { HttpError, orThrow } from '../answer/errors.ts';
 import type { LiveExchange } from '../answer/exchange.ts';
 import * as api from '../api/claims.ts';
@@ -19,6 +22,7 @@ import { awaited, runAsync } from './asyncTask.ts';
 import { groupFor, sayFormat } from './calls.ts';
 import { Claim, type ClaimAnswer } from './claim.ts';
 import type { ClaimPorts } from './claimPorts.ts';
+import { giveBackOf } from './leases.ts';
 import { writeTo } from './writes.ts';
 
 type Needs = WriteNeeds & Pick<Edge, 'claims' | 'liveCalls'>;
@@ -36,9 +40,12 @@ const clock: Clock = {
   clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
 };
 
+const sizeOfResults = (results: readonly RangeResult[]): number =>
+  results.reduce((sum, result) => sum + sizeOfParts(result), 0);
+
 /** If a write fails, its lease runs out instead. The function is kept for a while, so it must not hold on to the answer. */
-const givingBack = (edge: Needs, writes: Claim['giveBacks']) => (): void => {
-  for (const steps of writes) void write(edge, steps, step);
+const givingBack = (edge: Needs, leases: readonly Position[]) => (): void => {
+  for (const position of leases) void write(edge, giveBackOf(position), step);
 };
 
 /** The name includes the group, so that the rights for one group cannot end the waits of another. */
@@ -105,7 +112,8 @@ export async function runClaim(
       token = Math.max(token ?? 0, result.token);
       return result.steps?.map(({ head }) => head) ?? []; // Only a write with a key can lack its steps.
     },
-    read: (range, waitMs) => awaited(turn.readParts(() => readWithArchiveWait(node.streams, range, waitMs))),
+    read: (ranges, waitMs) =>
+      awaited(turn.read(() => readManyWithArchiveWait(node.streams, ranges, claimBytes, waitMs), sizeOfResults)),
     spawn: (task) => void runAsync(task).catch((bug) => failed(bug)),
     isWorkerGone: () => ctx.res.closed || socket.destroyed || socket.readableEnded || isShutOut(),
   };
@@ -130,7 +138,7 @@ export async function runClaim(
     failed = () => {}; // The response keeps the claim alive until it is sent, and `reject` would keep the answer on the heap.
   });
   if (isSupervised && typeof answer === 'string' && ctx.req instanceof ClientRequest)
-    ctx.req.takeBack = givingBack(edge, claim.giveBacks);
+    ctx.req.takeBack = givingBack(edge, claim.delivered);
   setHeaders(ctx, { 'Lamport-Time': token });
   sayFormat(edge, ctx);
   return answer === null ? undefined : new JsonText(orThrow(answer));

@@ -13,10 +13,11 @@ import type { StreamChunk } from '../../actors/protocol/streams/chunks.ts';
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { messagesIn, rangeFor, type StreamMessage, type StreamRange } from '../../actors/protocol/streams/reading.ts';
 import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import type { Task } from '../../actors/protocol/task.ts';
 
-export type Fetch = (range: StreamRange) => Task<readonly StreamChunk[] | RequestError>;
+/** Yields each range that must be read, and is resumed with what was found there. So a claim can read for all its leases at once. */
+export type Reading<Result> = Generator<StreamRange, Result, readonly StreamChunk[]>;
 
 export type LeasedJob =
   /** `first` is the first message of the job's record. */
@@ -25,13 +26,17 @@ export type LeasedJob =
   | { readonly kind: 'noJob'; readonly appends: readonly Step<StreamRequest>[] | null }
   | { readonly kind: 'unreadable' };
 
+/** Every field is named, because spreading the message takes several times as long. */
+export function messageOf(row: StreamRow, { offset, count, time, due, value }: LeasedMessage): StreamMessage {
+  return { row, offset, count, time, due, value };
+}
+
 /** Returns undefined if the nodes do not know what the message is, as in any group that is no queue. */
 export function* jobOfLease(
   streams: Pick<StreamsFacade, 'view'>,
-  fetch: Fetch,
   position: Position,
   message: LeasedMessage,
-): Task<LeasedJob | RequestError | undefined> {
+): Reading<LeasedJob | RequestError | undefined> {
   const view = streams.view();
   if (isError(view)) return view;
   const { table, start } = view;
@@ -41,14 +46,14 @@ export function* jobOfLease(
   const record = jobAt(table, position);
   const row = record ?? (isWake(message.value) && !source.job?.copy ? asOpenJob(source) : undefined);
   if (!row) return { kind: 'noJob', appends: [] };
-  if (record && message.offset === row.first) return { kind: 'job', first: { ...message, row } };
+  if (record && message.offset === row.first) return { kind: 'job', first: messageOf(row, message) };
 
   const range = rangeFor(row, row.cut.offset, start, 1);
-  const chunks = range.after < range.tail ? yield* fetch(range) : [];
-  if ('kind' in chunks) return chunks;
+  const chunks = range.after < range.tail ? yield range : [];
   const [first] = messagesIn(row, chunks, row.cut.offset, row.tail);
   // A trim may overtake a read. But if the record was truncated or not kept, its copy is all that is left.
-  if (!first) return range.after < range.tail ? { kind: 'unreadable' } : { kind: 'job', first: { ...message, row } };
+  if (!first)
+    return range.after < range.tail ? { kind: 'unreadable' } : { kind: 'job', first: messageOf(row, message) };
   return record ? { kind: 'job', first } : { kind: 'noJob', appends: joiningSequence(group.row.name, first) };
 }
 

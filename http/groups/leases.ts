@@ -23,10 +23,9 @@ import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { keptAppend, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import type { Task } from '../../actors/protocol/task.ts';
 import { receiptText } from '../api/receipts.ts';
 import type { ClaimedJob } from '../api/workers.ts';
-import { type Fetch, jobOfLease } from './jobLeases.ts';
+import { jobOfLease, messageOf, type Reading } from './jobLeases.ts';
 
 /** The write that ends a lease which the worker never got. The stream of a shared lease keeps its place in the queue (R72). */
 export function giveBackOf({ group, stream, lease, offset, count }: Position): Step<StreamRequest>[] {
@@ -38,9 +37,9 @@ export function giveBackOf({ group, stream, lease, offset, count }: Position): S
 export type Found = Outcome | { readonly kind: 'noJob'; readonly steps: readonly Step<StreamRequest>[] };
 
 export class GrantedLease {
+  readonly position: Position;
   readonly #group: GroupRow;
   readonly #stream: StreamRow;
-  readonly #position: Position;
   readonly #number: number;
   readonly #isShared: boolean;
   /** If the lease is on a job, the first message of its record. */
@@ -49,17 +48,17 @@ export class GrantedLease {
   constructor(group: GroupRow, stream: StreamRow, position: Position) {
     this.#group = group;
     this.#stream = stream;
-    this.#position = position;
+    this.position = position;
     this.#number = position.lease?.number ?? 0;
     this.#isShared = position.lease?.sharing === 'shared';
   }
 
   /** Returns null if the stream has been deleted, which also ends its leases. */
-  *read(streams: Pick<StreamsFacade, 'view'>, fetch: Fetch): Task<Found | RequestError | null> {
-    const outcome = yield* this.#readMessages(streams, fetch);
+  *read(streams: Pick<StreamsFacade, 'view'>): Reading<Found | RequestError | null> {
+    const outcome = yield* this.#readMessages(streams);
     if (!this.#group.queue || (outcome?.kind !== 'deliver' && outcome?.kind !== 'dead')) return outcome;
     const message = outcome.kind === 'dead' ? outcome.message : (outcome.messages[0] as LeasedMessage);
-    const job = yield* jobOfLease(streams, fetch, this.#position, message);
+    const job = yield* jobOfLease(streams, this.position, message);
     if (job?.kind === 'noJob') {
       const passing = job.appends && [this.#ack(this.#pointAfter(message)), ...job.appends];
       return { kind: 'noJob', steps: passing ?? this.fail('the name of its sequence is too long', true) };
@@ -69,22 +68,21 @@ export class GrantedLease {
     return outcome;
   }
 
-  *#readMessages(streams: Pick<StreamsFacade, 'view'>, fetch: Fetch): Task<Outcome | RequestError | null> {
-    const delivery = new Delivery(this.#group, this.#position);
+  *#readMessages(streams: Pick<StreamsFacade, 'view'>): Reading<Outcome | null> {
+    const delivery = new Delivery(this.#group, this.position);
     for (let failedAt = -1; ; ) {
       const view = streams.view();
       // A trim may overtake a read, so a failed read is repeated if the log's start has moved since.
       if (isError(view) || view.start === failedAt) return { kind: 'unreadable' };
       const own = view.table.get(this.#stream.id);
       if (!own || own.isDeleted) return null;
-      const { letter } = this.#position;
+      const { letter } = this.position;
       const group = view.table.groups.get(this.#group.id);
-      if (letter && !group?.letters.isReplaying(letter)) return { kind: 'lost', upTo: this.#position };
+      if (letter && !group?.letters.isReplaying(letter)) return { kind: 'lost', upTo: this.position };
       const row = (letter && view.table.get(group?.letters.stream ?? 0)) || own;
       const asked = { row, start: view.start };
       const range = delivery.nextRange(asked);
-      const chunks = range.after < range.tail ? yield* fetch(range) : [];
-      if ('kind' in chunks) return chunks;
+      const chunks = range.after < range.tail ? yield range : [];
       const outcome = delivery.take(chunks, asked);
       if (outcome?.kind === 'unreadable') failedAt = view.start;
       else if (outcome) return outcome;
@@ -98,7 +96,7 @@ export class GrantedLease {
       (message) => `{${this.#fieldsOf(message)}${this.#jobMarkOf(message)},${receipt(this.#pointAfter(message))}}`,
     );
     const group = this.#group;
-    const position = this.#position;
+    const position = this.position;
     const tenant = this.#tenant;
     const rateMs = Math.min(group.limits?.limit.perMs || Infinity, group.limits?.tenantLimit.perMs || Infinity);
     const marks =
@@ -127,7 +125,7 @@ export class GrantedLease {
     if (!this.#job) return '';
     const { id, addedAt, due, isRecreated } = originOf(this.#job);
     const record = isRecreated ? keyOf(this.#job.row.name) : id;
-    if (record === id && !due && !this.#position.letter && addedAt === timeText(time))
+    if (record === id && !due && !this.position.letter && addedAt === timeText(time))
       return `,"job":{"id":${JSON.stringify(id)}}`;
     return `,"job":${JSON.stringify({ id, record: record === id ? undefined : record, added_at: addedAt, due })}`;
   }
@@ -147,7 +145,7 @@ export class GrantedLease {
       lease_ms: this.#group.leaseMs,
       id,
       tenant: this.#tenant,
-      failures: this.#position.failures,
+      failures: this.position.failures,
       added_at: addedAt,
       due,
     };
@@ -156,44 +154,40 @@ export class GrantedLease {
 
   /** The write that fails a message which no worker has got. */
   fail(error: string, isPermanent: boolean): Step<StreamRequest>[] {
-    const receipt = this.#receiptAt(this.#position);
+    const receipt = this.#receiptAt(this.position);
     return [
       { head: { kind: 'fail', group: this.#group.id, receipt, error: shortened(error), isPermanent }, messages: [] },
     ];
   }
 
   get #supervisedMarks(): string {
-    const crashes = crashesOf(this.#position);
+    const crashes = crashesOf(this.position);
     const isLimited = limitsConcurrency(this.#group, this.#stream.settings.tenant);
     return `,"supervised":true,"tries":${this.#group.tries}${crashes > 0 ? `,"crashes":${crashes}` : ''}${isLimited ? ',"limited":true' : ''}`;
   }
 
-  giveBack(): Step<StreamRequest>[] {
-    return giveBackOf(this.#position);
-  }
-
   /** The write that ends the lease without moving the position, and sends the stream to the back of the queue. */
   release(): Step<StreamRequest>[] {
-    return [this.#ack(this.#position)];
+    return [this.#ack(this.position)];
   }
 
   /** The write that extends the lease, or that gives it back and lets the stream rest because the archive is unavailable. */
   request(kind: 'renew' | 'postpone'): Step<StreamRequest>[] {
-    return [{ head: { kind, group: this.#group.id, receipt: this.#receiptAt(this.#position) }, messages: [] }];
+    return [{ head: { kind, group: this.#group.id, receipt: this.#receiptAt(this.position) }, messages: [] }];
   }
 
   /** The write that moves past messages which no worker gets, and says so in the group's dead letters (R56, R57). */
   skip(outcome: Extract<Outcome, { readonly kind: 'dead' | 'lost' }>, keep: boolean): Step<StreamRequest>[] {
     // Somebody has deleted the letter, so there is nothing to tell.
-    if (outcome.kind === 'lost' && this.#position.letter) return [this.#ack(this.#pointAfter(outcome.upTo))];
+    if (outcome.kind === 'lost' && this.position.letter) return [this.#ack(this.#pointAfter(outcome.upTo))];
     const letter =
       outcome.kind === 'dead'
         ? deadLetterOf(
             this.#fieldsOf(outcome.message),
-            this.#position,
+            this.position,
             this.#job && jobMemberOf(this.#stream, this.#job, []),
           )
-        : Buffer.from(JSON.stringify({ stream: this.#stream.name, lost: outcome.upTo.count - this.#position.count }));
+        : Buffer.from(JSON.stringify({ stream: this.#stream.name, lost: outcome.upTo.count - this.position.count }));
     const head = keptAppend(deadLettersOf(this.#group.name), { ifMissing: { keep } });
     return [
       this.#ack(this.#pointAfter(outcome.kind === 'dead' ? outcome.message : outcome.upTo)),
@@ -208,12 +202,12 @@ export class GrantedLease {
     return { head: { kind: 'ack', group: this.#group.id, receipt: this.#receiptAt(point) }, messages: [] };
   }
   #pointAfter(message: Point): Point {
-    const { letter } = this.#position;
-    return letter ? pointAfterLetter(this.#position, letter) : message;
+    const { letter } = this.position;
+    return letter ? pointAfterLetter(this.position, letter) : message;
   }
-  #fieldsOf({ offset, count, time, due, value }: LeasedMessage): string {
-    const message = { row: this.#stream, offset, count, time, due, value };
-    const isReplay = this.#position.letter !== null;
+  #fieldsOf(leased: LeasedMessage): string {
+    const message = messageOf(this.#stream, leased);
+    const isReplay = this.position.letter !== null;
     return this.#job ? jobFieldsOf(this.#stream, message, isReplay, this.#job) : deliveredFieldsOf(message, isReplay);
   }
 }

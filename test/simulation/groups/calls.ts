@@ -11,6 +11,7 @@ import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
 import { wait } from '../../../actors/protocol/task.ts';
+import { type ReadRange, readMany } from '../../../actors/reads/manyRanges.ts';
 import { beginsInArchive } from '../../../http/answer/archiveWait.ts';
 import { HttpError } from '../../../http/answer/errors.ts';
 import { Claim, type ClaimAnswer } from '../../../http/groups/claim.ts';
@@ -18,6 +19,9 @@ import type { ClaimOptions, ClaimPorts } from '../../../http/groups/claimPorts.t
 import { ClaimQueue } from '../../../http/groups/claimQueue.ts';
 import type { KeyedCall } from '../../history/groupCheckers.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
+
+/** This is so little that a claim often needs several reads for its leases. */
+const readBytes = 64;
 
 export type Steps = readonly Step<StreamRequest>[];
 
@@ -137,6 +141,18 @@ export class GroupCalls {
       const { streams } = life.facade;
       const queue = this.#queues.get(life) ?? new ClaimQueue(streams);
       this.#queues.set(life, queue);
+      const readerFor =
+        (waitMs: number): ReadRange =>
+        (range, done) => {
+          let isOpen = true;
+          const end: typeof done = (result) => {
+            if (isOpen) done(result);
+            isOpen = false;
+          };
+          const view = this.view(node);
+          if (view && beginsInArchive(view, range)) clock.setTimeout(() => end(archiveHangs), waitMs);
+          this.#streams.fetch(node, range, (chunks) => end(chunks ?? { ...archiveHangs, code: 'STOPPING' }));
+        };
       const ports: ClaimPorts = {
         clock,
         queue,
@@ -151,17 +167,7 @@ export class GroupCalls {
           ),
         write: (steps, waiting) =>
           wait((done) => this.write(steps, false, waiting)(node, (_, heads) => done(heads ?? failed))),
-        read: (range, waitMs) =>
-          wait((done) => {
-            let isOpen = true;
-            const end: typeof done = (result) => {
-              if (isOpen) done(result);
-              isOpen = false;
-            };
-            const view = this.view(node);
-            if (view && beginsInArchive(view, range)) clock.setTimeout(() => end(archiveHangs), waitMs);
-            this.#streams.fetch(node, range, (chunks) => end(chunks ?? { ...archiveHangs, code: 'STOPPING' }));
-          }),
+        read: (ranges, waitMs) => wait((done) => readMany(readerFor(waitMs), ranges, readBytes, done)),
         spawn: (task) => tasks.run(task),
         isWorkerGone: () => isGone,
       };
