@@ -4,6 +4,7 @@ import { type Connect, connectBy } from './connect.ts';
 import type { Reach } from './connection/nodes.ts';
 import { serverTransport } from './connection/request.ts';
 import { type WorkerListener, workerListenerKey } from './copies.ts';
+import { addBatches } from './queues/addBatches.ts';
 import { queueWarnings } from './queues/warnings.ts';
 import { workOnQueue } from './queues/worker.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -46,6 +47,7 @@ export const connectIn = (
       workOnQueue,
       warnOfSchedules,
       queueWarnings,
+      addBatches,
       drain: drainWorkers,
       consume,
       startWorkers: watching(startWorkersAs(workerName)),

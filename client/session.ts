@@ -9,6 +9,7 @@ import { Stream, type StreamParts } from './messages/appendFrom.ts';
 import { checkedMessage, Received } from './messages/message.ts';
 import { Reader, type Source } from './messages/reader.ts';
 import { type Busy, Writer } from './messages/writer.ts';
+import type { addBatches } from './queues/addBatches.ts';
 import { queueOf, type Work } from './queues/queue.ts';
 import type { queueWarnings } from './queues/warnings.ts';
 import type { workOnQueue } from './queues/worker.ts';
@@ -71,6 +72,7 @@ export interface Platform extends Reach {
       readonly workOnQueue: typeof workOnQueue;
       readonly warnOfSchedules: typeof warnOfSchedules;
       readonly queueWarnings: typeof queueWarnings;
+      readonly addBatches: typeof addBatches;
     };
 }
 
@@ -141,7 +143,9 @@ class ClientSession<T> implements Session<T> {
     options: QueueOptions<Value, Delivered> = {},
   ): Queue<Value, Result, Delivered> {
     const work: Work = (...work) => this.#full().workOnQueue(...work);
-    return queueOf(() => this.#source(), { work, warnings: this.#shared.full?.queueWarnings }, name, options);
+    const { full } = this.#shared;
+    const parts = { work, warnings: full?.queueWarnings, batches: full?.addBatches };
+    return queueOf(() => this.#source(), parts, name, options);
   }
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
     return this.#full().consume(this.#source(), group, options, handle);

@@ -5,6 +5,7 @@
  * The published types must not reach it, because the package has no types of `http/api/`. They stay plain interfaces, which
  * wireChecks.ts compares with the declarations.
  */
+import type { addJobs, completeJobs } from '../http/api/batches.ts';
 import type { AnswerOf, LineOf, SentBodyOf, SentQueryOf } from '../http/api/call.ts';
 import type { claimMessages } from '../http/api/claims.ts';
 import type { listDeadLetters, replayDeadLetters } from '../http/api/deadLetters.ts';
@@ -92,14 +93,9 @@ export type JobOutcomes = Parsed<AnswerOf<typeof awaitJobs>>;
 /** The result of one step of counting, retrying or cancelling jobs. */
 export type JobCount = AnswerOf<typeof retryJobs | typeof cancelJobs>;
 
-export interface AddedJobs {
-  readonly known: readonly number[];
-  readonly left_out: readonly number[];
-}
+export type AddedJobs = AnswerOf<typeof addJobs>;
+export type CompletedJobs = AnswerOf<typeof completeJobs>;
 
-export interface CompletedJobs {
-  readonly left_out: readonly number[];
-}
 export type QueueBody = SentBodyOf<typeof putQueue>;
 export type JobIdsBody = SentBodyOf<typeof awaitJobs>;
 export type JobFilterBody = SentBodyOf<typeof retryJobs>;

@@ -1,10 +1,12 @@
 /**
  * Sends the plain jobs that `add` gets in batches, which all sessions of a client share. A plain job has no sequence, delay or unique key.
+ * Only the full client has this.
  *
  * - A batch is never regrouped under another key. A job goes alone only once it is certain that its batch has not added it.
  * - A job that is invalid, or that its token may not add, is left out by the nodes. It then goes alone, which finds the reason.
  * - A caller who aborts cannot take its job out of a batch that has been sent, so its outcome is unknown.
  */
+import { queueNameOf } from '../../actors/protocol/jobs/names.ts';
 import { json } from '../codec.ts';
 import { Attempts } from '../connection/attempts.ts';
 import type { Nodes } from '../connection/nodes.ts';
@@ -15,7 +17,7 @@ import { formatOfBatches, shortestTryMs } from '../limits.ts';
 import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
 import { onAbort, Stop } from '../runtime/waiting.ts';
-import { ask, EncodedValue, jsonHeaders, type StreamSource } from '../streams/calls.ts';
+import { ask, type Duplicates, EncodedValue, jsonHeaders, type StreamSource } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { AddedJobs } from '../wire.ts';
 import { addOne } from './adding.ts';
@@ -44,29 +46,31 @@ interface ClientBatches {
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, ClientBatches>();
 const { encode } = json();
 
-/** A request of a Cloudflare Worker must not wait for the call of another. */
-export const mayJoinBatch = ({ nodes }: StreamSource, job: PreparedJob, { signal }: CallOptions): boolean =>
-  nodes.format >= formatOfBatches && !job.finish && !job.unique && !signal?.aborted && !isWorker;
+export const addBatches = { add, sendOpen };
 
-/** Resolves with whether the job is new. */
-export async function addInBatch(
-  source: StreamSource,
-  queue: string,
-  job: PreparedJob,
-  options: CallOptions,
-): Promise<boolean> {
+/** Like `addOne`, but a plain job joins a batch if it can. */
+function add(source: StreamSource, job: PreparedJob, options: CallOptions, duplicates: Duplicates): Promise<boolean> {
+  const isPlain = !job.finish && !job.unique;
+  // A request of a Cloudflare Worker must not wait for the call of another.
+  if (isPlain && source.nodes.format >= formatOfBatches && !options.signal?.aborted && !isWorker)
+    return join(source, job, options);
+  sendOpen(source);
+  return addOne(source, job, options, duplicates);
+}
+
+function join(source: StreamSource, job: PreparedJob, options: CallOptions): Promise<boolean> {
   const { signal, timeoutMs = source.timeoutMs } = options;
   const { id, tenant, priority, values } = job;
   const message = encode(values?.[0]);
   // A `toJSON` that returns nothing leaves a message without a value.
   if (!message.startsWith('{"value":')) return addAlone({ source, job, message, signal }, timeoutMs);
   const json = `${JSON.stringify({ id, tenant, priority }).slice(0, -1)},${message.slice(1)}`;
-  const batcher = batcherFor(source, queue, timeoutMs);
+  const batcher = batcherFor(source, queueNameOf(job.stream) as string, timeoutMs);
   return new Promise((resolve, reject) => batcher.add({ json, source, job, message, signal, resolve, reject }));
 }
 
 /** Call it before jobs are added in another way, so that those do not overtake the earlier ones. */
-export function sendOpenBatches({ nodes }: StreamSource): void {
+function sendOpen({ nodes }: StreamSource): void {
   for (const batcher of ofClient.get(nodes)?.batchers.values() ?? []) batcher.close();
 }
 

@@ -3,7 +3,7 @@ import { defaultKeep, keyOf, ownTimer, queueNamePattern } from '../../actors/pro
 import { type Runtime, randomName } from '../runtime/runtime.ts';
 import { appendAll, cancelTimer, type Duplicates, withOneDeadline } from '../streams/calls.ts';
 import type { CallOptions, Consumer } from '../types.ts';
-import { addInBatch, mayJoinBatch, sendOpenBatches } from './addBatches.ts';
+import type { addBatches } from './addBatches.ts';
 import { addMany, addOne, sequenceOrder } from './adding.ts';
 import { jobAppend, scheduleAppend } from './appends.ts';
 import { callOptions, checkKey, checkOptions, checkValue } from './checks.ts';
@@ -38,6 +38,7 @@ export type Work = (
 interface FullClient {
   readonly work: Work;
   readonly warnings: typeof queueWarnings | undefined;
+  readonly batches: typeof addBatches | undefined;
 }
 
 function contextOf(
@@ -60,7 +61,7 @@ function contextOf(
 
 export function queueOf<Value, Result, Delivered>(
   source: QueueContext['source'],
-  { work, warnings }: FullClient,
+  { work, warnings, batches }: FullClient,
   name: string,
   options: QueueOptions<Value, Delivered>,
 ): Queue<Value, Result, Delivered> {
@@ -109,11 +110,7 @@ export function queueOf<Value, Result, Delivered>(
       const job = jobAppend(layout, mayWait ? JSON.parse(JSON.stringify(value)) : value, options, newId);
       const bounds = mayWait ? withOneDeadline(source(), options) : options;
       const duplicates: Duplicates = {};
-      const send = (): Promise<boolean> => {
-        if (mayJoinBatch(source(), job, bounds)) return addInBatch(source(), name, job, bounds);
-        sendOpenBatches(source());
-        return addOne(source(), job, bounds, duplicates);
-      };
+      const send = (): Promise<boolean> => (batches?.add ?? addOne)(source(), job, bounds, duplicates);
       const write = (): Promise<boolean> =>
         order.run(source(), line, bounds, checking ? () => checking.then(send) : send);
       const { runtime } = source();
@@ -135,7 +132,7 @@ export function queueOf<Value, Result, Delivered>(
       }
       const duplicates: Duplicates = {};
       const { runtime } = source();
-      sendOpenBatches(source());
+      batches?.sendOpen(source());
       const areNew = await produce(bounds, () => addMany(source(), jobs, bounds, duplicates));
       return jobs.map((job, i) => added(job, areNew[i] as boolean, duplicates, runtime));
     },
