@@ -81,8 +81,8 @@ export function decideCompletions(
   return {
     steps: batch.finish(),
     afterwards(journal) {
-      const { running } = new JobLifecycle(journal, group).stats;
-      for (const { startedAt } of ended) if (startedAt) running.add(moment.now - startedAt);
+      const lifecycle = new JobLifecycle(journal, group);
+      for (const { startedAt } of ended) if (startedAt) lifecycle.stats.running.add(moment.now - startedAt);
     },
   };
 }

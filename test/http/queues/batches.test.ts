@@ -2,7 +2,8 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { callAt, clusterTests, errorOf } from '../../support/nodeCalls.ts';
+import { useFormat5 } from '../../formats/format5.ts';
+import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor } from '../../support/nodeCalls.ts';
 import { largeWrites } from '../../support/testCluster.ts';
 import { append, get } from '../jobCalls.ts';
 import { anyReceipt, bodyOf, QueueCalls } from './queueCalls.ts';
@@ -95,8 +96,44 @@ test(
   { nodes: 3 },
 );
 
-test('an append says which log format the cluster has', async ([node]) => {
-  assert.is((await append(node, { stream: 'a', values: [1] })).headers['log-format'], '9');
-});
+const [guarded, tokenForOne] = tokensFor(['write=jobs/q/own']);
+
+test(
+  'a job that the token may not write is left out, even if it exists',
+  async ([node]) => {
+    const owner = new QueueCalls(node, 'q', bearer(ownerToken));
+    await owner.add('secret');
+    const answer = await new QueueCalls(node, 'q', bearer(tokenForOne)).post(
+      '/add-many',
+      jobsWith('a', 'secret', 'own'),
+    );
+    assert.equal(answer, { known: [], left_out: [0, 1] });
+    assert.equal(await owner.ids(), ['own', 'secret']);
+  },
+  guarded,
+);
+
+test(
+  'batches need log format 9, and an append says when the cluster has it',
+  async ([node], cluster) => {
+    const queue = new QueueCalls(node, 'q');
+    async function upgrade(format: number): Promise<void> {
+      bodyOf(await callAt(node, '/cluster', { method: 'PATCH', body: JSON.stringify({ format }) }));
+      assert.is((await append(node, { stream: 'a', values: [1] })).headers['log-format'], `${format}`);
+    }
+    await useFormat5(cluster);
+    await upgrade(8);
+    for (const [path, job] of Object.entries({
+      '/add-many': { id: 'a', value: 1 },
+      '/complete-many': { receipt: anyReceipt },
+    })) {
+      const answer = await queue.call('POST', path, { jobs: [job] });
+      assert.equal([errorOf(answer), answer.json.outcome], ['409 FORMAT_TOO_OLD', 'not_done']);
+    }
+    await upgrade(9);
+    assert.equal(await queue.post('/add-many', jobsWith('a')), { known: [], left_out: [] });
+  },
+  { nodes: 1 },
+);
 
 Batches.run();

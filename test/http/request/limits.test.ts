@@ -5,6 +5,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { HttpError } from '../../../http/answer/errors.ts';
+import { addJobs, completeJobs } from '../../../http/api/batches.ts';
 import type { Call } from '../../../http/api/call.ts';
 import { calls } from '../../../http/api/calls.ts';
 import { mediaTypes } from '../../../http/api/content.ts';
@@ -125,8 +126,14 @@ async function verdictOfNode(node: Listening, call: Call, example: Example, tria
   return { status, text: status < 400 ? '' : body.toString() };
 }
 
-function faultIn(trial: Trial, { status, text }: Verdict): string | undefined {
-  const isRefused = [400, 413, 414, 431].includes(status);
+/** A batch refuses an invalid job by leaving it out. Its answer does not say whether that was the reason, but its parser does. */
+function dropsJob(call: Call, { body = '' }: Trial): boolean {
+  const batch = [addJobs, completeJobs].find((each) => each === call);
+  return batch?.body?.parse?.(Buffer.from(body)).jobs.some((job) => !job) ?? false;
+}
+
+function faultIn(call: Call, trial: Trial, { status, text }: Verdict): string | undefined {
+  const isRefused = [400, 413, 414, 431].includes(status) || (status === 200 && dropsJob(call, trial));
   if (status >= 500) return 'fails';
   if (text.length > maxErrorBytes) return `has an error of ${text.length} bytes`;
   if (!trial.isValid && !isRefused) return 'is not refused, although its description forbids it';
@@ -161,7 +168,7 @@ slow(Limits)(
         for (const trial of trialsOf(call, example)) {
           const asksParsers = call.effect === 'control' || call.isWebSocket;
           const verdict = asksParsers ? verdictOfParsers(call, trial) : await verdictOfNode(node, call, example, trial);
-          const fault = faultIn(trial, verdict);
+          const fault = faultIn(call, trial, verdict);
           if (fault)
             faults.push(
               `${call.id}: ${trial.label} ${fault}: ${verdict.status} ${/"detail":.{0,160}/.exec(verdict.text) ?? verdict.text.slice(0, 60)}`,

@@ -11,7 +11,7 @@ const detailPattern = /,"detail":("(?:[^"\\]|\\.)*")/g;
 export const detailsIn = ({ body }: Answer): string =>
   [...body.matchAll(detailPattern)].map(([, detail]) => detail).join(' ');
 
-/** What differs between two runs of the same release. */
+/** What differs between two runs of the same release, and the numbers of the release and its log format. */
 const replacements: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   [detailPattern, ''],
   [/127\.0\.0\.1:\d+/g, 'ADDRESS'],
@@ -22,6 +22,7 @@ const replacements: readonly (readonly [pattern: RegExp, replacement: string])[]
   [/("cursor":)"[\w-]{20,}"/g, '$1"CURSOR"'],
   [/("(?:log_bytes|free_bytes|missing)":)\d+/g, '$1FIGURE'],
   [/("release":)"[^"]+"/g, '$1"VERSION"'],
+  [/(log-format"?: ?"?|"(?:agreed|known|format)":)\d+/g, '$1FORMAT'],
   [/(lamport-time"?: ?"?)[1-9]\d*/g, '$1TIME'],
   [/^(etag: ).*[^\d"\n].*$/gm, '$1TAG'],
   [/(dlog_session=\d+\.)[\w-]{43}(?=\.)/g, '$1SIGNATURE'],
@@ -72,6 +73,8 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   const code = answer.status >= 400 ? /"code":"(\w+)"/.exec(answer.body)?.[1] : undefined;
   let text = [`${answer.status} ${code ?? ''}`.trim(), ...headerLines(answer), bodyOf(url, answer)].join('\n');
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
+  // Only today's node says the log format in its answer to an append.
+  if (/^\/v1\/append/i.test(url)) text = text.replace('\nlog-format: FORMAT', '');
   // A read by prefix ends where the log does, which may be after a chore.
   if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text

@@ -179,4 +179,11 @@ export const corrections: readonly Correction[] = [
     label: /body\.id = "[xé]+… \(\d{3,} characters\)/,
     is: /^404 JOB_NOT_FOUND/,
   },
+  {
+    reason: 'The release does not know log format 9.',
+    operations: ['patchCluster'],
+    label: /body\.format = 9$/,
+    was: /^409 CLUSTER_REFUSED/,
+    is: /^200/,
+  },
 ];

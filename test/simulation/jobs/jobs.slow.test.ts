@@ -1,16 +1,17 @@
-/** The nodes own a job's life (R89 to R94), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
+/** The nodes own a job's life (R89 to R95), through power cuts, trims and sweeps. The library's simulation checks what clients see. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import { isActive, jobAt } from '../../../actors/protocol/jobs/state.ts';
 import { keptAppend } from '../../../actors/protocol/streams/requests.ts';
 import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import { firstMessageAt } from '../../../http/streams/replies.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { seeds } from '../../support/seeds.ts';
 import { putGroup, remove } from '../../support/streamWorld.ts';
 import { nodes } from '../namedStreamsWorld.ts';
 import { audit } from './audit.ts';
-import { jobSteps, noCleanup, QueueWorld, step } from './queueWorld.ts';
+import { batchOf, jobSteps, noCleanup, QueueWorld, step } from './queueWorld.ts';
 
 const Jobs = suite('jobs in a cluster');
 const streamSizes = { sweepRows: 3, partBytes: 1_000, checkpointGapBytes: 8_000, imageGapBytes: 3_000, cachedRows: 4 };
@@ -127,6 +128,34 @@ Jobs('a job that is restored with its last failure gets its letter, even if the 
   assert.is((await world.openLetters()).length, 1);
 });
 
+Jobs('a batch that is repeated with its key under a new leader has its first reply, and adds nothing', async () => {
+  const world = new QueueWorld(1);
+  await world.declare();
+  await world.ask(batchOf('a'));
+  const batch = [batchOf('a', 'b', 'c')];
+  await world.until(world.write(2, batch, 'the key'));
+  await world.ask(remove('jobs/q/b'));
+  world.cluster.crash(3);
+  await world.run(10_000);
+  const repeat = await world.until(world.write(world.at, batch, 'the key'));
+  assert.ok(repeat.kind === 'done');
+  const reply = await world.until(firstMessageAt({ node: world.cluster.node(world.at).facade }, repeat.firstLamport));
+  assert.equal([`${reply}`, world.counts], ['{"known":[0],"leftOut":[]}', { waiting: 2 }]);
+});
+
+Jobs('the lease of a job that a batch has completed does not run out', async () => {
+  const world = new QueueWorld(1);
+  await world.declare();
+  await world.ask(batchOf('a'));
+  const lease = (await world.claim())!;
+  // The pause keeps the position after the job has ended.
+  await world.ask(step({ kind: 'control', group: lease.group, action: 'pause', stream: 'jobs/q/a' }));
+  await world.completeMany([lease]);
+  const position = world.group.positionIn(lease.stream);
+  await world.run(world.group.row.leaseMs + 1_000);
+  assert.equal([world.counts, world.group.positionIn(lease.stream)], [{ done: 1 }, position]);
+});
+
 /** Each function does one thing that a client or an operator can do. */
 function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
   const leases: Position[] = [];
@@ -190,6 +219,9 @@ function movesIn(world: QueueWorld, random: SeededRandom): (() => unknown)[] {
   ];
   return [
     ...[add, claim, settle].flatMap((move) => Array(5).fill(move)),
+    () => world.ask(batchOf(anyId(), anyId(), anyId())),
+    // The leases stay in the list, so those that are left out are settled alone.
+    () => world.completeMany(some(leases)),
     replay,
     cancelByAppend,
     () => world.act(random.pick(['retry', 'cancel']), { jobs: some(some(rows())).map(({ id }) => id) }),

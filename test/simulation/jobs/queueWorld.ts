@@ -1,5 +1,5 @@
 /** The queue `q` in a simulated cluster, with the requests of its producers, workers and operators. */
-import type { Position } from '../../../actors/protocol/groups/rows.ts';
+import type { Position, Receipt } from '../../../actors/protocol/groups/rows.ts';
 import { deadJobIn } from '../../../actors/protocol/jobs/letters.ts';
 import type { ActionRequest } from '../../../actors/protocol/jobs/requests.ts';
 import { countsOf } from '../../../actors/protocol/jobs/state.ts';
@@ -40,6 +40,13 @@ export function jobSteps(
   return [step({ ...record, finish: noCleanup }, job), afterMs ? step(line) : step(line, job)];
 }
 
+/** A batch that adds plain jobs, each with its id as its value. */
+export const batchOf = (...ids: string[]): Step<StreamRequest> =>
+  step(
+    { kind: 'addJobs', jobs: ids.map((id) => ({ name: `jobs/q/${id}`, routing: null })) },
+    ...ids.map((value) => ({ value })),
+  );
+
 export class QueueWorld extends World {
   /** The node that takes all calls. */
   readonly at = 1;
@@ -67,16 +74,27 @@ export class QueueWorld extends World {
     const head = outcome.kind === 'done' ? outcome.steps?.[0]?.head : undefined;
     return head?.kind === 'position' ? head.position : undefined;
   }
-  async complete({ group, stream, lease, letter, offset, count }: Position): Promise<string> {
+  async #receiptOf({ stream, lease, letter, offset, count }: Position): Promise<Receipt> {
     const row = this.table.get(stream);
     const read = row && !letter ? await this.read(this.at, row.name, offset) : [];
-    const receipt = {
+    return {
       stream,
       lease: lease!.number,
       offset: letter?.offset ?? (Number(read[0]?.[0]) || 0),
       count: count + 1,
     };
-    return this.ask(step({ kind: 'ack', group, receipt }), step({ kind: 'complete' }, { state: 'done' }));
+  }
+  async complete(position: Position): Promise<string> {
+    const receipt = await this.#receiptOf(position);
+    return this.ask(
+      step({ kind: 'ack', group: position.group, receipt }),
+      step({ kind: 'complete' }, { state: 'done' }),
+    );
+  }
+  async completeMany(positions: readonly Position[]): Promise<string> {
+    const receipts: Receipt[] = [];
+    for (const position of positions) receipts.push(await this.#receiptOf(position));
+    return this.ask(step({ kind: 'completeJobs', queue: 'q', receipts }, ...receipts.map(() => ({ state: 'done' }))));
   }
   fail({ group, stream, lease, offset, count }: Position, isPermanent = false): Promise<string> {
     const receipt = { stream, lease: lease!.number, offset, count };
