@@ -74,7 +74,7 @@ export function textOf(url: string, answer: Answer, numbering: Numbering): strin
   let text = [`${answer.status} ${code ?? ''}`.trim(), ...headerLines(answer), bodyOf(url, answer)].join('\n');
   for (const [pattern, replacement] of replacements) text = text.replace(pattern, replacement);
   // Only today's node says the log format in its answer to an append.
-  if (/^\/v1\/append/i.test(url)) text = text.replace('\nlog-format: FORMAT', '');
+  if (/^\/v1\/(?:append|socket)/i.test(url)) text = text.replace(/\nlog-format: FORMAT|,"log-format":"FORMAT"/g, '');
   // A read by prefix ends where the log does, which may be after a chore.
   if (url.includes('*')) text = text.replace(/^(stream-next-offset: ).*/m, '$1END');
   return text
