@@ -429,9 +429,10 @@ export class Group {
     if (stream) this.#handled += finished ? 1 : count - (this.positionOf(stream)?.count ?? 0);
   }
 
-  /** Call this before a job's outcome finishes its record. In a batch, no change of the position comes before that (R95). */
-  noteSuccess(stream: StreamId): void {
-    if (this.row.queue && this.#held.get(stream)?.lease) this.#handled++;
+  /** Call this before a job's outcome finishes its record. In a batch, no change of the position comes before that (R90, R95). */
+  noteOutcome({ id, job }: StreamRow): void {
+    const isHandled = job?.state === 'dead' ? this.#dying.has(id) : job?.state === 'done' && this.#held.get(id)?.lease;
+    if (this.row.queue && isHandled) this.#handled++;
   }
 
   take(letters: LettersRow): void {

@@ -99,7 +99,7 @@ export class GroupTable {
     const remaining: Position[] = [];
     for (const group of this.covering(row.name)) {
       group.withdrawLease(row.id, clock);
-      if (row.job?.state === 'done') group.noteSuccess(row.id);
+      group.noteOutcome(row);
       const lease = group.revokedLeaseIn(stream.row);
       const isPaused = group.positionOf(stream)?.isPaused ?? false;
       if (isPaused || lease) remaining.push({ ...atTailOf(group.row.id, row), isPaused, lease });

@@ -5,6 +5,7 @@
  * It holds only numbers and the ids of streams, so nothing of an erased job stays here.
  */
 import type { Group } from '../groups/group.ts';
+import { timeText } from '../streams/envelopes.ts';
 import type { AppendOperation } from '../streams/operations.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import { isOpen } from './marks.ts';
@@ -142,5 +143,4 @@ function startOfSuccess(outcome: Buffer): number | undefined {
 }
 
 /** Tells a try that has just failed from one that a replay or a restore appends again. */
-const hasFailedAt = (attempt: Buffer, time: number): boolean =>
-  attempt.includes(`"ended_at":"${new Date(time).toJSON()}"`);
+const hasFailedAt = (attempt: Buffer, time: number): boolean => attempt.includes(`"ended_at":"${timeText(time)}"`);
