@@ -37,6 +37,11 @@ export class Reporter {
     this.#source.nodes.notice(`group ${group}: ${error.message}`, error);
   }
 
+  /** Building an error takes long, so none is built unless the application listens. */
+  noticeFailure(group: string, text: string, cause: unknown): void {
+    if (this.#source.nodes.hasNotice) this.notice(group, new Error(text, { cause }));
+  }
+
   /** `stream` is the one that the text is about. Texts that differ only in their numbers are of one kind. */
   warn(text: string, stream?: string, cause?: unknown): void {
     const whole = stream === undefined ? text : `${stream} ${text}`;

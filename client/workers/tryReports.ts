@@ -33,7 +33,7 @@ export function reportFailure(held: HeldLease): void {
   const { stream } = held;
   const { reporter, work } = held.context;
   const { fields, cause, hasRun } = failure;
-  reporter.notice(work.group, new Error(`a message of ${stream} failed: ${fields.error}`, { cause }));
+  reporter.noticeFailure(work.group, `a message of ${stream} failed: ${fields.error}`, cause);
   const isLast = isLastTry(held, failure);
   const warning = cutWaitWarning(cause);
   if (warning && !isLast) reporter.warn(warning, stream);

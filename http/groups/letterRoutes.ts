@@ -49,11 +49,11 @@ export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, tu
   let lines: string[] = [];
   if (orphans?.length !== 0) {
     const streams = turn.counting(streamsWithArchiveWait(edge));
-    const choice = { stream: query.stream ?? null, letters: orphans, withReplaying: query.replaying || query.orphaned };
+    const withReplaying = query.replaying || query.orphaned;
+    const choice = { stream: query.stream ?? null, letters: orphans, withReplaying, contains: query.contains };
     const open = new OpenLetters(streams, view, group, choice, query.after);
-    const isWanted = containing(query.contains ?? '');
     for (let bytes = 0; !open.isDone && lines.length < query.limit && bytes < pieceBytes && !ctx.res.closed; ) {
-      const letters = orThrow(await readWith(streams, open.next())).filter(isWanted);
+      const letters = orThrow(await readWith(streams, open.next()));
       lines = lines.concat(letters.slice(0, query.limit - lines.length).map(lineOf));
       for (const { message } of letters) bytes += message.value.length;
     }
@@ -61,15 +61,6 @@ export const listDeadLetters = route(api.listDeadLetters, async ({ edge, ctx, tu
   send(ctx, 200, mediaTypes.ndjson, lines.join(''));
   return answered;
 });
-
-/** Returns the test whether a letter's stream, error or value has this text, in any case. */
-function containing(wanted: string): (letter: Letter) => boolean {
-  const text = wanted.toLowerCase();
-  const escaped = JSON.stringify(text).slice(1, -1); // Inside a JSON string, quotes and backslashes are escaped.
-  const matches = (json: string): boolean => json.includes(text) || json.includes(escaped);
-  return ({ members }) =>
-    ['stream', 'error', 'value'].some((member) => matches(members.get(member)?.toLowerCase() ?? ''));
-}
 
 export const replayDeadLetters = route(api.replayDeadLetters, (input) => takeLetters(input, true));
 export const discardDeadLetters = route(api.discardDeadLetters, (input) => takeLetters(input, false));

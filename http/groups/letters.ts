@@ -6,6 +6,7 @@ import { type Letter, letterOf, originalOf } from '../../actors/protocol/groups/
 import type { Group } from '../../actors/protocol/groups/group.ts';
 import type { LettersRequest } from '../../actors/protocol/groups/requests.ts';
 import { covers, deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
 import { lettersInWrite } from '../api/deadLetters.ts';
@@ -17,6 +18,8 @@ export interface Choice {
   readonly letters: readonly Lamport[] | null;
   /** Includes the letters that wait for their replay, which are no longer open. */
   readonly withReplaying?: boolean;
+  /** Leaves out the letters that do not have this text in their stream, error or value, in any case. */
+  readonly contains?: string | undefined;
 }
 
 export function deadRowOf({ table }: Pick<StreamsView, 'table'>, { row }: Group): StreamRow | undefined {
@@ -57,14 +60,29 @@ export class OpenLetters {
   *next(): Reading<readonly Letter[]> {
     const messages = this.#reader ? yield* this.#reader.reading() : [];
     if (messages instanceof HttpError) return messages;
-    const { stream, withReplaying } = this.#choice;
+    const { stream, withReplaying, contains } = this.#choice;
     const { letters } = this.#group;
     const offsets = this.#choice.letters && new Set(this.#choice.letters);
     const chosen = messages
       .filter(({ offset }) => offsets?.has(offset) ?? true)
       .filter(({ count }) => (withReplaying ? !letters.isFinished(count) : letters.isOpen(count)));
-    return chosen.map(letterOf).filter((letter) => stream === null || letter.stream === stream);
+    const found = contains ? lettersWith(contains, chosen) : chosen.map(letterOf);
+    return found.filter((letter) => stream === null || letter.stream === stream);
   }
+}
+
+/** Every worker searches the new letters of its queue for crashes. So a letter is parsed only if it has the text somewhere. */
+function lettersWith(wanted: string, messages: readonly StreamMessage[]): Letter[] {
+  const text = wanted.toLowerCase();
+  const escaped = JSON.stringify(text).slice(1, -1); // Inside a JSON string, quotes and backslashes are escaped.
+  const matches = (json = ''): boolean => {
+    const lower = json.toLowerCase();
+    return lower.includes(text) || lower.includes(escaped);
+  };
+  return messages
+    .filter(({ value }) => matches(value.toString()))
+    .map(letterOf)
+    .filter(({ members }) => ['stream', 'error', 'value'].some((member) => matches(members.get(member))));
 }
 
 /** Letters outlive their group, and a later one of that name may have no right to read them. So it replays only those of its streams. */
