@@ -7,7 +7,7 @@ import { isChosen } from '../../actors/protocol/jobs/actions.ts';
 import { areTied, jobDelayedBy } from '../../actors/protocol/jobs/dueOrder.ts';
 import { type DeadJob, deadJobIn } from '../../actors/protocol/jobs/letters.ts';
 import { keyOf, prefixOf } from '../../actors/protocol/jobs/names.ts';
-import { asListed, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
+import { asListed, plainRecordOf, recordOfLetter } from '../../actors/protocol/jobs/replay.ts';
 import { type ChosenLetter, jobsInStep } from '../../actors/protocol/jobs/requests.ts';
 import { asJob, type JobRow, openLetterOf, recordsIn, type Table, tenantOf } from '../../actors/protocol/jobs/state.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
@@ -139,10 +139,16 @@ async function chooseLetters(
   const read = orThrow(await new StreamReader(streams, view, row, from, bytesInStep).next());
   const messages = read.slice(0, jobsInStep(view.table.sizes));
   const ids = filter.ids && new Set(filter.ids);
+  const replaysAll = filter.action === 'retry' && !ids && filter.tenant === null && trustsRecords;
   const letters: ChosenLetter[] = [];
   for (const message of messages) {
     const { offset, count, value } = message;
     if (offset > upTo || !group.letters.isOpen(count)) continue;
+    const plain = replaysAll && plainRecordOf(view.table, message);
+    if (plain) {
+      letters.push({ offset, count, record: plain.id, contents: noContents });
+      continue;
+    }
     const dead = deadJobIn(filter.queue, value);
     const record = dead && recordOfLetter(view.table, dead, message);
     const listed = dead && (ids || filter.tenant !== null) ? asListed(view.table, dead, record) : undefined;

@@ -58,6 +58,9 @@ class Meter {
     const { finished } = letters;
     if (this.#measured?.finished === finished && this.#measured.truncated === cut.count) return;
 
+    // A replay of many letters need not read them all before any has been finished.
+    if (this.group !== null && finished + cut.count + row.settledBytes === 0) return;
+
     const start = letters.passed.count > cut.count ? letters.passed : cut;
     const finishedAhead = letters.row.taken.filter(({ waitsIn, count }) => waitsIn === noStream && count > start.count);
     this.#skipTo(start);

@@ -1,6 +1,7 @@
 /** Makes a dead job open again, after creating its record and its line if they have been cleaned up (R91). */
 import type { TakenLetter } from '../groups/letters.ts';
 import type { Point } from '../groups/rows.ts';
+import type { StreamMessage } from '../streams/reading.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
 import { type DeadJob, recreatedMessageOf } from './letters.ts';
 import { type JobLifecycle, noCleanup } from './lifecycle.ts';
@@ -19,6 +20,20 @@ export function recordOfLetter(table: Table, dead: DeadJob, { offset }: Point): 
     if (record?.job.letter?.offset === offset) return record;
   }
   return undefined;
+}
+
+/** How a node begins a letter. Even with the longest name, that fits into `startBytes`. */
+const plainStart = /^\{"stream":"([^"\\]+)","offset":"[\d_]+","time":"[^"]+","value":/;
+const startBytes = 512;
+
+/** The letter's record, if its job was delivered from there and not from a line. The letter's start says so, and the rest is not parsed. */
+export function plainRecordOf(
+  table: Table,
+  { offset, value }: Pick<StreamMessage, 'offset' | 'value'>,
+): JobRow | undefined {
+  const name = plainStart.exec(value.toString('utf8', 0, startBytes))?.[1];
+  const record = name === undefined ? undefined : asJob(table.named(name));
+  return record?.job.letter?.offset === offset ? record : undefined;
 }
 
 /**

@@ -71,7 +71,7 @@ export interface StreamSizes {
   readonly sweepRows: number;
   /** How many of a group's ready streams it tracks, besides one in each lane. */
   readonly readyStreams: number;
-  /** How many rows the committed table keeps decoded. */
+  /** How many rows the committed table keeps decoded. It must be several times `sweepRows`, because a step reads each row repeatedly. */
   readonly cachedRows: number;
 }
 export const streamSizes: StreamSizes = {
@@ -82,7 +82,7 @@ export const streamSizes: StreamSizes = {
   recentBytes: 32 * 1024 * 1024,
   sweepRows: 1_000,
   readyStreams: 20_000,
-  cachedRows: 1_000,
+  cachedRows: 4_000,
 };
 
 /** Returns why a stream cannot have this name, or null if it can. */
