@@ -195,7 +195,23 @@ export function encodeBatch(
   }
   if (tail) bytes.set(tail, at);
   bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
-  return new Batch(bytes);
+  const batch = new Batch(bytes);
+  if (header.type === 'streams') keepDecided(batch, writes);
+  return batch;
+}
+
+/** Spares the leader from decoding what it has just encoded. */
+function keepDecided(batch: Batch, writes: readonly EncodedWrite[]): void {
+  const logged: LoggedWrite[] = [];
+  let firstAt = batch.baseLamport;
+  let offset = batchHeaderBytes;
+  for (const { bytes, tag, count, decided } of writes) {
+    if (!decided) return;
+    logged.push({ tag, firstAt, contentsAt: offset + decided.contentsAt, steps: decided.steps });
+    firstAt += count;
+    offset += bytes.length;
+  }
+  keepWrites(batch, logged);
 }
 
 /** The first id that `batch` must have if the previous batch ended at `nextId`. A configuration may skip ids (R42). */
@@ -248,7 +264,7 @@ function checkedStreamWrites({ bytes, writeCount, baseLamport, count }: Batch): 
   let flags = 0;
   while (writes.length < writeCount) {
     const write = readWrite(reader);
-    const logged = reader.ok && !write.run ? loggedWriteOf(write, baseLamport + entries) : 'malformed';
+    const logged = reader.ok && !write.run ? loggedWriteOf(bytes, write, baseLamport + entries) : 'malformed';
     if (logged === 'malformed') return logged;
     for (const { head } of logged.steps)
       if (head.kind === 'checkpoint' && !isWellPacked(head.packed)) return 'malformed';

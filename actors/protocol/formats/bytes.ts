@@ -11,6 +11,8 @@ const maxVarintBytes = 8;
 /** Up to this length, a loop over ASCII text is cheaper than a call into Node. Names and keys are mostly shorter. */
 const shortTextBytes = 64;
 
+export const varintBytes = (value: number): number => (value < 0x80 ? 1 : 1 + varintBytes(Math.floor(value / 0x80)));
+
 /** A buffer that grows as needed. Fixed-width numbers are big-endian. */
 export class ByteWriter {
   #bytes: Buffer;
@@ -80,6 +82,22 @@ export class ByteWriter {
   /** Writes the bytes with a length prefix. */
   bytes(bytes: Uint8Array): this {
     return this.varint(bytes.length).raw(bytes);
+  }
+  /** Like `bytes`, for those that `write` writes. They need no buffer of their own. */
+  prefixed<Value>(write: (out: ByteWriter, value: Value) => void, value: Value): this {
+    const at = this.#reserve(1);
+    write(this, value);
+    const length = this.#length - at - 1;
+    const more = varintBytes(length) - 1;
+    const end = this.#length + more;
+    if (more > 0) {
+      this.#reserve(maxVarintBytes); // Otherwise `varint` might replace the buffer, and drop all that follows the length.
+      this.#bytes.copyWithin(at + 1 + more, at + 1, at + 1 + length);
+    }
+    this.#length = at;
+    this.varint(length);
+    this.#length = end;
+    return this;
   }
   text(text: string): this {
     if (text.length <= shortTextBytes && this.#wroteAscii(text)) return this;

@@ -11,8 +11,9 @@
 
 import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
 import type { NodeId } from '../epoch.ts';
+import type { Operation } from '../streams/operations.ts';
 import { requestCodec, type StreamRequest } from '../streams/requests.ts';
-import type { Step } from '../streams/steps.ts';
+import { bytesOf, type Step } from '../streams/steps.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 
 export const maxMessagesInWrite = 10_000;
@@ -65,11 +66,17 @@ const hasRun = 8;
 const areFlags = (flags: number): boolean => flags < 2 * hasRun && !(flags & hasRun && flags & hasKey);
 
 export function encodeWrite(write: Write): Buffer {
+  const out = beginWrite(write, write.contents.length, bytesOf(write.contents));
+  for (const content of write.contents) out.bytes(content);
+  return out.finish();
+}
+
+/** Encodes all that comes before the contents, and makes room for `count` of those with about this many bytes in all. */
+export function beginWrite(write: Omit<Write, 'contents'>, count: number, bytes: number): ByteWriter {
   const { tag, key, run, producer } = write;
   const ownStream = write.stream !== defaultStream;
-  let size = 40 + write.contents.length * 3 + (key ? 2 + key.key.length + bodyHashBytes : 0);
+  let size = 40 + count * 3 + bytes + (key ? 2 + key.key.length + bodyHashBytes : 0);
   if (run) size += 12 + run.session.length;
-  for (const content of write.contents) size += content.length;
   const out = new ByteWriter(size);
   out.u8((ownStream ? hasStream : 0) | (key ? hasKey : 0) | (producer ? hasProducer : 0) | (run ? hasRun : 0));
   out.u16(tag.origin).varint(tag.boot).varint(tag.n);
@@ -77,9 +84,7 @@ export function encodeWrite(write: Write): Buffer {
   if (key) out.text(key.key).raw(key.bodyHash);
   if (producer) out.varint(producer.id).varint(producer.epoch).varint(producer.sequence);
   if (run) writeRun(out, run);
-  out.varint(write.seen).f64(write.physicalSeconds).varint(write.contents.length);
-  for (const content of write.contents) out.bytes(content);
-  return out.finish();
+  return out.varint(write.seen).f64(write.physicalSeconds).varint(count);
 }
 
 /** Reads one write. The messages are views of the reader's buffer. Check `reader.ok` for errors. */
@@ -178,6 +183,8 @@ export interface EncodedWrite {
   readonly isStreams?: true;
   /** Such a write is decoded once, when it enters the node. */
   readonly decoded?: { readonly write: Write; readonly requests: readonly Step<StreamRequest>[] };
+  /** The operations that the leader has encoded in this write, and where they begin in `bytes`. It need not decode them again. */
+  readonly decided?: { readonly steps: readonly Step<Operation>[]; readonly contentsAt: number } | undefined;
 }
 
 /** Expands a run into the single-message writes that it stands for. */

@@ -16,6 +16,11 @@ export interface StreamMoment extends Moment {
   readonly start: Lamport;
 }
 
+/** The same moment for another step of a batch. Every field is named, because spreading takes several times as long. */
+export function momentAt({ now, format, clock, start }: StreamMoment, at: Lamport): StreamMoment {
+  return { at, now, format, clock, start };
+}
+
 export const usedAtOf = ({ ttlSeconds }: Settings, { clock }: StreamMoment): number =>
   ttlSeconds === null ? 0 : clock;
 

@@ -1,10 +1,11 @@
 /**
- * Decodes the stream writes in a batch, once at each node.
+ * Decodes the stream writes in a batch, at most once at each node.
  *
- * A follower decodes them to check a batch, the table needs them when it is committed, and the index after that. So the first two keep
- * them, and the index releases them: they take several times as much memory as their batch.
+ * The leader has them when it encodes a batch, and a follower decodes them to check it. The table needs them when it is committed, and
+ * the index after that. So they are kept until the index releases them: they take several times as much memory as their batch.
  */
 import type { Lamport } from '../epoch.ts';
+import { varintBytes } from '../formats/bytes.ts';
 import type { Write, WriteTag } from '../formats/write.ts';
 import { type Operation, operationCodec } from './operations.ts';
 import type { Step } from './steps.ts';
@@ -13,25 +14,29 @@ export interface LoggedWrite {
   readonly tag: WriteTag;
   /** The Lamport time of its first content. */
   readonly firstAt: Lamport;
-  /** The steps as they are encoded. These are views of the batch. */
-  readonly contents: readonly Buffer[];
+  /** Where its contents begin in the batch's bytes. Each content follows its length. */
+  readonly contentsAt: number;
   readonly steps: readonly Step<Operation>[];
 }
 
-/** The leader's own writes have the origin 0. This tag tells those for jobs and dead letters from timers, deadlines and expiries. */
+/** The leader's own writes have the origin 0. This tag tells those for jobs, dead letters and expiries from timers and deadlines. */
 export const followUpTag: WriteTag = { origin: 0, boot: 0, n: 1 };
 export const isFollowUp = ({ origin, n }: WriteTag): boolean => origin === followUpTag.origin && n === followUpTag.n;
 
 /** What is needed of a batch. The batches' own module uses this one to check them. */
 interface Batch {
+  readonly bytes: Buffer;
   writes(): Iterable<{ readonly write: Write; readonly firstLamport: Lamport }>;
 }
 
 const kept = new WeakMap<Batch, readonly LoggedWrite[]>();
 
-export function loggedWriteOf({ tag, contents }: Write, firstAt: Lamport): LoggedWrite | 'malformed' {
+/** The contents of the write must be views of `batch`. */
+export function loggedWriteOf(batch: Buffer, { tag, contents }: Write, firstAt: Lamport): LoggedWrite | 'malformed' {
   const steps = operationCodec.decode(contents);
-  return steps === 'malformed' ? steps : { tag, firstAt, contents, steps };
+  const [first] = contents;
+  if (steps === 'malformed' || !first) return 'malformed';
+  return { tag, firstAt, contentsAt: first.byteOffset - batch.byteOffset - varintBytes(first.length), steps };
 }
 
 export function keepWrites(batch: Batch, writes: readonly LoggedWrite[]): void {
@@ -46,7 +51,7 @@ export function writesIn(batch: Batch): readonly LoggedWrite[] | 'malformed' {
   if (known) return known;
   const writes: LoggedWrite[] = [];
   for (const { write, firstLamport } of batch.writes()) {
-    const logged = loggedWriteOf(write, firstLamport);
+    const logged = loggedWriteOf(batch.bytes, write, firstLamport);
     if (logged === 'malformed') return logged;
     writes.push(logged);
   }

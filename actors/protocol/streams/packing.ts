@@ -161,10 +161,20 @@ export const sumOfBytes = 5;
 /** Which of a page's sums counts the jobs in this state. */
 export const sumOfState = (state: StoredState): number => 1 + noWeights.length + storedStates.indexOf(state);
 
+/** A row is weighed whenever it enters or leaves a page, and copying one of these lists is much cheaper than growing one. */
+const weightsOfState = Object.fromEntries(
+  storedStates.map((state, i) => [state, [...noWeights, ...Array(i).fill(0), 1]]),
+) as Record<StoredState, number[]>;
+
 /** What a row adds to the totals of a range, in the order of the fields of `Totals`. A job also counts for its state. */
 function weightsOf(count: number, truncated: number, bytes: number, passed: number, state?: StoredState): number[] {
-  const weights = [1, count > passed ? 1 : 0, count, truncated, bytes, passed];
-  for (let left = state ? storedStates.indexOf(state) : -1; left >= 0; left--) weights.push(left === 0 ? 1 : 0);
+  const weights = (state ? weightsOfState[state] : noWeights).slice();
+  weights[0] = 1;
+  weights[1] = count > passed ? 1 : 0;
+  weights[2] = count;
+  weights[3] = truncated;
+  weights[4] = bytes;
+  weights[5] = passed;
   return weights;
 }
 const weigh = ({ row }: Stream): readonly number[] =>

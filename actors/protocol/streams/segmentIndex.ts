@@ -62,8 +62,6 @@ const magic = 0xd15c_1d01;
 export const indexHeaderBytes = 12;
 const blockBytes = 16 * 1024;
 
-const varintBytes = (value: number): number => (value < 0x80 ? 1 : 1 + varintBytes(Math.floor(value / 0x80)));
-
 export class SegmentIndex {
   /** Each stream's id, previous tail and first entry, outside the heap. A segment may have some hundred thousand streams. */
   #firsts = new Float64Array(16 * numbersInFirst);
@@ -79,17 +77,17 @@ export class SegmentIndex {
     this.from ||= batch.baseLamport;
     const writes = streamWritesOf(batch);
     releaseWrites(batch);
-    for (const { steps, contents, firstAt } of writes) {
+    for (const { steps, contentsAt, firstAt } of writes) {
+      const from = new ByteReader(batch.bytes, contentsAt);
       let i = 0;
       for (const { head, messages } of steps) {
-        const first = contents[i] as Buffer;
-        const last = messages.at(-1);
+        const begin = from.at;
+        for (let left = 1 + messages.length; left > 0; left--) from.skip(from.varint());
         const id = head.kind === 'append' ? head.id : firstAt + i;
         const previous = head.kind === 'append' && head.earlier > 0 ? head.previous : 0;
         i += 1 + messages.length;
-        if (!last) continue;
-        const begin = first.byteOffset - batch.bytes.byteOffset - varintBytes(first.length);
-        const bytes = batch.bytes.subarray(begin, last.byteOffset - batch.bytes.byteOffset + last.length);
+        if (messages.length === 0) continue;
+        const bytes = batch.bytes.subarray(begin, from.at);
         this.#addEntry(id, previous, {
           tail: firstAt + i - 1,
           fileOffset: fileOffset + begin,

@@ -33,16 +33,27 @@ export class StepCodec<Head extends Kinded> {
     this.#byCode = new Map(Object.values(this.#byKind).map((codec) => [codec.code, codec]));
   }
 
+  readonly #writeHead = (out: ByteWriter, { head, messages }: Step<Head>): void => {
+    const codec = this.#byKind[head.kind] as HeadCodec<Head>;
+    codec.write(out.u8(codec.code).varint(messages.length), head);
+  };
+
   encode(steps: readonly Step<Head>[]): Buffer[] {
     const contents: Buffer[] = [];
-    for (const { head, messages } of steps) {
-      const codec = this.#byKind[head.kind] as HeadCodec<Head>;
-      const out = new ByteWriter(96).u8(codec.code).varint(messages.length);
-      codec.write(out, head);
+    for (const step of steps) {
+      const out = new ByteWriter(96);
+      this.#writeHead(out, step);
       contents.push(out.finish());
-      for (const message of messages) contents.push(message);
+      for (const message of step.messages) contents.push(message);
     }
     return contents;
+  }
+  /** Writes the same contents as they stand in a write, each after its length. */
+  write(out: ByteWriter, steps: readonly Step<Head>[]): void {
+    for (const step of steps) {
+      out.prefixed(this.#writeHead, step);
+      for (const message of step.messages) out.bytes(message);
+    }
   }
 
   decode(contents: readonly Buffer[]): Step<Head>[] | 'malformed' {

@@ -1,23 +1,18 @@
-/** Collects the operations that the leader adds to a batch for jobs and dead letters (R89, R90), and makes writes of them. */
+/** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
 import type { Lamport } from '../../protocol/epoch.ts';
-import {
-  type EncodedWrite,
-  encodeWrite,
-  streamsMark,
-  type Write,
-  type WriteKey,
-} from '../../protocol/formats/write.ts';
+import { beginWrite, type EncodedWrite, streamsMark, type Write, type WriteKey } from '../../protocol/formats/write.ts';
 import type { Journal } from '../../protocol/streams/journal.ts';
-import type { StreamMoment } from '../../protocol/streams/lifetime.ts';
+import { momentAt, type StreamMoment } from '../../protocol/streams/lifetime.ts';
 import type { StreamLimits } from '../../protocol/streams/limits.ts';
 import { followUpTag } from '../../protocol/streams/loggedWrites.ts';
 import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
-import type { Step } from '../../protocol/streams/steps.ts';
+import { bytesOf, type Step } from '../../protocol/streams/steps.ts';
 import type { StreamTable } from '../../protocol/streams/table.ts';
 
 const followUp = { tag: followUpTag, seen: 0, physicalSeconds: 0 };
 /** No step has more than a few messages, so this many fit into one write. */
 const stepsInWrite = 1_000;
+const usualHeadBytes = 96;
 
 type Apply = (steps: readonly Step<Operation>[], at: Lamport) => void;
 
@@ -39,7 +34,7 @@ export class FollowUps implements Journal {
     const step = { head, messages };
     this.#apply([step], this.moment.at);
     this.#steps.push(step);
-    this.moment = { ...this.moment, at: this.moment.at + 1 + messages.length };
+    this.moment = momentAt(this.moment, this.moment.at + 1 + messages.length);
   }
 
   get writes(): EncodedWrite[] {
@@ -58,7 +53,15 @@ export function encodedWriteOf(
 ): EncodedWrite {
   const { tag, seen } = submitted;
   const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
-  const contents = operationCodec.encode(steps);
-  const bytes = encodeWrite({ tag, stream: streamsMark, seen, physicalSeconds, contents, key, run: undefined });
-  return { bytes, tag, count: contents.length, key };
+  let count = 0;
+  let bytes = 0;
+  for (const { messages } of steps) {
+    count += 1 + messages.length;
+    bytes += usualHeadBytes + bytesOf(messages);
+  }
+  const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
+  // A checkpoint may share lists with the draft, which goes on changing them.
+  const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, contentsAt: out.length };
+  operationCodec.write(out, steps);
+  return { bytes: out.finish(), tag, count, key, decided };
 }

@@ -17,14 +17,14 @@ import type { Group } from '../../protocol/groups/group.ts';
 import { charged } from '../../protocol/groups/leases.ts';
 import type { ClaimRequest } from '../../protocol/groups/requests.ts';
 import type { GroupId, Position } from '../../protocol/groups/rows.ts';
-import { type Consequence, consequencesOf } from '../../protocol/jobs/consequences.ts';
+import { type Consequence, consequencesOf, logWithConsequences } from '../../protocol/jobs/consequences.ts';
 import { decideWithJobs } from '../../protocol/jobs/decide.ts';
 import { areTied, inDueOrder, jobDelayedBy } from '../../protocol/jobs/dueOrder.ts';
 import { markAppends } from '../../protocol/jobs/marking.ts';
 import { needsSweep } from '../../protocol/jobs/sweep.ts';
 import { invariant } from '../../protocol/logicalLog.ts';
 import { decide, firingOf } from '../../protocol/streams/decide.ts';
-import { deletionOf, type StreamMoment } from '../../protocol/streams/lifetime.ts';
+import { deletionOf, momentAt, type StreamMoment } from '../../protocol/streams/lifetime.ts';
 import {
   formatOfJobs,
   formatOfLimits,
@@ -162,7 +162,7 @@ export class StreamWriter {
     let bytes = bytesOf(first.position);
     while (steps.length < (claim.leases ?? 1)) {
       const at = moment.at + steps.length;
-      const head = decideForGroup(table, claim, { ...moment, at });
+      const head = decideForGroup(table, claim, momentAt(moment, at));
       if (typeof head === 'string' || head.kind !== 'position') return;
       bytes += bytesOf(head.position);
       if (bytes > claimBytes) return;
@@ -255,13 +255,19 @@ export class StreamWriter {
     return null;
   }
 
+  /** The deletions share one write. */
   #nextExpired(): InternalEntry | null {
     const { table } = this;
     const expired = this.#expiry.takeExpired(maxOwnWrites);
     if (expired.length === 0) return null;
-    return this.entryOf(
-      expired.map((row) => ({ head: ({ now }) => deletionOf(table, row, now), isOutdated: () => !table.get(row.id) })),
-    );
+    const remove: Consequence = (journal) => {
+      for (const row of expired) {
+        // A job takes its progress and its attempts with it, and those may have expired too.
+        if (!table.get(row.id)) continue;
+        logWithConsequences(journal, [{ head: deletionOf(table, row, journal.moment.now), messages: [] }]);
+      }
+    };
+    return { type: 'streams', count: expired.length, writes: (at) => this.#writesOf([remove], at) };
   }
 
   #endOf(position: Position): OwnWrite {

@@ -9,7 +9,7 @@ import type { SegmentReader } from '../segments/reader.ts';
 import type { Bounds } from '../segments/summary.ts';
 import { ChunkReader, type ChunksOutcome } from './chunkReader.ts';
 import { IndexFiles } from './indexFiles.ts';
-import { StreamIndex } from './streamIndex.ts';
+import { type Rebuild, StreamIndex } from './streamIndex.ts';
 
 export interface BuiltIndex {
   readonly index: SegmentIndex;
@@ -74,8 +74,7 @@ export class StreamStore {
     this.#isStarting = false;
   }
   #read(range: StreamRange, done: (outcome: ChunksOutcome) => void): void {
-    const rebuild = this.#rebuild.bind(this);
-    this.index.locate(range, this.#files, rebuild, (found) => {
+    this.index.locate(range, this.#files, this.#rebuild, (found) => {
       if (typeof found !== 'number') return this.#chunks.read(found, done);
       done({ kind: 'damaged', at: { segment: found, offset: 0 }, why: `segment ${found} cannot be indexed` });
     });
@@ -102,7 +101,7 @@ export class StreamStore {
     this.#files.remove(segment, () => {});
   }
 
-  #rebuild(segment: number, done: (index: SegmentIndex | null) => void): void {
+  readonly #rebuild: Rebuild = (segment, done) => {
     const waiting = this.#rebuilding.get(segment);
     this.#rebuilding.set(segment, [...(waiting ?? []), done]);
     if (waiting) return;
@@ -115,5 +114,5 @@ export class StreamStore {
       if (built) this.#write(segment, built.index.encode(built.bounds), built.bounds, finish);
       else finish();
     });
-  }
+  };
 }

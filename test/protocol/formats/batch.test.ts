@@ -18,6 +18,8 @@ import {
   readWrite,
   type Write,
 } from '../../../actors/protocol/formats/write.ts';
+import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import { encodedWriteOf } from '../../../actors/replication/leader/followUps.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 
@@ -188,6 +190,23 @@ Batches('a length outside the limits is not accepted as the start of a batch', (
     assert.is(batchLengthAt(bytes, 0), found);
   }
   assert.is(batchLengthAt(bytes, 11), 0);
+});
+
+Batches('the leader keeps the steps that it has encoded, and they are those that a peer decodes', () => {
+  const moment = { at: 10, now: 0, format: 9, clock: 0, start: 0 };
+  const steps = [
+    { head: { kind: 'delete', id: 3, removed: Array.from({ length: 200 }, (_, i) => i), time: 5 }, messages: [] },
+    { head: { kind: 'reply' }, messages: [Buffer.from('{}'), Buffer.alloc(300)] },
+  ] as const;
+  const writes = [undefined, { key: 'a key', bodyHash: Buffer.alloc(bodyHashBytes) }].map((key, n) =>
+    encodedWriteOf({ tag: { origin: 1, boot: 1, n }, seen: 0, physicalSeconds: 0 }, key, steps, moment),
+  );
+  const batch = encodeBatch(
+    { epoch: e(1, 1), type: 'streams', baseIndex: 1, baseLamport: 10, firstId: 1, count: 8 },
+    writes,
+  );
+  assert.is(streamWritesOf(batch)[1]?.steps, steps);
+  assert.equal(streamWritesOf(batch), streamWritesOf(batch.copy()));
 });
 
 Batches.run();

@@ -132,4 +132,13 @@ Bytes('a reader is done only when it has read everything', () => {
   assert.ok(reader.done);
 });
 
+Bytes('bytes that are written in place get the same length prefix as any others, however full the buffer is', () => {
+  for (const length of [0, 1, 127, 128, 16_383, 16_384])
+    for (const capacity of [1, length + 2, length + 3, length + 16]) {
+      const value = Buffer.from(Array.from({ length }, (_, i) => i % 251));
+      const inPlace = new ByteWriter(capacity).u8(7).prefixed((out) => out.raw(value), undefined);
+      assert.ok(inPlace.u8(9).finish().equals(new ByteWriter().u8(7).bytes(value).u8(9).finish()), `${length} bytes`);
+    }
+});
+
 Bytes.run();
