@@ -4,6 +4,7 @@ import type { PositionOperation } from '../../../actors/protocol/groups/operatio
 import type { Position } from '../../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import { batchKindOf } from './batches.ts';
 
 /** The number of crashes after which a job is a suspect, and after which it runs alone in its process (R70). */
 export const crashesOfSuspect = 2;
@@ -26,7 +27,7 @@ export interface LeaseEnd {
   readonly at: number;
   /** A lease is `withdrawn` if its stream is finished or deleted. It is `revoked` if it runs out after its worker has given it up. */
   readonly how: 'settled' | 'ranOut' | 'withdrawn' | 'revoked';
-  /** The position afterwards. A withdrawn lease leaves none. */
+  /** The position afterwards. A withdrawn lease leaves none, and neither does one that a batch has settled. */
   readonly position?: Position;
 }
 export type EndedLease = Lease & { readonly end: LeaseEnd };
@@ -85,12 +86,13 @@ export class Leases {
       else if (head.kind === 'group') this.#groups.set(head.row.id, head.row.name);
       else if (head.kind === 'position') this.#placed(head, isDeadline);
     }
+    const how = batchKindOf(steps) === 'completions' ? 'settled' : 'withdrawn';
     for (const { head } of steps)
-      if (head.kind === 'delete' || (head.kind === 'append' && head.finish)) this.#withdraw(head.id);
+      if (head.kind === 'delete' || (head.kind === 'append' && head.finish)) this.#endAll(head.id, how);
   }
 
-  #withdraw(stream: number): void {
-    for (const track of this.#tracks.get(stream)?.values() ?? []) this.#end(track, { how: 'withdrawn' });
+  #endAll(stream: number, how: LeaseEnd['how']): void {
+    for (const track of this.#tracks.get(stream)?.values() ?? []) this.#end(track, { how });
     this.#tracks.delete(stream);
   }
 

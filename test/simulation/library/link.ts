@@ -15,6 +15,8 @@ export interface LinkShape {
   /** A gateway resets a WebSocket that carries a larger message. */
   readonly maxMessageBytes: number;
   readonly socketRefusal: SocketRefusal | null;
+  /** A gateway answers the HTTP requests to these routes with 403. */
+  readonly forbiddenRoutes?: RegExp;
 }
 
 type Segment = Buffer | 'end' | 'reset' | 'refusal';
@@ -160,6 +162,8 @@ export class Link {
   /** Its latency must not change, because segments would overtake each other. */
   shape: LinkShape;
   isSilent = false;
+  /** Sees each write in either direction. If it returns true, the connection is reset instead. */
+  cutsAt: (bytes: Buffer) => boolean = () => false;
   readonly connections = new Set<Connection>();
   readonly #clock: VirtualClock;
   readonly #watch: LinkWatch;
@@ -185,6 +189,7 @@ export class Link {
   connect(host: Host, server: Server | undefined): End {
     let isForgotten = false;
     let isWebSocket = false;
+    let isForbidden = false;
     const flowTo = (end: () => End | undefined): Flow => ({
       queue: [],
       deliver: (segment, sentAt) => {
@@ -199,10 +204,22 @@ export class Link {
       else this.#down.send(toClient, 'reset');
     };
 
+    const cut = (): false => {
+      for (const side of ['client', 'server'] as const) resetBy(side);
+      return false;
+    };
+
     /** Returns whether the gateway lets a write through. Each WebSocket message is one write. */
     const passes = (segment: Segment): boolean => {
       if (typeof segment === 'string') return true;
-      const { maxMessageBytes, socketRefusal } = this.shape;
+      const { maxMessageBytes, socketRefusal, forbiddenRoutes } = this.shape;
+      if (isForbidden) return false;
+      if (!isWebSocket && forbiddenRoutes?.test(segment.toString('latin1', 0, segment.indexOf('\r\n')))) {
+        isForbidden = true;
+        this.#down.send(toClient, forbidden);
+        return false;
+      }
+      if (this.cutsAt(segment)) return cut();
       if (!isWebSocket) {
         isWebSocket = segment.toString('latin1', 0, 14) === 'GET /v1/socket';
         if (isWebSocket && socketRefusal === 'forbids') this.#down.send(toClient, forbidden);
@@ -211,8 +228,7 @@ export class Link {
       const isSwallowed = socketRefusal === 'swallows' && segment.toString('latin1', 0, 5) !== 'HTTP/';
       if (!isSwallowed && segment.length <= maxMessageBytes) return true;
       this.#watch.cutSocket(isSwallowed);
-      if (!isSwallowed) for (const side of ['client', 'server'] as const) resetBy(side);
-      return false;
+      return isSwallowed ? false : cut();
     };
 
     const client: End = new End(host, (segment) => {

@@ -1,4 +1,4 @@
-/** An application's machine, and the processes that run the real library on it. Checks deadlines (L7, L8) and `close()` (L11). */
+/** An application's machine, and the processes that run the real library on it. Checks deadlines (L7, L8), `close()` (L11) and invariants (L14). */
 import { type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
@@ -10,7 +10,7 @@ import type { Log } from '../../../client/types.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
 import { type End, Link, type LinkShape } from './link.ts';
-import type { Nodes } from './nodes.ts';
+import type { Nodes, Token } from './nodes.ts';
 import type { Library } from './oldLibrary.ts';
 import type { Journal } from './promises.ts';
 import { Host } from './scheduler.ts';
@@ -20,6 +20,13 @@ export interface World {
   readonly journal: Journal;
 }
 
+export interface ProcessOptions {
+  /** Default: today's. */
+  readonly library?: Library | undefined;
+  /** Default: the one that has all rights. */
+  readonly token?: Token | undefined;
+}
+
 /** A link that delivers later than this is disturbed. */
 const usualDelayMs = 150;
 const deadlineSlackMs = 20;
@@ -27,6 +34,11 @@ const deadlineSlackMs = 20;
 export const ampleMs = 20_000;
 /** A `close()` may take this much longer than its timeout, to give leases back. */
 const giveBackMs = 1_000;
+
+/** A worker's errors begin like this if it has broken one of its invariants. */
+const bugPrefix = 'this is a bug in distributed-log';
+/** A mask of zeros lets a gateway read what clients send. */
+const generateMask = (mask: Buffer): void => void mask.fill(0);
 
 export class Machine {
   readonly name: string;
@@ -50,10 +62,10 @@ export class Machine {
     nodes.links.add(this.link);
   }
 
-  /** Starts a process, which then runs `main`. It has today's library unless it is given an old one. */
-  start(main: (process: AppProcess) => unknown, oldLibrary?: Library): AppProcess {
+  /** Starts a process, which then runs `main`. */
+  start(main: (process: AppProcess) => unknown, options: ProcessOptions = {}): AppProcess {
     const name = `${this.name}.${++this.#starts}`;
-    const process = new AppProcess(name, this, this.#random.fork(name), oldLibrary);
+    const process = new AppProcess(name, this, this.#random.fork(name), options);
     process.host.soon(() => main(process));
     return process;
   }
@@ -74,7 +86,7 @@ export class AppProcess {
   /** The total length of its pauses. */
   #pausedMs = 0;
 
-  constructor(name: string, machine: Machine, random: SeededRandom, oldLibrary?: Library) {
+  constructor(name: string, machine: Machine, random: SeededRandom, { library: oldLibrary, token }: ProcessOptions) {
     const { nodes, journal } = machine.world;
     this.name = name;
     this.machine = machine;
@@ -92,11 +104,16 @@ export class AppProcess {
       random: () => dice.next(),
       warn: (text) => journal.tell(`${name} prints: ${text}`),
       fetch: (url, init) => this.#fetch(`${url}`, init),
-      openSocket: socketOpener({ createConnection: this.#connect as never }),
+      openSocket: socketOpener({ createConnection: this.#connect as never, generateMask }),
     };
-    const notice = (text: string): void => journal.tell(`${name} notices: ${text}`);
+    // Such an error may look like the failure of a job, or end a worker that is closing anyway. But it is always noticed.
+    const notice = (text: string): void => {
+      if (text.includes(bugPrefix)) journal.report('L14', `${name} notices: ${text}`);
+      else journal.tell(`${name} notices: ${text}`);
+    };
+    const auth = token?.name ?? nodes.apiToken;
     const connect = (oldLibrary?.connectIn ?? connectIn)(this.runtime, () => name);
-    this.log = connect(random.shuffle(nodes.urls), { notice });
+    this.log = connect(random.shuffle(nodes.urls), { notice, ...(auth && { auth }) });
   }
 
   get isAlive(): boolean {

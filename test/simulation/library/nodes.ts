@@ -1,10 +1,12 @@
 /** A simulated cluster whose nodes have their real HTTP servers. It also follows the leases through the committed log. */
 
+import { createHash } from 'node:crypto';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
+import type { AccessOptions, NamedToken } from '../../../http/auth/access.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { isByDeadline, Leases, type LeaseWatch } from './leases.ts';
@@ -19,14 +21,30 @@ export interface NodesWatch extends LeaseWatch {
   ended(id: NodeId, how: Ending): void;
 }
 
+/** A token's secret is its name. */
+export type Token = Omit<NamedToken, 'digest'>;
+
+export interface NodesOptions extends ClusterOptions {
+  /** With these, every write needs one of them, or the `apiToken`. */
+  readonly tokens?: readonly Token[];
+}
+
 /** No real port is opened. */
 const firstPort = 8000;
+
+const withDigest = (token: Token): NamedToken => ({
+  ...token,
+  digest: createHash('sha256').update(token.name).digest('hex'),
+});
 
 export class Nodes {
   readonly cluster: SimulatedCluster;
   readonly urls: readonly string[];
   readonly links = new Set<Link>();
   readonly leases: Leases;
+  /** The token that has all rights, if the nodes need one. */
+  readonly apiToken: string | undefined;
+  readonly #access: AccessOptions;
   readonly #watch: NodesWatch;
   readonly #running = new Map<NodeId, { readonly host: Host; http?: HttpServer; isLeaving?: true }>();
   #commit = 0;
@@ -34,7 +52,9 @@ export class Nodes {
   /** The node that `startInFormat` keeps down. */
   #absent: NodeId | undefined;
 
-  constructor(options: ClusterOptions, watch: NodesWatch) {
+  constructor({ tokens, ...options }: NodesOptions, watch: NodesWatch) {
+    this.apiToken = tokens && 'owner';
+    this.#access = { apiToken: this.apiToken, tokens: tokens?.map(withDigest) };
     this.#watch = watch;
     this.leases = new Leases(() => this.cluster.clock.now(), watch);
     this.cluster = new SimulatedCluster({
@@ -115,7 +135,8 @@ export class Nodes {
       },
     };
     this.#running.set(id, { host });
-    host.soon(() => this.#running.set(id, { host, http: createHttpServer({ node: facade, log, port: 0 }) }));
+    const options = { node: facade, log, port: 0, ...this.#access };
+    host.soon(() => this.#running.set(id, { host, http: createHttpServer(options) }));
   }
 
   /** After a power cut, the clients get no reset. */

@@ -21,7 +21,10 @@ export type StrikeName = (typeof strikeNames)[number];
 /** These are properties of the links, the jobs and the operator. */
 const conditionNames = ['slowLink', 'frameCap', 'noSockets', 'failingJobs', 'crashingJobs', 'operator'] as const;
 
-export const libraryFaultNames = [...strikeNames, ...conditionNames] as const;
+/** These need a run that has bursts (batchFaults.ts). */
+const batchFaultNames = ['batchFailover', 'batchAnswerLost', 'noBatches'] as const;
+
+export const libraryFaultNames = [...strikeNames, ...conditionNames, ...batchFaultNames] as const;
 export type LibraryFaultName = (typeof libraryFaultNames)[number];
 
 /**
@@ -34,6 +37,8 @@ export type LibraryFaultName = (typeof libraryFaultNames)[number];
  */
 export const arrivals = ['trickle', 'burst', 'backlog', 'bulky'] as const;
 export type Arrival = (typeof arrivals)[number];
+
+type Format = 7 | 8 | 9;
 
 export interface Plan {
   readonly faults: readonly LibraryFaultName[];
@@ -54,8 +59,10 @@ export interface Plan {
   readonly hasQueue: boolean;
   /** Overrides parts of what the seed chooses for that queue. */
   readonly queue?: Partial<QueuePlan>;
-  /** The log format of a run with a queue. With `upgrade`, it goes from 7 to 8 while the faults strike. */
-  readonly format: 7 | 8 | 'upgrade';
+  /** The log formats of a run with a queue. It starts in the first, and is upgraded to the others while the faults strike. */
+  readonly formats: readonly [Format, ...Format[]];
+  /** Whether a web server adds jobs to that queue in bursts. The nodes then need tokens. */
+  readonly hasBursts: boolean;
   /** Whether a producer, a caller and half of the workers of that queue have the library of 0.10.0. */
   readonly hasOldLibrary: boolean;
   /** Whether the nodes take only a few of its jobs in one step of a sweep, or of a call on many jobs. */
@@ -66,7 +73,7 @@ export interface Plan {
 
 export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultName[]): Plan {
   const count = random.pick([0, 1, 1, 2, 2, 3, 4, 6, 10]);
-  const drawn = random.shuffle(libraryFaultNames).slice(0, count);
+  const drawn = random.shuffle([...strikeNames, ...conditionNames]).slice(0, count);
   const plan: Plan = {
     faults: wanted ?? drawn,
     faultEveryMs: random.pick([1500, 4000]),
@@ -89,14 +96,16 @@ export function drawPlan(random: SeededRandom, wanted?: readonly LibraryFaultNam
     hasGeneratedWorkflows: random.chance(0.3),
     hasLimits: random.chance(0.3),
     hasQueue: random.chance(0.4),
-    format: random.pick([7, 'upgrade', 'upgrade', 8, 8, 8, 8, 8] as const),
+    formats: random.pick([[7], [7, 9], [7, 8, 9], [8], [8, 9], [9], [9], [9]] as const),
     hasOldLibrary: random.chance(0.35),
     hasSmallSteps: random.chance(0.6),
+    hasBursts: random.chance(0.7),
   };
   if (wanted || !plan.hasQueue) return plan;
   // Most of a queue's promises are about workers that end, so it meets those more often.
   const endings = (['deploy', 'kill'] as const).filter(() => random.chance(0.35));
-  return { ...plan, faults: [...new Set([...drawn, ...endings])] };
+  const aimed = batchFaultNames.filter((name) => plan.hasBursts && random.chance(name === 'noBatches' ? 0.15 : 0.4));
+  return { ...plan, faults: [...new Set([...drawn, ...endings, ...aimed])] };
 }
 
 const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflows: false, hasLimits: false };
@@ -106,7 +115,7 @@ const onlyQueue = { hasReplicas: false, hasWorkflows: false, hasGeneratedWorkflo
  * format promises, so with those, the workers have no other work.
  */
 export function withRoomForQueue(plan: Plan): Plan {
-  if (!plan.hasQueue) return { ...plan, format: 8, hasOldLibrary: false, hasSmallSteps: false };
-  const isMixed = plan.format !== 8 || plan.hasOldLibrary;
+  if (!plan.hasQueue) return { ...plan, formats: [9], hasOldLibrary: false, hasSmallSteps: false, hasBursts: false };
+  const isMixed = plan.formats[0] === 7 || plan.hasOldLibrary;
   return { ...plan, ...(isMixed && onlyQueue), arrivals: [], settings: { ...plan.settings, streams: 'unused/*' } };
 }

@@ -17,7 +17,7 @@ export const promises = {
   L11: 'close() leaves no timer or connection behind',
   L12: 'replicas agree, and each accepted event is in their stream once',
   L13: 'a workflow takes each step once, and ends as its events say',
-  L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself',
+  L14: 'the library throws nothing that the application cannot catch, and no worker ends by itself or breaks an invariant',
   L15: 'each part of a joint write ends as it would have alone, and is in the log at most once, where its answer says',
   L16: "a workflow's states are XState's for the same events, no recorded step changes, and no task begins after its outcome",
   L17: 'no limit on concurrency or rate is passed, unless a handler ignores its signal for a whole lease time',
@@ -42,6 +42,7 @@ export const promises = {
   L36: 'a call on many jobs changes those that match, leaves all others alone, and says how many it has changed',
   L37: 'one job at a time holds a unique key, until its first lease or its cancellation',
   L38: 'a death waits for no claim, and a cancelled job gets no lease and leaves no timer',
+  L39: 'each add of a burst ends as it would have alone, whatever shares its batch',
 } as const;
 export type PromiseId = keyof typeof promises;
 
@@ -100,6 +101,12 @@ export const noCounts = {
   queueStartsAfterCancel: 0,
   queueCancelsWhileRunning: 0,
   queueCancelsTooLate: 0,
+  /** The batches in the log, and the jobs that they have added or completed. */
+  addBatches: 0,
+  batchedAdds: 0,
+  completionBatches: 0,
+  batchedCompletions: 0,
+  batchAnswersLost: 0,
   closes: 0,
 };
 export type Counts = typeof noCounts;
@@ -159,7 +166,7 @@ export class Journal {
   hash = 0;
   /** By the name of the process. */
   readonly lives = new Map<string, Life>();
-  /** When the operator learned that the cluster is in log format 8. */
+  /** When the operator learned that the cluster is in log format 8 or later. */
   upgradedAt = -Infinity;
   readonly #clock: VirtualClock;
   readonly #disturbances: Disturbance[] = [];

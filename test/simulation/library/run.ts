@@ -10,11 +10,14 @@
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 
+import type { LoggedWrite } from '../../../actors/protocol/streams/logged.ts';
 import type { DeadLetter } from '../../../client/types.ts';
 import { all } from '../../client/outcomes.ts';
 import type { Broken } from '../../support/invariants.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
 import { SimulatedProcess } from '../../support/simulatedProcess.ts';
+import { batchKindOf } from './batches.ts';
+import { BatchFaults, type BatchTarget } from './batchFaults.ts';
 import { fastBytesPerSecond, healthyLink, maxFaultMs, strikes, type Target, workerLink } from './faults.ts';
 import { GeneratedWorkflows } from './generatedWorkflows.ts';
 import { JobChecks } from './jobChecks.ts';
@@ -27,8 +30,9 @@ import { type AppProcess, Machine } from './machine.ts';
 import { Nodes } from './nodes.ts';
 import { type Library, loadOldLibrary } from './oldLibrary.ts';
 import { Operator } from './operator.ts';
-import { drawPlan, type LibraryFaultName, type Plan, strikeNames, withRoomForQueue } from './plan.ts';
+import { drawPlan, type LibraryFaultName, type Plan, type StrikeName, strikeNames, withRoomForQueue } from './plan.ts';
 import { type Counts, deadConnectionMs, Journal } from './promises.ts';
+import { narrowToken } from './queues/bursts.ts';
 import { Queues } from './queues/queues.ts';
 import { Replicas } from './replicas.ts';
 import { Host, runSteps } from './scheduler.ts';
@@ -74,7 +78,7 @@ const smallStreamSizes = {
 
 export const runLibrary = (options: LibraryOptions): Promise<LibraryResult> => new Run(options).run();
 
-class Run implements Application, Target {
+class Run implements Application, Target, BatchTarget {
   readonly plan: Plan;
   readonly random: SeededRandom;
   readonly nodes: Nodes;
@@ -93,6 +97,7 @@ class Run implements Application, Target {
   readonly #root: SeededRandom;
   readonly #checks: JobChecks;
   readonly #jointWrites: JointWrites;
+  readonly #batchFaults: BatchFaults;
   /** Starts nodes and injects faults. */
   readonly #supervisor: Host;
   readonly #faults = new Map<LibraryFaultName, number>();
@@ -112,7 +117,8 @@ class Run implements Application, Target {
         streamSizes: { ...(this.plan.hasLimits && smallStreamSizes), ...(this.plan.hasSmallSteps && { sweepRows: 3 }) },
         seed: this.#root.seed,
         latencyMs: this.plan.peerLatencyMs,
-        foundersFormat: this.plan.format === 8 ? 8 : 7,
+        foundersFormat: this.plan.formats[0],
+        ...(this.plan.hasBursts && { tokens: [narrowToken] }),
       },
       {
         granted: (lease) => {
@@ -120,7 +126,7 @@ class Run implements Application, Target {
           this.queues.granted(lease);
         },
         logged: (head) => this.limits.logged(head),
-        wrote: (write) => this.plan.hasQueue && this.queues.wrote(write),
+        wrote: (write) => this.plan.hasQueue && this.#wrote(write),
         committed: () => this.plan.hasQueue && this.queues.committed(),
         leaseEnded: (lease) => this.#leaseEnded(lease),
         ended: (id, how) => {
@@ -134,7 +140,7 @@ class Run implements Application, Target {
       },
     );
     this.journal = new Journal(this.nodes.cluster.clock, options.story ?? 0);
-    if (this.plan.format !== 8) this.journal.upgradedAt = Infinity;
+    if (this.plan.formats[0] === 7) this.journal.upgradedAt = Infinity;
     this.#supervisor = new Host(new SimulatedProcess(this.nodes.cluster.clock));
     this.jobs = new Jobs(this.plan, this.journal);
     this.replicas = new Replicas(this.journal);
@@ -144,6 +150,7 @@ class Run implements Application, Target {
     this.queues = new Queues(this.plan, this.journal, this.nodes.leases, this.#root.fork('queue'));
     if (this.plan.hasQueue && !this.queues.plan.hasWideSkew) this.nodes.narrowSkew();
     this.#jointWrites = new JointWrites(this.journal);
+    this.#batchFaults = new BatchFaults(this, this.#root.fork('batch faults'));
     this.#checks = new JobChecks(this.plan, this.jobs, this.journal);
   }
 
@@ -166,7 +173,7 @@ class Run implements Application, Target {
     journal.tell(`the plan is ${JSON.stringify(this.plan)}`);
     if (this.plan.hasOldLibrary) this.#oldLibrary = await loadOldLibrary();
     this.#supervisor.soon(() =>
-      this.plan.format === 8 ? cluster.start() : this.nodes.startInFormat(7, this.#supervisor),
+      this.plan.formats[0] === 7 ? this.nodes.startInFormat(7, this.#supervisor) : cluster.start(),
     );
     this.#machine('observer').start((observer) => this.#play(observer).catch(failed));
     const isOver = (): boolean => this.#isOver || journal.broken.some(stopsAt) || cluster.invariants.broken.length > 0;
@@ -181,6 +188,20 @@ class Run implements Application, Target {
       steps: cluster.clock.fired,
       story: journal.story.isWanted ? journal.story.lines([]) : [],
     };
+  }
+
+  #wrote(write: LoggedWrite): void {
+    const { counts } = this.journal;
+    const kind = batchKindOf(write.steps);
+    const jobs = write.steps.length - 1;
+    if (kind === 'adds') {
+      counts.addBatches++;
+      counts.batchedAdds += jobs;
+    } else if (kind === 'completions') {
+      counts.completionBatches++;
+      counts.batchedCompletions += jobs;
+    }
+    this.queues.wrote(write);
   }
 
   #leaseEnded(lease: EndedLease): void {
@@ -213,6 +234,7 @@ class Run implements Application, Target {
     for (let i = 1; i <= plan.workers; i++) {
       const machine = this.#machine(`worker${i}`, (random) => workerLink(random, plan));
       this.machines.push(machine);
+      if (plan.hasBursts) this.#batchFaults.aimAt(machine);
       this.workers.push(new WorkerMachine(machine, this));
     }
     const shop = this.#machine('producer');
@@ -238,7 +260,8 @@ class Run implements Application, Target {
     if (plan.hasGeneratedWorkflows) void this.generated.watch(observer);
     const restoring = plan.hasGeneratedWorkflows && this.generated.restoreSome(observer, goesOn);
     const clerks = plan.hasQueue ? this.#startClerks(goesOn) : [];
-    const upgrading = plan.format === 'upgrade' && this.#upgrade();
+    if (plan.hasBursts) this.#startWebServer(goesOn);
+    const upgrading = this.#upgrade();
     await this.#strike(observer);
 
     this.isBusy = false;
@@ -270,15 +293,26 @@ class Run implements Application, Target {
     const machine = this.#machine('clerk');
     this.machines.push(machine);
     const libraries = this.#oldLibrary ? [undefined, this.#oldLibrary] : [undefined];
-    return libraries.map((library) => machine.start((process) => this.queues.operate(process, goesOn), library));
+    return libraries.map((library) => machine.start((process) => this.queues.operate(process, goesOn), { library }));
+  }
+
+  #startWebServer(goesOn: () => boolean): void {
+    const machine = this.#machine('web');
+    this.machines.push(machine);
+    this.#batchFaults.aimAt(machine);
+    this.queues.bursts.start(machine, goesOn);
   }
 
   async #upgrade(): Promise<void> {
-    await this.#supervisor.sleep(this.random.between(0, this.plan.faultyMs));
-    this.journal.tell('the operator upgrades the cluster');
-    await this.nodes.upgrade(8, this.#supervisor);
-    this.journal.tell('the cluster is in format 8');
-    this.journal.upgradedAt = this.journal.now;
+    const { plan, journal } = this;
+    const formats = plan.formats.slice(1);
+    for (const format of formats) {
+      await this.#supervisor.sleep(this.random.between(0, plan.faultyMs / formats.length));
+      journal.tell('the operator upgrades the cluster');
+      await this.nodes.upgrade(format, this.#supervisor);
+      journal.tell(`the cluster is in format ${format}`);
+      journal.upgradedAt = Math.min(journal.upgradedAt, journal.now);
+    }
   }
 
   async #strike({ host }: AppProcess): Promise<void> {
@@ -287,16 +321,18 @@ class Run implements Application, Target {
     for (const name of plan.faults) this.#faults.set(name, names.some((each) => each === name) ? 0 : 1);
     for (const until = journal.now + plan.faultyMs; journal.now < until; ) {
       await host.sleep(random.between(0, 2 * plan.faultEveryMs));
-      if (names.length === 0) continue;
-      const name = random.pick(names);
-      // A fault may run a node's code, so it takes a step of its own.
-      this.#supervisor.soon(() => {
-        const what = strikes[name](this);
-        if (what === null) return;
-        journal.tell(what);
-        this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
-      });
+      if (names.length > 0) this.strikeIn(0, random.pick(names));
     }
+  }
+
+  /** A fault may run a node's code, so it takes a step of its own. */
+  strikeIn(ms: number, name: StrikeName): void {
+    void this.#supervisor.sleep(ms).then(() => {
+      const what = strikes[name](this);
+      if (what === null) return;
+      this.journal.tell(what);
+      this.#faults.set(name, (this.#faults.get(name) ?? 0) + 1);
+    });
   }
 
   /** L10. Waits until the group has no lag. */

@@ -7,6 +7,7 @@ import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
 import type { AppProcess } from './machine.ts';
+import { noLimits } from './queues/queues.ts';
 import { runLibrary } from './run.ts';
 import { play, type Scenario } from './scenario.ts';
 
@@ -42,24 +43,28 @@ Scenarios('a seed replays exactly', async () => {
 });
 
 Scenarios(
-  'a queue agrees with its model beside the library of 0.10.0 and across an upgrade, and that run replays',
+  'a queue agrees with its model beside the library of 0.10.0 and across upgrades, sends batches after them, and that run replays',
   async () => {
-    const queue = { hasWideSkew: false, isSlow: false, longJobs: 0, holdingJobs: 0, keepFinished: {} };
+    const quick = { hasWideSkew: false, isSlow: false, longJobs: 0, holdingJobs: 0, hasPauses: false };
+    const queue = { ...quick, ...noLimits, concurrency: 10, keepFinished: {} };
     const mixed = {
       hasQueue: true,
       hasOldLibrary: true,
-      format: 'upgrade',
+      formats: [7, 8, 9],
+      hasBursts: true,
       workers: 3,
       faultyMs: 2500,
       faultEveryMs: 500,
     } as const;
     const run = () =>
-      runLibrary({ seed: 1, faults: [], adjust: (plan) => ({ ...plan, ...mixed, hasJointWrites: false, queue }) });
+      runLibrary({ seed: 3, faults: [], adjust: (plan) => ({ ...plan, ...mixed, hasJointWrites: false, queue }) });
     const first = await run();
-    const { queueRuns, queueOldRuns, queueListed } = first.counts;
+    const { queueRuns, queueOldRuns, queueListed, addBatches, completionBatches } = first.counts;
     assert.equal(first.broken, []);
     assert.ok(queueOldRuns > 0 && queueOldRuns < queueRuns, 'only one of the libraries has run jobs');
     assert.ok(queueListed > 0, 'no job was listed');
+    assert.ok(addBatches > 0, 'no jobs were added in a batch');
+    assert.ok(completionBatches > 0, 'no jobs were completed in a batch');
     assert.equal(await run(), first);
   },
 );

@@ -44,6 +44,8 @@ export class LibraryTotals {
         `${n('queueCancelsTooLate')} lost; ${n('queueAnswers')} answers about jobs compared with the log`,
       `model        ${n('queueCounts')} counts and ${n('queueListed')} listed jobs compared, ${n('queueBulkRetries')} jobs retried and ` +
         `${n('queueBulkCancels')} cancelled in bulk, ${n('queueDuplicates')} unique keys taken`,
+      `batches      ${n('batchedAdds')} jobs added in ${n('addBatches')} writes, ${n('batchedCompletions')} completed in ` +
+        `${n('completionBatches')}, ${n('batchAnswersLost')} answers lost on purpose`,
       `rare runs    ${n('queueLateReplays')} after a cleanup (${n('queueRenamedReplays')} with a reused id), ${n('queueOldRuns')} with the library of 0.10.0`,
       `faults       ${faults.join(', ') || 'none'}`,
     ];

@@ -63,7 +63,7 @@ export class WorkerMachine {
   }
 
   #start(): AppProcess {
-    return this.machine.start((process) => this.#main(process), this.#application.drawLibrary());
+    return this.machine.start((process) => this.#main(process), { library: this.#application.drawLibrary() });
   }
 
   #startLater(): void {

@@ -38,6 +38,7 @@ const plainQueue: Plan['queue'] = {
   hasWideSkew: false,
 };
 const calm = { faults: [], hasQueue: true };
+const bursts = { ...calm, hasBursts: true, queue: { ...plainQueue, hasCallbacks: true } };
 
 /** CI tries the first and the last of these, and the soak tries all. */
 export const libraryBugs: readonly LibraryBug[] = [
@@ -137,7 +138,7 @@ export const libraryBugs: readonly LibraryBug[] = [
     replaces: 'client/queues/layout',
     breaks: 'L20',
     measured: 1,
-    plan: { faults: [], hasQueue: true, format: 7 },
+    plan: { faults: [], hasQueue: true, formats: [7] },
     settings: {},
   },
   {
@@ -322,6 +323,69 @@ export const libraryBugs: readonly LibraryBug[] = [
     },
     settings: {},
   },
+  {
+    name: 'a worker that stops settles its leases twice',
+    file: 'settlesTwice',
+    replaces: 'client/workers/heldLease',
+    breaks: 'L14',
+    measured: 1,
+    plan: { faults: ['deploy'], faultEveryMs: 1500, arrivals: ['backlog'] },
+    settings: {},
+  },
+  {
+    name: 'an add that is aborted after its batch was sent says that it was not done',
+    file: 'abortNotDone',
+    replaces: 'client/errors',
+    breaks: 'L23',
+    measured: 1,
+    plan: bursts,
+    settings: {},
+  },
+  {
+    name: 'a job that its batch has left out is taken for added',
+    file: 'leftOutIgnored',
+    replaces: 'client/streams/calls',
+    breaks: 'L39',
+    measured: 1,
+    plan: bursts,
+    settings: {},
+  },
+  {
+    name: 'a job that its batch has left out is taken for done',
+    file: 'leftOutIgnored',
+    replaces: 'client/streams/calls',
+    breaks: 'L32',
+    measured: 2,
+    plan: bursts,
+    settings: {},
+  },
+  {
+    name: 'a batch that a proxy has refused fails its jobs',
+    file: 'refusalIsFinal',
+    replaces: 'client/streams/calls',
+    breaks: 'L39',
+    measured: 1,
+    plan: { ...bursts, faults: ['noBatches'] },
+    settings: {},
+  },
+  {
+    name: 'a batch of completions is repeated under a new key',
+    file: 'batchRekeyed',
+    replaces: 'client/streams/calls',
+    breaks: 'L32',
+    measured: 1,
+    plan: { ...bursts, faults: ['batchAnswerLost'] },
+    settings: {},
+  },
+  {
+    name: 'a batch of adds is repeated under a new key',
+    file: 'batchRekeyed',
+    replaces: 'client/streams/calls',
+    breaks: 'L23',
+    measured: 1,
+    plan: { ...bursts, faults: ['batchFailover'] },
+    settings: {},
+  },
 ];
 
 const small = {
@@ -333,7 +397,8 @@ const small = {
   hasLimits: false,
   hasJointWrites: false,
   hasQueue: false,
-  format: 8,
+  formats: [9],
+  hasBursts: false,
   hasOldLibrary: false,
 } as const;
 

@@ -6,7 +6,7 @@ import type { AppProcess } from '../machine.ts';
 export const queueName = 'q';
 export const prefix = `jobs/${queueName}/`;
 export const deadStream = `dead/${queueName}`;
-/** Each run attaches a `RunId` to this stream. */
+/** Each run attaches a `RunId` to this stream, unless its job is bare. */
 export const effectsStream = 'effects';
 /** A write with prepared jobs also appends their numbers to this stream. */
 export const ordersStream = 'queued';
@@ -45,6 +45,8 @@ export interface Draft {
   readonly signalUse: 'heeds' | 'checks' | 'ignores';
   /** How long it takes to stop. */
   readonly cleanUpMs: number;
+  /** Whether its handler attaches no effect. Only then can its result travel in a batch. */
+  readonly isBare?: boolean;
   /** What it asks for, if it holds. */
   readonly hold: { readonly afterMs: number; readonly hold: 'group' | 'tenant' };
 }
@@ -159,6 +161,17 @@ export class Drafts {
       hold: { afterMs: random.pick([150, 400]), hold: lane.tenant && random.chance(0.6) ? 'tenant' : 'group' },
     };
     this.all.push(draft);
+    return draft;
+  }
+
+  /** A job that can join a batch. Most take equally long, so that they also end together. */
+  drawPlain(process: AppProcess, given: JobOptions): Draft {
+    const { random } = process;
+    const drawn = this.draw(process, { sequence: undefined });
+    const { at: _at, afterMs: _afterMs, unique: _unique, replace: _replace, ...plain } = drawn.options;
+    const ms = drawn.kind === 'long' ? drawn.ms : random.pick([0, 0, 0, 30]);
+    const draft = { ...drawn, options: { ...plain, ...given }, ms, isBare: random.chance(0.9) };
+    this.all[draft.n] = draft;
     return draft;
   }
 

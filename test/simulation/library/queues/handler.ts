@@ -22,7 +22,7 @@ export class Handler {
 
   /** `crash` kills the process. */
   async handle(process: AppProcess, job: RunningJob<Value>, crash: () => void): Promise<RunId> {
-    const { journal, runs } = this.#world;
+    const { journal, runs, ledger } = this.#world;
     if (!process.isAlive) return new Promise(() => {});
     const { n } = job.value;
     const id = { n, run: runs.all.length };
@@ -34,7 +34,9 @@ export class Handler {
     checkDelivery(this.#world, run, job);
     this.began(run);
     if (n === undefined && !job.due) journal.report('L27', `the run ${job.id} has no due time`);
-    job.attach({ stream: effectsStream, values: [id] });
+    // A replay may have no place for its result, so only an effect would show that it is done.
+    if (run.entry?.draft.isBare && run.letters === 0) ledger.bareRuns.add(id.run);
+    else job.attach({ stream: effectsStream, values: [id] });
     try {
       await (run.entry ? this.#perform(run, run.entry, job, crash) : this.#performScheduled(process));
       return id;

@@ -53,6 +53,8 @@ export class Ledger {
   readonly orders: number[] = [];
   /** The runs whose attachments were written. */
   readonly effects = new Set<number>();
+  /** The runs that attach no effect. Their result stands in for one. */
+  readonly bareRuns = new Set<number>();
   /** Called when a job becomes a dead letter of this stream. */
   died: (entry: Entry, stream: string) => void = () => {};
   /** Whether an operator may have ended this job's delay. */
@@ -99,6 +101,7 @@ export class Ledger {
       else if (head.name.startsWith(prefix)) results.push(...this.#appended(head, values()));
     }
     for (const { head } of steps) if (head.kind === 'delete') this.#deleted(head.id);
+    effects.push(...results.filter(({ run }) => this.bareRuns.has(run)));
     // The leader repeats the result of a schedule's run, so that both its record and the schedule's stream have it.
     for (const { n, run } of results)
       if (!(n === undefined && this.effects.has(run)) && !effects.some((effect) => effect.run === run))

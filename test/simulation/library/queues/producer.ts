@@ -1,10 +1,16 @@
 /** Adds jobs in every way that a queue offers, and compares each answer with the log (L23, L24). */
 import { LogError } from '../../../../client/errors.ts';
-import type { AddedJob } from '../../../../client/types.ts';
+import type { AddedJob, Queue } from '../../../../client/types.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
-import { type Draft, ordersStream, type RunId } from './drafts.ts';
+import { type Draft, ordersStream, type RunId, type Value } from './drafts.ts';
 import { holdersOf, wasTaken } from './lifeChecks.ts';
 import type { QueueWorld } from './world.ts';
+
+interface AddCall {
+  readonly queue: Queue<Value, RunId>;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+}
 
 export class Producer {
   /** The jobs that the library has said it did not add. */
@@ -30,21 +36,23 @@ export class Producer {
       if (way === 'prepare') await this.#prepare(process, drafts, timeoutMs);
       else if (way === 'addAll') await this.#addAll(process, drafts, timeoutMs);
       else {
-        const areNew = await Promise.all(drafts.map((draft) => this.#add(process, draft, timeoutMs)));
-        this.#ordered.push(drafts.filter((_, i) => areNew[i]));
+        const queue = this.#world.queueOf(process);
+        const answers = await Promise.all(drafts.map((draft) => this.add(process, draft, { queue, timeoutMs })));
+        this.#ordered.push(drafts.filter((_, i) => answers[i] === true));
       }
       await host.sleep(random.between(0, 600));
     }
   }
 
-  async #add(process: AppProcess, draft: Draft, timeoutMs: number): Promise<boolean> {
+  /** Resolves with whether the job is new, or with the error. */
+  async add(process: AppProcess, draft: Draft, { queue, ...bounds }: AddCall): Promise<boolean | LogError> {
     const at = this.#world.journal.now;
-    const job = await process.call('add()', timeoutMs, (options) =>
-      this.#world.queueOf(process).add(draft.value, { ...draft.options, ...options }),
+    const job = await process.call('add()', bounds.timeoutMs, () =>
+      queue.add(draft.value, { ...draft.options, ...bounds }),
     );
     if (!(job instanceof LogError)) return this.#compare(draft, job, at);
     if (job.outcome === 'not_done') this.#refused.add(draft);
-    return false;
+    return job;
   }
 
   /** Its timeout applies to each write. If an id is known, each job has a write of its own. */
@@ -70,7 +78,8 @@ export class Producer {
     const { ledger, journal } = this.#world;
     const { unique } = draft.options;
     const isHolder = unique === undefined || holdersOf(this.#world, unique, at).some((job) => job.id === id);
-    if (isNew ? ledger.entries.get(draft.n)?.id !== id : !(isHolder && wasTaken(this.#world, draft, id, at)))
+    const entry = ledger.entries.get(draft.n);
+    if (isNew ? entry?.id !== id : entry || !(isHolder && wasTaken(this.#world, draft, id, at)))
       journal.report(
         unique ? 'L37' : 'L23',
         `job ${draft.n} was answered with ${id} and isNew: ${isNew}, but the log disagrees`,

@@ -1,14 +1,16 @@
-/** An application with a job queue (L20 to L38): starts its parts, aims the cancellations, and makes the final checks. */
+/** An application with a job queue (L20 to L39): starts its parts, aims the cancellations, and makes the final checks. */
 import type { LoggedWrite } from '../../../../actors/protocol/streams/logged.ts';
 import type { Consumer, Queue } from '../../../../client/types.ts';
 import { all } from '../../../client/outcomes.ts';
 import type { SeededRandom } from '../../../support/seededRandom.ts';
+import { batchKindOf } from '../batches.ts';
 import { type EndedLease, type Lease, type Leases, triesUsedBy } from '../leases.ts';
 import { type AppProcess, ampleMs } from '../machine.ts';
 import type { Plan } from '../plan.ts';
 import { deadConnectionMs, type Journal, type PromiseId } from '../promises.ts';
 import { Actions } from './actions.ts';
 import { Board } from './board.ts';
+import { Bursts } from './bursts.ts';
 import { Callbacks } from './callbacks.ts';
 import { Callers } from './callers.ts';
 import { checkCleanup, leftOver } from './cleanupChecks.ts';
@@ -40,6 +42,9 @@ const maxSkewMs = 100_000;
 /** A timer waits for the new leader's wall clock, a call for a dead connection, and a lease after that. */
 const patienceMs = maxSkewMs + 3 * deadConnectionMs;
 
+/** A queue with a limit completes each job alone. */
+export const noLimits = { rate: undefined, groupLimit: undefined, tenantLimit: undefined };
+
 export class Queues implements QueueWorld {
   readonly plan: QueuePlan;
   readonly journal: Journal;
@@ -55,6 +60,7 @@ export class Queues implements QueueWorld {
   readonly #tries = new Tries(this);
   readonly #workers: AppProcess[] = [];
   readonly #producer = new Producer(this);
+  readonly bursts = new Bursts(this, this.#producer);
   readonly #handler = new Handler(this);
   readonly #callers = new Callers(this);
   readonly #actions = new Actions(this, this.#callers);
@@ -63,8 +69,8 @@ export class Queues implements QueueWorld {
   /** The processes that cancel, for as long as they do. */
   readonly #clerks = new Set<AppProcess>();
 
-  constructor({ faults, settings, queue }: Plan, journal: Journal, leases: Leases, random: SeededRandom) {
-    this.plan = { ...drawQueuePlan(random), ...queue };
+  constructor({ faults, settings, queue, hasBursts }: Plan, journal: Journal, leases: Leases, random: SeededRandom) {
+    this.plan = { ...drawQueuePlan(random), ...(hasBursts && random.chance(0.7) && noLimits), ...queue };
     const { concurrency, handlerMs, rate, groupLimit, tenantLimit } = this.plan;
     const { streams: _streams, max: _max, ...shared } = settings;
     const limits = { limit: { rate, concurrency: groupLimit }, tenantLimit: { concurrency: tenantLimit } };
@@ -159,7 +165,7 @@ export class Queues implements QueueWorld {
   }
 
   get isOperating(): boolean {
-    return this.#clerks.size > 0;
+    return this.#clerks.size > 0 || this.bursts.isRunning;
   }
 
   #replay(process: AppProcess): Promise<void> {
@@ -178,7 +184,8 @@ export class Queues implements QueueWorld {
     this.ledger.wrote(steps);
     this.board.wrote(steps);
     this.model.wrote(write);
-    for (const { head, messages } of steps) if (head.kind === 'reply') this.#actions.replied(messages[0]);
+    if (!batchKindOf(steps))
+      for (const { head, messages } of steps) if (head.kind === 'reply') this.#actions.replied(messages[0]);
     for (const process of this.#clerks) this.#aim(process, write);
   }
 

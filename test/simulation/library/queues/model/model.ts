@@ -9,6 +9,7 @@ import type { PositionOperation } from '../../../../../actors/protocol/groups/op
 import { crashError, type GroupRow, type Position } from '../../../../../actors/protocol/groups/rows.ts';
 import type { LoggedWrite } from '../../../../../actors/protocol/streams/logged.ts';
 import type { AppendOperation } from '../../../../../actors/protocol/streams/operations.ts';
+import { batchKindOf } from '../../batches.ts';
 import { isByDeadline } from '../../leases.ts';
 import type { Journal } from '../../promises.ts';
 import { type Drafts, deadStream, prefix, queueName, schedule } from '../drafts.ts';
@@ -35,6 +36,10 @@ type Counts = Record<State, number>;
 
 const maxAttempts = 5;
 const runId = (time: number | string): string => `${schedule.name}@${new Date(time).toISOString()}`;
+
+function noteAttempt(job: Job, worker: string, error?: string): void {
+  job.attempts = [...job.attempts, { worker, ...(error && { error }) }].slice(-maxAttempts);
+}
 
 export class Model {
   readonly jobs = new Map<JobKey, Job>();
@@ -92,6 +97,8 @@ export class Model {
   }
 
   wrote({ steps, tag }: LoggedWrite): void {
+    if (batchKindOf(steps) === 'completions')
+      for (const { head } of steps) if (head.kind === 'append') this.#completed(this.streams.open(head));
     for (const { head, messages } of steps) {
       const contents = () => messages.map((message) => JSON.parse(`${message}`));
       if (head.kind === 'append' && head.name === deadStream) this.#died(head, contents());
@@ -263,14 +270,20 @@ export class Model {
     if (!job || !grant) return;
     job.hasOldTries ||= !grant.isOwned;
     if (isExhausted(before, this.group) || job.outcome?.state === 'cancelled') return;
-    const note = (error?: string): void => {
-      job.attempts = [...job.attempts, { worker, ...(error && { error }) }].slice(-maxAttempts);
-    };
+    const note = (error?: string): void => noteAttempt(job, worker, error);
     if (finished || position.count > before.count) {
       // A worker of 0.10.0 writes the outcome itself, without the try.
       if (!this.#journal.lifeOf(worker).isOld) note();
     } else if (isDeadline) note(crashError);
     else if (position.failures > before.failures) note(position.error ?? '');
+  }
+
+  /** A batch logs no position. Its outcome ends the lease. */
+  #completed(record: Stream): void {
+    const { lease } = record.position ?? {};
+    const job = this.#owners.get(record);
+    if (job && lease && !lease.isRevoked) noteAttempt(job, lease.worker);
+    else this.#journal.report('L20', `a batch has completed ${record.name}, which has no lease`);
   }
 
   #deleted(id: number): void {

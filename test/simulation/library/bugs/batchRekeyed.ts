@@ -1,0 +1,13 @@
+/** Each attempt of a batch has a new key. If an answer is lost, the repeat finds its own jobs known, or their leases ended. */
+import * as real from '../../../../client/streams/calls.ts';
+
+export * from '../../../../client/streams/calls.ts';
+
+export const ask: typeof real.ask = (source, question) =>
+  real.ask(source, {
+    ...question,
+    call: (tryMs) => {
+      const call = question.call(tryMs);
+      return call.path.includes('-many?') ? { ...call, headers: real.jsonHeaders(source) } : call;
+    },
+  });
