@@ -68,6 +68,18 @@ test('retry makes dead, retrying and delayed jobs wait', async ([node]) => {
   assert.equal(await queue.ids('state=waiting'), ['dead', 'delayed', 'retrying', 'waiting']);
 });
 
+test('a search finds dead letters by their error in any case, and not by their other fields', async ([node]) => {
+  const queue = new QueueCalls(node, 'search');
+  for (const [id, error] of Object.entries({ a: 'The "Worker" is down', b: 'no' })) {
+    await queue.add(id);
+    await queue.run('/fail', { error, permanent: true });
+  }
+  for (const text of ['worker', '"WORKER"']) {
+    const { body } = await callAt(node, `/v1/groups/search/dead?contains=${encodeURIComponent(text)}`);
+    assert.is(JSON.parse(`${body}`).stream, 'jobs/search/a');
+  }
+});
+
 test('cancel discards dead jobs only if it names their state', async ([node]) => {
   const queue = new QueueCalls(node, 'cancel');
   await queue.addOneOfEach({ tenant: 'acme' });
