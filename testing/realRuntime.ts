@@ -1,5 +1,6 @@
 /** The runtime of the kit's clients. It uses no clock or timer that a test runner can fake. */
 import { Agent, type IncomingMessage, request } from 'node:http';
+import { setImmediate } from 'node:timers';
 import { runInNewContext } from 'node:vm';
 import { nodeRuntime, type Runtime } from '../client/host.ts';
 import { setRealTimer } from './thread.ts';
@@ -15,6 +16,7 @@ export const realRuntime: Runtime = {
   now: realDateNow,
   monotonicNow: () => process.uptime() * 1000,
   setTimer: setRealTimer,
+  afterTurn: setImmediate,
   fetch: httpFetch,
   openSocket,
 };

@@ -1,5 +1,4 @@
 /** The runtime on Node. Its WebSockets come from the `ws` package and can carry headers. */
-import { setImmediate } from 'node:timers';
 import { socketOpener } from './nodeSocket.ts';
 import { bufferedRandom, type Runtime, standardRuntime } from './runtime.ts';
 import type { OpenSocket } from './webSocket.ts';
@@ -9,7 +8,6 @@ const openBunSocket: OpenSocket = (url, headers) => Reflect.construct(WebSocket,
 
 export const nodeRuntime: Runtime = {
   ...standardRuntime,
-  afterTurn: setImmediate,
   random: bufferedRandom,
   openSocket: 'Bun' in globalThis ? openBunSocket : socketOpener(),
 };

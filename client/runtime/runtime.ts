@@ -2,7 +2,7 @@
  * The library's one port. Time, randomness and connections enter only through it, so the simulator can run the real library from
  * a seed. No other file of the client may use the globals that `standardRuntime` wraps.
  */
-import { soon } from './soon.ts';
+import { isNode, soon } from './soon.ts';
 import { type OpenSocket, openWebSocket } from './webSocket.ts';
 
 /** Each process has one runtime, which all its clients share. */
@@ -33,6 +33,9 @@ export function bufferedRandom(): number {
   return (randomWords[--wordsLeft] as number) / 2 ** 32;
 }
 
+/** It is taken now, because a test may fake it later. */
+const atEndOfTurn: typeof soon = (isNode && Reflect.get(globalThis, 'setImmediate')) || soon;
+
 export const standardRuntime: Runtime = {
   now: () => Date.now(),
   monotonicNow: () => performance.now(),
@@ -41,7 +44,7 @@ export const standardRuntime: Runtime = {
     if (isBackground) Object(timer).unref?.();
     return () => clearTimeout(timer);
   },
-  afterTurn: (callback) => soon(callback),
+  afterTurn: (callback) => atEndOfTurn(callback),
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
   fetch: (url, init) => fetch(url, init),
   openSocket: openWebSocket,

@@ -5,8 +5,8 @@ interface Process {
 }
 const { process: host } = globalThis as { readonly process?: Process };
 
-/**
- * On Node, this waits until all promises of the tick have run. Other runtimes may only imitate `process`: in the Edge runtime of
- * Next.js, `nextTick` exists but throws. Those name no version of Node.
- */
-export const soon: (run: () => void) => void = host?.versions?.node ? host.nextTick : queueMicrotask;
+/** Other runtimes may only imitate `process`: in the Edge runtime of Next.js, `nextTick` exists but throws. Those name no version of Node. */
+export const isNode = !!host?.versions?.node;
+
+/** On Node, this waits until all promises of the tick have run. */
+export const soon: (run: () => void) => void = isNode && host ? host.nextTick : queueMicrotask;

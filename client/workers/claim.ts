@@ -8,30 +8,28 @@
  * Invariant: a claim is settled exactly when it has no leases left.
  */
 import type { Lease } from '../wire.ts';
-import type { LeaseContext } from './context.ts';
+import type { LeaseClaim, LeaseContext } from './context.ts';
 import { HeldLease } from './heldLease.ts';
 import { invariant, moved, type Transitions } from './states.ts';
 
 type State = 'fresh' | 'renewing' | 'settled';
 const transitions: Transitions<State> = { fresh: ['renewing', 'settled'], renewing: ['settled'], settled: [] };
 
-export class Claim {
+export class Claim implements LeaseClaim {
   readonly receivedAt: number;
   readonly leaseMs: number;
   /** The leases that have not been settled, in the order in which they were granted. */
   readonly leases = new Set<HeldLease>();
+  readonly #onSettled: (claim: Claim) => void;
   #state: State = 'fresh';
   #hurriedAt: number;
 
-  constructor(first: Lease, context: LeaseContext) {
+  constructor(first: Lease, context: LeaseContext, onSettled: (claim: Claim) => void) {
+    this.#onSettled = onSettled;
     this.receivedAt = context.runtime.monotonicNow();
     this.leaseMs = context.calls.leaseMsOf(first);
     this.#hurriedAt = this.receivedAt;
     for (const lease of [first, ...(first.more ?? [])]) this.leases.add(new HeldLease(lease, this, context));
-  }
-
-  get isSettled(): boolean {
-    return this.#state === 'settled';
   }
 
   /** Begins to renew the remaining leases once that is due. */
@@ -50,6 +48,8 @@ export class Claim {
 
   remove(held: HeldLease): void {
     invariant(held.state === 'settled' && this.leases.delete(held), 'a claim lost a lease that it still needs');
-    if (this.leases.size === 0) this.#state = moved(transitions, this.#state, 'settled');
+    if (this.leases.size > 0) return;
+    this.#state = moved(transitions, this.#state, 'settled');
+    this.#onSettled(this);
   }
 }

@@ -1,10 +1,13 @@
+/** What the parts of a worker know of each other. */
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Signal } from '../runtime/waiting.ts';
+import type { Lease } from '../wire.ts';
 import type { Callbacks } from './callbacks.ts';
 import type { Completions } from './completions.ts';
 import type { GroupCalls } from './groupCalls.ts';
 import type { GroupWork } from './plan.ts';
 import type { Reporter } from './reporter.ts';
+import type { Settlement } from './settlement.ts';
 import type { Yielding } from './yielding.ts';
 
 /** What the claims, leases and runs of a worker share. */
@@ -23,4 +26,29 @@ export interface LeaseContext {
   readonly callbacks: Callbacks;
   /** Waits before an acknowledgement is repeated. */
   pause(): Promise<void>;
+}
+
+/** A lease's claim (claim.ts). */
+export interface LeaseClaim {
+  readonly receivedAt: number;
+  readonly leaseMs: number;
+  /** Call it when the lease is settled. */
+  remove(held: Held): void;
+}
+
+/** A lease that the worker holds (heldLease.ts). */
+export interface Held {
+  readonly lease: Lease;
+  readonly stream: string;
+  readonly claim: LeaseClaim;
+  readonly context: LeaseContext;
+  readonly settlement: Settlement;
+  /** Whether two handlers for its stream must not run at once. */
+  readonly keepsOrder: boolean;
+  /** Whether another handler in this one's place would break an order or a limit, for as long as this one runs (R88). */
+  readonly mustRunByItself: boolean;
+  /** Tells the node that this suspect now begins, so that a crash counts against it (R70, R87). Resolves with whether it may run. */
+  confirmSuspect(): Promise<boolean>;
+  /** Call it when a node has refused to renew the lease. */
+  lose(reason: Error): void;
 }

@@ -13,8 +13,7 @@
 import { LogError } from '../errors.ts';
 import { Stop, within } from '../runtime/waiting.ts';
 import type { Lease } from '../wire.ts';
-import type { Claim } from './claim.ts';
-import type { LeaseContext } from './context.ts';
+import type { Held, LeaseClaim, LeaseContext } from './context.ts';
 import { LeaseRun } from './leaseRun.ts';
 import { Settlement } from './settlement.ts';
 import { writeSettlement } from './settling.ts';
@@ -38,9 +37,9 @@ interface Renewals {
   confirmedAt: number;
 }
 
-export class HeldLease {
+export class HeldLease implements Held {
   readonly lease: Lease;
-  readonly claim: Claim;
+  readonly claim: LeaseClaim;
   readonly context: LeaseContext;
   readonly settlement: Settlement;
   #state: State = 'waiting';
@@ -50,7 +49,7 @@ export class HeldLease {
   /** Why the lease cannot be settled any more. */
   #loss: Error | undefined;
 
-  constructor(lease: Lease, claim: Claim, context: LeaseContext) {
+  constructor(lease: Lease, claim: LeaseClaim, context: LeaseContext) {
     this.lease = lease;
     this.claim = claim;
     this.context = context;
@@ -60,22 +59,16 @@ export class HeldLease {
   get state(): State {
     return this.#state;
   }
-  get run(): LeaseRun | undefined {
-    return this.#run;
-  }
   get stream(): string {
     return this.lease.messages[0]?.stream ?? '';
   }
-  /** Whether two handlers for its stream must not run at once. */
   get keepsOrder(): boolean {
     return this.context.work.keepsOrder?.(this.stream) ?? true;
   }
-  /** Whether another handler in this one's place would break an order or a limit, for as long as this one runs (R88). */
   get mustRunByItself(): boolean {
     return this.context.calls.isLimited(this.lease) || this.keepsOrder;
   }
 
-  /** Tells the node that this suspect now begins, so that a crash counts against it (R70, R87). Resolves with whether it may run. */
   async confirmSuspect(): Promise<boolean> {
     const { calls, stopping } = this.context;
     if (stopping.aborted) return false;
@@ -140,7 +133,7 @@ export class HeldLease {
         await within(context.runtime, earlierWriteMs, settlement.earlierWrite, context.closing);
       if (this.#loss) throw this.#loss;
       if (this.#run?.outlastsClient) await this.#leaveBehind();
-      await writeSettlement(this);
+      await writeSettlement(this, this.#run?.starts);
       ending = 'stored';
       reportFailure(this); // A node may have refused the results.
     } catch (error) {
@@ -175,7 +168,7 @@ export class HeldLease {
     const { supervised, alone } = this.lease;
     // An older log format can only let the lease run out. That counts as a crash, which must not convict a suspect.
     const givesBack = !this.mustRunByItself || (alone && !supervised);
-    const writing = givesBack || supervised ? writeSettlement(this, !givesBack) : undefined;
+    const writing = givesBack || supervised ? writeSettlement(this, this.#run?.starts, !givesBack) : undefined;
     const details = await writing?.then(
       () => undefined,
       (cause) => ({ cause }),

@@ -15,8 +15,8 @@ import { LogError } from '../errors.ts';
 import { sliceMs } from '../limits.ts';
 import { within } from '../runtime/waiting.ts';
 import type { Lease } from '../wire.ts';
+import type { Held } from './context.ts';
 import { deliveryOf } from './delivery.ts';
-import type { HeldLease } from './heldLease.ts';
 import type { LeaseControl, LeasedJob, Observer } from './plan.ts';
 import { readable } from './reasons.ts';
 import { needsShare } from './shares.ts';
@@ -50,7 +50,7 @@ export class LeaseRun implements LeaseControl {
   readonly over: Promise<void>;
   /** Only a group that has a rate counts the starts of handlers. */
   readonly starts: Starts | undefined;
-  readonly #held: HeldLease;
+  readonly #held: Held;
   readonly #resolveOver: () => void;
   #state = between;
   /** Why the run was cut short. That can also happen after it is over, and still aborts the signal. */
@@ -59,7 +59,7 @@ export class LeaseRun implements LeaseControl {
   #controller: AbortController | undefined;
 
   /** The first handler is called after the current function has returned. */
-  constructor(held: HeldLease) {
+  constructor(held: Held) {
     const { lease, context } = held;
     let resolveOver = nothing;
     this.over = new Promise((resolve) => {

@@ -1,22 +1,23 @@
 /** Writes a lease's settlement. If a node refuses the results, it waits for room, or revises them and tries again. */
 import type { LogError } from '../errors.ts';
+import type { Held } from './context.ts';
 import type { FailureFields } from './groupCalls.ts';
-import type { HeldLease } from './heldLease.ts';
 import { storedErrorOf } from './reasons.ts';
 import { refusalOf } from './refusals.ts';
 import type { Failure } from './settlement.ts';
+import type { Starts } from './starts.ts';
 import { isLastTry } from './tryReports.ts';
 
 /** With `lingers`, the lease is revoked instead of ended, because its handler is still running (R88). */
-export async function writeSettlement(held: HeldLease, lingers = false): Promise<void> {
-  const { lease, settlement, run } = held;
+export async function writeSettlement(held: Held, starts: Starts | undefined, lingers = false): Promise<void> {
+  const { lease, settlement } = held;
   const { calls, stopping, pause } = held.context;
   for (;;) {
     try {
       const settled = settlement.handled + (settlement.failure && !lingers ? 1 : 0);
-      const reporting = run?.starts?.reportBeyond(settled);
+      const reporting = starts?.reportBeyond(settled);
       if (reporting) await reporting;
-      const answer = await send(held, settled, lingers);
+      const answer = await send(held, settled, starts?.msAgo, lingers);
       if (!settlement.failure) settlement.hooks?.written?.(Object(answer).offsets);
       return;
     } catch (thrown) {
@@ -27,7 +28,7 @@ export async function writeSettlement(held: HeldLease, lingers = false): Promise
         reportNoRoom(held, error);
         await pause();
       } else if (refusal === 'noRoom' || refusal === 'other' || settlement.isEmpty) {
-        await run?.starts?.reportBeyond(0);
+        await starts?.reportBeyond(0);
         await calls.settle(lease.receipt, []);
         throw error;
       } else settlement.revise(refusal, error);
@@ -36,8 +37,8 @@ export async function writeSettlement(held: HeldLease, lingers = false): Promise
 }
 
 /** `settled` is the number of messages that have succeeded or failed. */
-function send(held: HeldLease, settled: number, lingers: boolean): Promise<unknown> {
-  const { lease, run } = held;
+function send(held: Held, settled: number, startedMsAgo: number | undefined, lingers: boolean): Promise<unknown> {
+  const { lease } = held;
   const { calls, completions } = held.context;
   const { results, failure, outcomeJson, returnsTo } = held.settlement;
   const last = lease.messages[settled - 1];
@@ -45,22 +46,22 @@ function send(held: HeldLease, settled: number, lingers: boolean): Promise<unkno
   if (!last) return calls.giveBack(lease, returnsTo);
   if (outcomeJson && !failure && results.isEmpty && isPlainJob(held)) return completions.add(last.receipt, outcomeJson);
   const fields = failure && fieldsOf(held, failure);
-  return calls.settle(last.receipt, results.joined(), fields, run?.starts?.msAgo, outcomeJson);
+  return calls.settle(last.receipt, results.joined(), fields, startedMsAgo, outcomeJson);
 }
 
 /** The nodes would leave any other job out of a batch. */
-const isPlainJob = (held: HeldLease): boolean =>
+const isPlainJob = (held: Held): boolean =>
   !held.lease.replayed && !held.lease.rate_ms && !held.lease.limited && !held.keepsOrder;
 
-function fieldsOf(held: HeldLease, failure: Failure): FailureFields {
-  const fields = { ...failure.fields, thrown: held.run?.job && storedErrorOf(failure.cause) };
+function fieldsOf(held: Held, failure: Failure): FailureFields {
+  const fields = { ...failure.fields, thrown: held.lease.messages[0]?.job && storedErrorOf(failure.cause) };
   // `onFailed` will hear that the job is dead, and that must hold even if the group has got more tries since.
   return held.settlement.observer?.failed && isLastTry(held, failure)
     ? { ...fields, permanent: true, retry_after_ms: undefined }
     : fields;
 }
 
-function reportNoRoom({ stream, context: { reporter, work } }: HeldLease, cause: LogError): void {
+function reportNoRoom({ stream, context: { reporter, work } }: Held, cause: LogError): void {
   reporter.notice(work.group, new Error(`the results of ${stream} wait for room: ${cause.message}`, { cause }));
   reporter.print('has results that wait for room', stream, cause);
 }

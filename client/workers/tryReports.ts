@@ -1,24 +1,24 @@
 /** Tells the application how a try has gone: in reports (reporter.ts), and through the callbacks of its observer. */
 import { cutWaitWarning, isRetryLater } from '../errors.ts';
-import type { HeldLease } from './heldLease.ts';
+import type { Held } from './context.ts';
 import type { Failure } from './settlement.ts';
 
 /** The try that has failed, counted from 1. */
-const tryOf = ({ settlement, lease }: HeldLease): number => 1 + (settlement.handled === 0 ? lease.failures : 0);
+const tryOf = ({ settlement, lease }: Held): number => 1 + (settlement.handled === 0 ? lease.failures : 0);
 
-export function isLastTry(held: HeldLease, { fields }: Failure): boolean {
+export function isLastTry(held: Held, { fields }: Failure): boolean {
   const tries = held.context.calls.triesOf(held.lease);
   return fields.permanent === true || fields.isUnwritable || (!fields.hold && tries > 0 && tryOf(held) >= tries);
 }
 
-export function reportCrashes({ lease, stream, context }: HeldLease): void {
+export function reportCrashes({ lease, stream, context }: Held): void {
   const text = lease.alone
     ? 'runs alone, because it may be what crashes its workers. If this one crashes too, it gets the blame'
     : 'runs again, because its last lease ran out: that worker crashed, was blocked or cut off, or never received the lease';
   context.reporter.warn(text, stream);
 }
 
-export function reportRunOut({ claim, stream, context }: HeldLease): void {
+export function reportRunOut({ claim, stream, context }: Held): void {
   const text = `may run again, because this worker could not renew its lease within ${claim.leaseMs} ms`;
   const advice =
     'If handlers block the event loop that long, alone or in a row, move their work to threads, or raise leaseMs';
@@ -26,7 +26,7 @@ export function reportRunOut({ claim, stream, context }: HeldLease): void {
 }
 
 /** Reports the lease's failure, if it has one that has not been reported. */
-export function reportFailure(held: HeldLease): void {
+export function reportFailure(held: Held): void {
   const { failure, observer } = held.settlement;
   if (!failure || failure.isReported) return;
   failure.isReported = true;
@@ -45,7 +45,7 @@ export function reportFailure(held: HeldLease): void {
 }
 
 /** `isStored` says whether the nodes have stored the end of the try. */
-export function tellObserver(held: HeldLease, isStored: boolean): void {
+export function tellObserver(held: Held, isStored: boolean): void {
   const { observer, failure, handled } = held.settlement;
   if (!observer) return;
   const { done, failed } = observer;

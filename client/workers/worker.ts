@@ -278,7 +278,7 @@ export class Worker implements Busy, Neighbour {
       if (!first) return;
       yielding.noteLoopRan();
       this.#lookAhead.noteAnswer(first);
-      const claim = new Claim(first, this.#context);
+      const claim = new Claim(first, this.#context, (settled) => this.#claims.delete(settled));
       const { receivedAt, leaseMs } = claim;
       const isStale = Math.min(receivedAt - sentAt, this.#blocking.unreadMs(receivedAt)) > leaseMs / 3;
       this.#claims.add(claim);
@@ -394,7 +394,6 @@ export class Worker implements Busy, Neighbour {
     }
     this.#shares.release(held.lease);
     this.#held--;
-    if (held.claim.isSettled) this.#claims.delete(held.claim);
     if (held === this.#alone) {
       this.#alone = undefined;
       this.#suspects.settled();

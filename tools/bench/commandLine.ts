@@ -1,6 +1,18 @@
 /** Parses the arguments of `npm run bench`. The parser is pure, and reports all invalid arguments together. */
 import { type Arguments, type Parsed, parse } from '../../server/program/arguments.ts';
-import type { Described } from './stage.ts';
+
+export interface Described {
+  readonly name: string;
+  readonly words: string;
+  /** A long scenario runs only if it is selected by name. */
+  readonly isLong?: boolean;
+  /** Printed before the scenario runs, if its name used to mean another measurement. */
+  readonly notice?: string;
+  /** The names of the scenarios that it has replaced. `--only` still accepts them. */
+  readonly formerNames?: readonly string[];
+  /** The names by which `--rows` selects its parts. */
+  readonly rows?: readonly string[];
+}
 
 export interface BenchOptions {
   readonly scenarios: readonly string[];

@@ -1,7 +1,7 @@
 /** What all scenarios share: their view of a system, and helpers for measuring a load. */
 import { spawnSync } from 'node:child_process';
 import type { SampleStore } from './book.ts';
-import type { BenchOptions } from './commandLine.ts';
+import type { BenchOptions, Described } from './commandLine.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import type { Load, Running, System, WritePath } from './systems.ts';
@@ -22,18 +22,6 @@ export interface Stage extends Bench {
   readonly running: Running;
 }
 export type Run = (stage: Stage) => Promise<void>;
-export interface Described {
-  readonly name: string;
-  readonly words: string;
-  /** A long scenario runs only if it is selected by name. */
-  readonly isLong?: boolean;
-  /** Printed before the scenario runs, if its name used to mean another measurement. */
-  readonly notice?: string;
-  /** The names of the scenarios that it has replaced. `--only` still accepts them. */
-  readonly formerNames?: readonly string[];
-  /** The names by which `--rows` selects its parts. */
-  readonly rows?: readonly string[];
-}
 /** Measures one system after another, in one run or several. Each run gets a freshly started system in an empty folder. */
 export type Scenario = Described & {
   /** Default: those of `--systems`. */
