@@ -1,7 +1,15 @@
 /** The text form of a message with its stream, offset and time. Clients get it, and dead letters store it. */
 import type { Lamport } from '../epoch.ts';
-import type { StreamMessage } from './reading.ts';
-import { mediaTypeOf } from './rows.ts';
+import { mediaTypeOf, type StreamRow } from './rows.ts';
+
+export interface Envelope {
+  /** The stream that is being read, even if it has inherited the message. */
+  readonly row: StreamRow;
+  readonly offset: Lamport;
+  readonly value: Buffer;
+  readonly time: number;
+  readonly due?: number | undefined;
+}
 
 /** Clients compare offsets as text, so the Lamport time is padded to a fixed width. */
 const digits = 16;
@@ -27,7 +35,7 @@ export const isJson = (contentType: string): boolean =>
   contentType === jsonType || mediaTypeOf(contentType) === jsonType;
 
 /** The members of a message's envelope as JSON, without the braces around them. */
-export function envelopeFieldsOf({ row, offset, time, due, value }: StreamMessage): string {
+export function envelopeFieldsOf({ row, offset, time, due, value }: Envelope): string {
   const content = isJson(row.settings.contentType) ? `"value":${value}` : `"base64":"${value.toString('base64')}"`;
   return `"stream":${JSON.stringify(row.name)},"offset":"${offsetText(offset)}",${time > 0 ? `"time":"${timeText(time)}",` : ''}${due ? `"due":"${timeText(due)}",` : ''}${content}`;
 }

@@ -1,16 +1,11 @@
 /** What a reader of a stream must read, and whether retention has removed any of it (R48, R50). */
 import type { Lamport } from '../epoch.ts';
 import type { StreamChunk } from './chunks.ts';
+import type { Envelope } from './envelopes.ts';
 import type { CopyPart, StreamId, StreamRow } from './rows.ts';
 import type { StreamTable } from './table.ts';
 
-export interface StreamMessage {
-  /** The stream that is being read, even if it has inherited the message. */
-  readonly row: StreamRow;
-  readonly offset: Lamport;
-  readonly value: Buffer;
-  readonly time: number;
-  readonly due?: number | undefined;
+export interface StreamMessage extends Envelope {
   /** The number of messages that were appended to its own stream, up to and including this one. */
   readonly count: number;
 }

@@ -12,21 +12,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Aim, median, type Row } from '../book.ts';
-import type { BenchOptions } from '../commandLine.ts';
+import type { BenchOptions, Described } from '../commandLine.ts';
 import { LoadProcess } from '../load.ts';
 import { VerdictBuilder } from '../own.ts';
 import type { OpenShop } from '../shop/shop.ts';
-import {
-  type Bench,
-  type Described,
-  inTurns,
-  pause,
-  perSecond,
-  settleDisk,
-  settleMs,
-  textBytes,
-  warmUpLoad,
-} from '../stage.ts';
+import { type Bench, inTurns, pause, perSecond, settleDisk, settleMs, textBytes, warmUpLoad } from '../stage.ts';
 import type { Endpoint, Load, Running, System } from '../systems.ts';
 import { figureWords } from '../table.ts';
 
