@@ -55,6 +55,8 @@ export interface RetriedCall<R, Res = Response> {
   readonly isSurplus?: boolean;
   /** An error code that says nothing about the node, and that the caller handles itself. It is not retried. */
   readonly finalCode?: string;
+  /** Whether the caller has another way now. If so, one address's refusal is final, because the others may be down for long. */
+  readonly hasFallback?: () => boolean;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
 }
@@ -356,7 +358,10 @@ export class Nodes {
       const ready = (): true => true;
       if (question.watch) await question.watch(url, coming.then(ready, ready));
       const response = await coming;
-      if (response.status >= 300) return await failureOfAnswer(response, this.runtime.now());
+      if (response.status >= 300) {
+        const failure = await failureOfAnswer(response, this.runtime.now());
+        return failure.retry === 'elsewhere' && question.hasFallback?.() ? { ...failure, retry: 'never' } : failure;
+      }
       if (!(isClaim && response.status === 204) && !/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.

@@ -169,10 +169,12 @@ class AddBatch {
     const source = { ...this.#source, memory };
     const headers = jsonHeaders(source);
     const body = `{"jobs":[${adds.map(({ json }) => json)}]}`;
+    const tries = new Attempts('write');
     return ask(source, {
       until: this.#until,
       signal: this.#stop,
-      tries: new Attempts('write'),
+      tries,
+      hasFallback: () => !tries.isDoubtful,
       call: (tryMs) => ({ path: `/v1/queues/${this.#queue}/add-many?timeout=${tryMs}`, headers, body }),
       read: async ({ response }) => {
         const { known, left_out } = Object(await response.json());

@@ -313,6 +313,7 @@ export class GroupCalls {
       tries,
       firstTryMs: options.firstTryMs,
       isClaim,
+      hasFallback: () => isBatch,
       watch: (url, ready) => {
         lastUrl = url;
         // A short attempt ends before the watchdog could tell anything.

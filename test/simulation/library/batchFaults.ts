@@ -13,6 +13,9 @@ export interface BatchTarget {
 /** The cluster gets this long to recover between two failovers. */
 const failoverGapMs = 4_000;
 
+/** A proxy that knows only the older routes. It refuses sockets too, because it could not see the routes in them. */
+export const refusingProxy = { socketRefusal: 'forbids', forbiddenRoutes: /\/(add|complete)-many/ } as const;
+
 export class BatchFaults {
   readonly #target: BatchTarget;
   readonly #random: SeededRandom;
@@ -25,9 +28,7 @@ export class BatchFaults {
 
   aimAt(machine: Machine): void {
     const { link } = machine;
-    // On a socket, a proxy would not see the routes.
-    if (this.#target.plan.faults.includes('noBatches'))
-      link.shape = { ...link.shape, socketRefusal: 'forbids', forbiddenRoutes: /\/(add|complete)-many/ };
+    if (this.#target.plan.faults.includes('noBatches')) link.shape = { ...link.shape, ...refusingProxy };
     link.cutsAt = (bytes) => this.#target.isBusy && this.#cutsAt(machine, bytes);
   }
 

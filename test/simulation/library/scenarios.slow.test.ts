@@ -6,6 +6,7 @@ import { firstTryMs, handshakeWaitMs } from '../../../client/limits.ts';
 import type { Consumer, Log, WorkerOptions } from '../../../client/types.ts';
 import { workflows } from '../../../client/xstate.ts';
 import { all } from '../../client/outcomes.ts';
+import { refusingProxy } from './batchFaults.ts';
 import type { AppProcess } from './machine.ts';
 import { noLimits } from './queues/queues.ts';
 import { runLibrary } from './run.ts';
@@ -202,6 +203,20 @@ Scenarios('behind a gateway that ignores sockets, only the first node costs the 
       waits.map((ms) => ms >= handshakeWaitMs),
       [true, false, false, false],
     );
+  }),
+);
+
+Scenarios('behind proxies that refuse batches, jobs are added and completed although a node is down', () =>
+  play(async ({ own, start, until }) => {
+    own.machine.world.nodes.cluster.kill(1);
+    let done = 0;
+    start(async ({ log }) => {
+      const queue = log.queue('proxied');
+      await queue.add(0); // Its answer tells the client the log format.
+      await Promise.all(numbers(9).map((n) => queue.add(n)));
+      queue.work(() => {}, { onDone: () => void done++ });
+    }, refusingProxy);
+    await until('all jobs', () => done === 10);
   }),
 );
 
