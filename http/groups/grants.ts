@@ -14,8 +14,14 @@ import { giveBackOf } from './leases.ts';
 const withdrawalMs = 1000;
 const limitedPauseMs = 200;
 
-const leasesIn = (logged: readonly Operation[] | HttpError): Position[] =>
-  logged instanceof HttpError ? [] : logged.flatMap((head) => (head.kind === 'position' ? head.position : []));
+/** `flatMap` is several times as slow as these loops. */
+function leasesIn(...writes: readonly (readonly Operation[] | HttpError)[]): Position[] {
+  const leases: Position[] = [];
+  for (const logged of writes)
+    for (const head of logged instanceof HttpError ? [] : logged)
+      if (head.kind === 'position') leases.push(head.position);
+  return leases;
+}
 
 export class Grants {
   readonly #ports: ClaimPorts;
@@ -61,7 +67,7 @@ export class Grants {
     const ports = this.#ports;
     const writes = requests.map((head) => ports.write([{ head, messages: [] }]));
     const logged = yield* all(writes, ports.spawn);
-    const granted = logged.flatMap(leasesIn);
+    const granted = leasesIn(...logged);
     return (granted.length === 0 && logged.find((one) => one instanceof HttpError)) || granted;
   }
 

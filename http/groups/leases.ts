@@ -91,10 +91,11 @@ export class GrantedLease {
 
   /** The members of the lease as JSON, without the braces around them. */
   fieldsWith(messages: readonly LeasedMessage[]): string {
-    const receipt = (point: Point): string => `"receipt":"${receiptText(this.#receiptAt(point))}"`;
-    const list = messages.map(
-      (message) => `{${this.#fieldsOf(message)}${this.#jobMarkOf(message)},${receipt(this.#pointAfter(message))}}`,
-    );
+    let list = '';
+    for (const message of messages) {
+      const receipt = receiptText(this.#receiptAt(this.#pointAfter(message)));
+      list += `${list && ','}{${this.#fieldsOf(message)}${this.#jobMarkOf(message)},"receipt":"${receipt}"}`;
+    }
     const group = this.#group;
     const position = this.position;
     const tenant = this.#tenant;
@@ -106,15 +107,10 @@ export class GrantedLease {
       (position.letter ? ',"replayed":true' : '') +
       (tenant === undefined ? '' : `,"tenant":${JSON.stringify(tenant)}`) +
       (rateMs < Infinity ? `,"rate_ms":${rateMs}` : '');
-    const terms = `"lease_ms":${group.leaseMs}${marks}`;
+    const receipt = receiptText(this.#receiptAt(position));
+    const terms = `"lease":${this.#number},"receipt":"${receipt}","failures":${position.failures},"lease_ms":${group.leaseMs}`;
     // Joining makes one flat string. A template would keep dozens of pieces alive until the answer is sent.
-    return [
-      `"lease":${this.#number}`,
-      receipt(position),
-      `"failures":${position.failures}`,
-      terms,
-      `"messages":[${list}]`,
-    ].join();
+    return [terms + marks, `"messages":[${list}]`].join();
   }
 
   get #tenant(): string | undefined {
