@@ -81,7 +81,7 @@ Cluster('leaves no timer that keeps the process alive when a node is killed duri
     await call('PUT', 'stream/jobs/1', '[1]');
     await call('PUT', 'groups/g', '{"streams":"jobs/*"}');
     // The node dies after it has granted the lease, while it reads the messages.
-    Object.assign(leader.parts.facade.streams, { read: () => new Promise(() => leader.kill()) });
+    Object.assign(leader.parts.facade.streams, { readMany: () => new Promise(() => leader.kill()) });
     assert.is(await call('POST', 'groups/g/claim?timeout=30000', '{"worker":"w"}').catch(() => 'killed'), 'killed');
   });
   await untilTrue('the timers to end', () => timers() <= before);

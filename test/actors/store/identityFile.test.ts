@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeSlot, type Identity, slotBytes } from '../../../actors/protocol/formats/identityRecord.ts';
+import { newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import { IdentityFile, type IdentityOutcome, type SaveOutcome } from '../../../actors/store/identityFile.ts';
 import { aDiskWorld, call, type DiskWorld, openLog } from '../../support/logWorld.ts';
 
@@ -104,7 +105,7 @@ Identities('if there are segments but no identity file, the identity is lost', (
 Identities('a slot from a newer release is refused, not treated as corrupt', () => {
   const world = aPromise();
   const content = world.platter.content('identity').subarray(0, slotBytes);
-  content[8] = 9;
+  content[8] = newestFormat + 1;
   content.writeUInt32BE(crc32(content.subarray(8, 24 + content.readUInt32BE(12))), 4);
   world.platter.overwrite('identity', 0, content);
   assert.is(read(world).outcome.kind, 'failed');
