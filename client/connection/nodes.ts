@@ -105,7 +105,7 @@ export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 export class Nodes {
   readonly runtime: Runtime;
   readonly urls: readonly string[];
-  /** The cluster's log format, as the answer to the last append has said. Nodes up to 0.11.0 do not say it there. */
+  /** The cluster's log format, as a node has last said it, or 0 if none has. */
   format = 0;
   readonly #nodes: readonly Node[];
   readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
@@ -366,6 +366,7 @@ export class Nodes {
         throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
+      this.format = Number(response.headers.get('log-format')) || this.format;
       return { value: await question.read({ url, response: response as never, stop }) };
     } catch (error) {
       end();

@@ -16,11 +16,12 @@ import { InvalidAnswer, LogError, withOutcome } from '../errors.ts';
 import { formatOfBatches, shortestTryMs } from '../limits.ts';
 import { Batcher, type Member, refusedForMs } from '../runtime/batcher.ts';
 import { isWorker } from '../runtime/cloudflare.ts';
-import { onAbort, Stop } from '../runtime/waiting.ts';
+import { Stop, whenAborted, within } from '../runtime/waiting.ts';
 import { ask, type Duplicates, EncodedValue, jsonHeaders, type StreamSource } from '../streams/calls.ts';
 import type { CallOptions } from '../types.ts';
 import type { AddedJobs } from '../wire.ts';
 import { addOne } from './adding.ts';
+import { lastDeclarations } from './declaring.ts';
 import type { PreparedJob } from './types.ts';
 
 interface Add extends Member {
@@ -42,7 +43,12 @@ interface ClientBatches {
   /** By queue, timeout and log. */
   readonly batchers: Map<string, Batcher<Add>>;
   refusedUntil: number;
+  /** It is set while a new client's batches wait to hear the log format. */
+  learning?: Promise<unknown> | undefined;
 }
+/** A new client that gets this many jobs at once waits to hear the log format. Fewer are better off going alone. */
+const minFirstBatch = 16;
+
 const ofClient = /* @__PURE__ */ new WeakMap<Nodes, ClientBatches>();
 const { encode } = json();
 
@@ -51,9 +57,10 @@ export const addBatches = { add, sendOpen };
 /** Like `addOne`, but a plain job joins a batch if it can. */
 function add(source: StreamSource, job: PreparedJob, options: CallOptions, duplicates: Duplicates): Promise<boolean> {
   const isPlain = !job.finish && !job.unique;
+  const { format } = source.nodes;
+  const mayHaveBatches = format === 0 || format >= formatOfBatches;
   // A request of a Cloudflare Worker must not wait for the call of another.
-  if (isPlain && source.nodes.format >= formatOfBatches && !options.signal?.aborted && !isWorker)
-    return join(source, job, options);
+  if (isPlain && mayHaveBatches && !options.signal?.aborted && !isWorker) return join(source, job, options);
   sendOpen(source);
   return addOne(source, job, options, duplicates);
 }
@@ -104,6 +111,7 @@ class AddBatch {
   readonly #queue: string;
   readonly #until: number;
   readonly #stop = new Stop();
+  #isSent = false;
   #ended: (() => void) | undefined;
 
   constructor(source: StreamSource, client: ClientBatches, queue: string, timeoutMs: number) {
@@ -126,30 +134,56 @@ class AddBatch {
   }
 
   readonly send = async (all: readonly Add[]): Promise<void> => {
-    const adds = all.filter(({ signal }) => !signal?.aborted);
-    for (const { signal, reject } of all) if (signal?.aborted) reject(new Attempts('write').aborted(signal.reason));
+    const { nodes, runtime, busy } = this.#source;
+    const unsubscribe = this.#watchAborts(all);
     try {
-      const isWorthIt = adds.length > 1 && this.#source.runtime.monotonicNow() >= this.#client.refusedUntil;
-      const alone = isWorthIt ? await this.#addTogether(adds) : adds;
+      const learning = this.#learnFormat(all.length);
+      if (learning) await learning;
+      const adds = all.filter(({ signal }) => !signal?.aborted);
+      const canBatch = nodes.format >= formatOfBatches && runtime.monotonicNow() >= this.#client.refusedUntil;
+      const alone = canBatch && adds.length > 1 ? await this.#addTogether(adds) : adds;
       if (this.#stop.aborted) throw new Attempts('write').aborted(this.#stop.reason);
+      unsubscribe();
       await Promise.all(alone.map((add) => addAlone(add, this.#leftMs).then(add.resolve, add.reject)));
     } catch (error) {
-      for (const { reject } of adds) reject(errorForOne(error));
+      unsubscribe();
+      for (const { reject } of all) reject(errorForOne(error));
     } finally {
-      this.#source.busy.delete(this);
+      busy.delete(this);
       this.#ended?.();
     }
   };
 
+  /** Rejects each call as soon as it aborts, and ends the batch once all have. Returns the function that stops this. */
+  #watchAborts(adds: readonly Add[]): () => void {
+    let waiting = adds.length;
+    const subscriptions = adds.flatMap(({ signal, reject }) => {
+      const abort = (): void => {
+        reject(withOutcome(new Attempts('write').aborted(signal?.reason), this.#isSent ? 'unknown' : 'not_done'));
+        if (--waiting === 0) this.#stop.abort();
+      };
+      return signal ? whenAborted(signal, abort) : [];
+    });
+    return () => {
+      for (const unsubscribe of subscriptions) unsubscribe();
+    };
+  }
+
+  /** Later batches share the wait, so that they keep their order. */
+  #learnFormat(size: number): Promise<unknown> | undefined {
+    const { nodes, runtime } = this.#source;
+    const client = this.#client;
+    const declaration = nodes.format === 0 && size >= minFirstBatch && lastDeclarations.get(nodes);
+    if (declaration)
+      client.learning ??= within(runtime, this.#leftMs / 4, declaration, this.#stop).then(() => {
+        client.learning = undefined;
+      });
+    return client.learning && within(runtime, this.#leftMs / 2, client.learning, this.#stop);
+  }
+
   /** Resolves with the jobs that must still go alone. */
   async #addTogether(adds: readonly Add[]): Promise<readonly Add[]> {
-    let waiting = adds.length;
-    const subscriptions = adds.map(({ signal, reject }) =>
-      onAbort(signal, () => {
-        reject(withOutcome(new Attempts('write').aborted(signal?.reason), 'unknown'));
-        if (--waiting === 0) this.#stop.abort();
-      }),
-    );
+    this.#isSent = true;
     try {
       return settle(adds, await this.#ask(adds));
     } catch (error) {
@@ -157,8 +191,6 @@ class AddBatch {
       if (!isRefusal) throw error;
       this.#client.refusedUntil = this.#source.runtime.monotonicNow() + refusedForMs;
       return adds;
-    } finally {
-      for (const unsubscribe of subscriptions) unsubscribe();
     }
   }
 

@@ -16,6 +16,9 @@ const maxRemembered = 1_000;
 /** For each client and queue, the time from which a producer declares it again. */
 const nextTimes = /* @__PURE__ */ new WeakMap<Nodes, Map<string, number>>();
 
+/** The declaration that each client's producers have begun last. Its answer tells a new client the log format. It never rejects. */
+export const lastDeclarations = /* @__PURE__ */ new WeakMap<Nodes, Promise<unknown>>();
+
 export const declareQueue = (
   context: QueueContext,
   options: CallOptions,
@@ -59,6 +62,7 @@ export function whileDeclaring<R>(
         warnUser({ nodes, runtime }, `no worker can run the jobs of the queue ${name}: ${error.message}`);
       },
     );
+  lastDeclarations.set(nodes, declaring);
   // The program may end as soon as its call has.
   return write().then((result) => declaring.then(() => result));
 }

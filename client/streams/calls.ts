@@ -162,7 +162,6 @@ function appendRequest(
     call: (tryMs) => ({ path: `/v1/append?timeout=${tryMs}`, headers, body, canJoin: true }),
     read: async ({ response }) => {
       const { offsets, not_kept: notKept, duplicates: dropped } = Object(await response.json());
-      source.nodes.format = Number(response.headers.get('log-format'));
       Object.assign(duplicates, dropped);
       noticeNotKept(source, notKept);
       if (Array.isArray(offsets) && offsets.length === length && offsets.every(isOffset)) return offsets;
