@@ -27,7 +27,8 @@ export type Send<M> = (members: readonly M[]) => Promise<void>;
 interface OpenBatch<M> {
   readonly members: M[];
   readonly send: Send<M>;
-  readonly openedAt: number;
+  /** A call that comes after this time is its last. */
+  readonly dueAt: number;
   length: number;
 }
 
@@ -53,7 +54,7 @@ export class Batcher<M extends Member> {
     const batch = this.#open ?? this.#openFor(member, now);
     batch.members.push(member);
     batch.length += length + 1;
-    if (now > batch.openedAt + maxOpenMs) this.close();
+    if (now > batch.dueAt) this.close();
   }
 
   /** Sends the open batch now, if there is one. */
@@ -66,9 +67,11 @@ export class Batcher<M extends Member> {
   }
 
   #openFor(first: M, now: number): OpenBatch<M> {
-    const batch: OpenBatch<M> = { members: [], send: this.#prepare(first), openedAt: now, length: 0 };
+    const isIdle = this.#inFlight === 0;
+    const dueAt = isIdle ? Infinity : now + maxOpenMs;
+    const batch: OpenBatch<M> = { members: [], send: this.#prepare(first), dueAt, length: 0 };
     this.#open = batch;
-    if (this.#inFlight === 0) soon(this.#closing(batch));
+    if (isIdle) soon(this.#closing(batch));
     else this.#runtime.afterTurn(this.#closing(batch));
     return batch;
   }

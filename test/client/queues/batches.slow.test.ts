@@ -1,4 +1,5 @@
 /** Adds and completions travel in batches, and a program cannot tell. */
+import { setImmediate } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
@@ -12,10 +13,11 @@ const test = queueTests(Batches);
 
 const routesOf = (requests: Request[]): string[] => requests.splice(0).map(({ line }) => line.split('/').at(-1) ?? '');
 
-/** The answer to a client's first add tells it that the cluster takes batches. */
+/** A client's first add tells it that the cluster takes batches. */
 async function queueOf(log: Log<string>, requests: Request[] = []) {
   const queue = log.queue('q');
   await queue.add('first');
+  await setImmediate(); // Nothing is in flight now, so the next batch takes a whole tick, however long that is.
   requests.length = 0;
   return queue;
 }
@@ -25,6 +27,7 @@ test('the adds of all sessions are one request, which stores what single adds wo
     const queue = await queueOf(log, requests);
     const session = log.session(log.bookmark);
     await session.queue('q').add('known', { id: 'known' });
+    await setImmediate();
     const before = session.bookmark;
     const value = { n: 1 };
     const adding = [
