@@ -1,6 +1,6 @@
 /** The node behind one `testLog()`. It lives in the kit's thread, and does the node's half of `advance()` (timeTravel.ts). */
 
-import type { StreamsView } from '../actors/facade.ts';
+import { type Appended, isError, type RequestError, type StreamsView } from '../actors/facade.ts';
 import type { GroupRequest } from '../actors/protocol/groups/requests.ts';
 import type { GroupRow } from '../actors/protocol/groups/rows.ts';
 import { streamSizes } from '../actors/protocol/streams/limits.ts';
@@ -74,9 +74,9 @@ export class KitNode {
     }
     if (maxMs === 0) return { kind: 'jumped', ms: 0 };
     const extended = running.length > 0 ? await this.#extendLeases(running) : [];
-    // The settings go back in the same tick as the jump. A worker's own renewal in between would shorten its lease again.
-    const restoring = extended.map((row) => this.#write(putOf(row)));
     const ms = Math.max(0, Math.min(maxMs, this.#nextDueMs));
+    // The settings go back in the same tick as the jump. A worker's own renewal in between would shorten its lease again.
+    const restoring = extended.map((row) => this.#restore(row, ms));
     this.#cluster.jump(ms);
     await Promise.all(restoring);
     return { kind: 'jumped', ms };
@@ -118,8 +118,15 @@ export class KitNode {
     }
   }
 
-  #write(head: GroupRequest): Promise<unknown> {
-    return this.#facade.streams.write([{ head, messages: [] }], { timeoutMs: writeTimeoutMs });
+  #write(head: GroupRequest, timeoutMs = writeTimeoutMs): Promise<Appended | RequestError> {
+    return this.#facade.streams.write([{ head, messages: [] }], { timeoutMs });
+  }
+
+  /** The write may still be under way after the jump. If it timed out then, the next step would take the extension for the setting. */
+  async #restore(row: GroupRow, jumpMs: number): Promise<void> {
+    const result = await this.#write(putOf(row), jumpMs + writeTimeoutMs);
+    if (isError(result))
+      throw new Error(`advance() could not restore the lease time of the group "${row.name}": ${result.detail}`);
   }
 
   /**
