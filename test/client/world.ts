@@ -24,7 +24,9 @@ export interface World extends Client {
 
 export async function withClients(cluster: TestCluster, use: (world: World) => Promise<void>): Promise<void> {
   const logs: Log<string>[] = [];
+  let isOver = false;
   const client = ({ first, ...options }: ClientOptions = {}): Client => {
+    if (isOver) throw new Error('a client was made after its test had ended, so nobody would close it');
     const notices: string[] = [];
     let hasStarted = first === undefined;
     const { fetch: send = fetch } = options;
@@ -43,9 +45,10 @@ export async function withClients(cluster: TestCluster, use: (world: World) => P
   };
   const own = client();
   const values = async <V>(name: string) => (await all(own.log.stream<V>(name).read())).map(({ value }) => value);
-  await use({ ...own, cluster, client, values }).finally(() =>
-    Promise.all(logs.map((log) => log.close({ timeoutMs: 0 }))),
-  );
+  await use({ ...own, cluster, client, values }).finally(() => {
+    isOver = true;
+    return Promise.all(logs.map((log) => log.close({ timeoutMs: 0 })));
+  });
 }
 
 /** Like `clusterTests`, for tests that use the client. */

@@ -71,6 +71,7 @@ for (const tries of [2, 6])
     async ({ log, client, cluster, values }) => {
       await fill(log, 'orders', 8);
       let crashes = 0;
+      let restarted = Promise.resolve();
       const start = (): void => {
         let isDead = false;
         const { log: own } = client({
@@ -84,14 +85,15 @@ for (const tries of [2, 6])
           return isDead ? never : [{ stream: 'invoices', values: [value] }];
         });
         // The leases of a dead worker run out, and then a supervisor starts another.
-        pool.done.catch(async () => {
+        pool.done.catch(() => {
           crashes++;
-          await cluster.advance(60_100);
-          start();
+          restarted = cluster.advance(60_100).then(start);
         });
       };
       start();
       await untilTrue('the end', async () => (await log.describeGroup('billing').catch(() => undefined))?.lag === 0);
+      // The leader writes the letter by itself, and may do so before the last worker has started.
+      await restarted;
       const letters = await values<{ value: number }>('dead/billing');
       assert.equal(
         [letters.map(({ value }) => value), (await values('invoices')).sort(), crashes],
