@@ -146,8 +146,12 @@ export const text: string = await orders.result('17');
 // @ts-expect-error
 await log.advance('30m');`;
 
-/** The compiler's errors for a program, with the package's own types checked too. It compiles to program.mjs. */
-function faultsIn(program: string, lib: readonly string[], types: readonly string[]): string {
+/** The compiler's errors for some programs, with the package's own types checked too. Each compiles to NAME.mjs. */
+function faultsIn(
+  programs: Readonly<Record<string, string>>,
+  lib: readonly string[],
+  types: readonly string[],
+): string {
   const compilerOptions = {
     strict: true,
     declaration: true,
@@ -155,28 +159,15 @@ function faultsIn(program: string, lib: readonly string[], types: readonly strin
     target: 'es2023',
     module: 'nodenext',
   };
-  writeFileSync(join(folder, 'program.mts'), program);
+  const files = Object.keys(programs).map((name) => `${name}.mts`);
+  for (const [name, program] of Object.entries(programs)) writeFileSync(join(folder, `${name}.mts`), program);
   writeFileSync(
     join(folder, 'tsconfig.json'),
-    JSON.stringify({ compilerOptions: { ...compilerOptions, lib: ['es2023', ...lib], types }, files: ['program.mts'] }),
+    JSON.stringify({ compilerOptions: { ...compilerOptions, lib: ['es2023', ...lib], types }, files }),
   );
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   return spawnSync(process.execPath, [compiler, '--project', folder], { encoding: 'utf8' }).stdout;
 }
-
-Installed("has types that need only Node's, and client types that work with either Node's or the DOM's", () => {
-  assert.is(faultsIn(nodeProgram, [], ['node']), '');
-  assert.is(faultsIn(clientProgram, [], ['node']), '');
-  assert.is(faultsIn(clientProgram, ['dom'], []), '');
-  assert.match(
-    faultsIn(clientProgram.replace('{ item }', '{ item: 1 }'), ['dom'], []),
-    /number.*not assignable.*string/,
-  );
-});
-
-Installed('types the input, events and output of a workflow, and the test kit', () => {
-  assert.is(faultsIn(workflowProgram, [], ['node']), '');
-});
 
 /** `cancel` resolved with nothing in 0.9.0, and resolves with a boolean since 0.10.0. */
 const cancelProgram = `
@@ -188,8 +179,15 @@ log.consume('paid', { streams: 'paid' }, async () => await cancel());
 export const nothing: Promise<void>[] = [cancel(), cancel().catch(() => {}), cancel().finally(() => {})];
 export const wasPending: (boolean | undefined)[] = [await cancel(), ...(await Promise.all([cancel()]))];`;
 
-Installed("types a stream's cancel for programs that ignore its result, and for those that use it", () => {
-  assert.is(faultsIn(cancelProgram, [], ['node']), '');
+Installed("has types that need only Node's, and lets programs ignore or use the result of a stream's cancel", () => {
+  assert.is(faultsIn({ nodeProgram, clientProgram, cancelProgram }, [], ['node']), '');
+});
+
+Installed("has client types that work with only the DOM's, and that refuse a wrong value", () => {
+  const wrongProgram = clientProgram.replace('{ item }', '{ item: 1 }');
+  const faults = faultsIn({ clientProgram, wrongProgram }, ['dom'], []);
+  assert.match(faults, /number.*not assignable.*string/);
+  assert.not.match(faults, /^(?!\S*wrongProgram\.mts)\S/m);
 });
 
 /** The example on a page of the manual that imports XState. It gets the test kit's node instead of a cluster. */
@@ -202,15 +200,12 @@ ${example.replace("'http://127.0.0.1:8001'", 'kit.url')}
 await kit.close();`;
 }
 
-for (const [page, output] of [
-  ['guides/workflows.md', 'charging 30\n{ paid: true }\n'],
-  ['guides/state.md', 'shipped\nEVENT_REFUSED\n'],
-] as const) {
-  Installed(`compiles and runs the example in ${page} with the project's XState`, () => {
-    assert.is(faultsIn(exampleIn(page), [], ['node']), '');
-    assert.is(said(folder, process.execPath, 'program.mjs'), output);
-  });
-}
+Installed("types workflows and the test kit, and runs the guides' examples with the project's XState", () => {
+  const examples = { workflows: exampleIn('guides/workflows.md'), state: exampleIn('guides/state.md') };
+  assert.is(faultsIn({ workflowProgram, ...examples }, [], ['node']), '');
+  assert.is(said(folder, process.execPath, 'workflows.mjs'), 'charging 30\n{ paid: true }\n');
+  assert.is(said(folder, process.execPath, 'state.mjs'), 'shipped\nEVENT_REFUSED\n');
+});
 
 Installed('has a test kit that works under node:test, Vitest and uvu, and lets them exit', () => {
   // The runners come from this checkout, so that the project has nothing but the package and its dependencies.
@@ -245,15 +240,17 @@ for (const [version, refused] of [
   ['5.18.2', '5.18 or earlier'],
   ['6.0.0-alpha.52', '6 or later'],
 ] as const) {
-  const test = version.startsWith('5.') ? Installed : heavy(Installed);
-  test(`installs in a project with XState ${version}, where only distributed-log/xstate refuses to load`, () => {
-    said(folder, 'npm', 'uninstall', 'distributed-log');
-    install(folder, '--save-exact', `xstate@${version}`);
-    install(folder, tarball);
-    assert.is(faultsIn(programBesideXState, [], ['node']), '');
-    const refusal = `distributed-log/xstate does not support XState ${refused}, which this project has; install xstate@5 (5.19 or later) instead\n`;
-    assert.is(said(folder, process.execPath, 'program.mjs'), `${refusal}${refusal}function 1\n`);
-  });
+  heavy(Installed)(
+    `installs in a project with XState ${version}, where only distributed-log/xstate refuses to load`,
+    () => {
+      said(folder, 'npm', 'uninstall', 'distributed-log');
+      install(folder, '--save-exact', `xstate@${version}`);
+      install(folder, tarball);
+      assert.is(faultsIn({ program: programBesideXState }, [], ['node']), '');
+      const refusal = `distributed-log/xstate does not support XState ${refused}, which this project has; install xstate@5 (5.19 or later) instead\n`;
+      assert.is(said(folder, process.execPath, 'program.mjs'), `${refusal}${refusal}function 1\n`);
+    },
+  );
 }
 
 heavy(Installed)('also installs from git, where npm builds it', () => {

@@ -5,11 +5,11 @@ import { stripVTControlCharacters } from 'node:util';
 import { type BuildOptions, build } from 'esbuild';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { heavy } from '../support/seeds.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { emptyFolder, installTools, runProgram, said } from './project.ts';
 
-/** `.ci/run` also provides the image's version of Node. The soak tries the others (runtimes.soak.test.ts). */
-const nodes = [process.execPath, process.env.IMAGE_NODE].flatMap((path) => path || []);
+/** The soak adds the image's version of Node, which `.ci/run` provides. It tries the others in runtimes.soak.test.ts. */
+const nodes = [process.execPath, isSoak && process.env.IMAGE_NODE].flatMap((path) => path || []);
 
 /** A project's `module` and `moduleResolution`, and the files that it compiles. */
 const compilerSettings = [
@@ -22,9 +22,12 @@ const compilerSettings = [
 export function testModuleSystems(test: Test, folder: string, tarball: () => string): void {
   let tool: (command: string) => string;
 
-  test('passes publint and Are the Types Wrong', () => {
+  test('passes publint', () => {
     tool = installTools();
     said(folder, tool('publint'), 'run', '--strict', tarball());
+  });
+
+  heavy(test)('passes Are the Types Wrong', () => {
     said(folder, tool('attw'), '--no-definitely-typed', tarball());
   });
 
@@ -41,7 +44,7 @@ export function testModuleSystems(test: Test, folder: string, tarball: () => str
     }
   });
 
-  test('runs in Jest without any settings', async () => {
+  heavy(test)('runs in Jest without any settings', async () => {
     for (const node of nodes) {
       const { stderr } = await runProgram(
         folder,
@@ -64,8 +67,8 @@ export function testModuleSystems(test: Test, folder: string, tarball: () => str
       said(folder, tool('tsc'), '--project', 'older.json');
     };
     const title = `compiles with TypeScript 5.9, module ${module} and moduleResolution ${moduleResolution}`;
-    // Each run takes seconds, so CI has only the strictest. The others allow more, and `skipLibCheck` only leaves out checks.
-    (module === 'commonjs' || module === 'node16' ? test : heavy(test))(title, () => compile(false));
+    // Each run takes seconds, so CI has only the setting that is the strictest about both module systems.
+    (module === 'node16' ? test : heavy(test))(title, () => compile(false));
     heavy(test)(`${title}, with skipLibCheck`, () => compile(true));
   }
 
@@ -79,19 +82,22 @@ export function testModuleSystems(test: Test, folder: string, tarball: () => str
       ...options,
     });
 
-  test('runs in two minified bundles, one of each module system, that have empty modules for the addons of ws', async () => {
-    writeFileSync(join(folder, 'empty.cjs'), ''); // This is what webpack makes of them in Next.js.
-    const options = { minify: true, keepNames: true, alias: { bufferutil: join(folder, 'empty.cjs') } };
-    const bundles = join(folder, 'bundles');
-    await bundle("export * from './imported.mjs'", join(bundles, 'imported.mjs'), { ...options, format: 'esm' });
-    await bundle("module.exports = require('./required.cjs')", join(bundles, 'required.cjs'), {
-      ...options,
-      format: 'cjs',
-    });
-    for (const file of ['both.mjs', 'scenarios.cjs']) cpSync(join(folder, file), join(bundles, file));
-    const output = await runProgram(emptyFolder(), process.execPath, join(bundles, 'both.mjs'));
-    assert.equal(output, { stdout: 'copies: 2\n', stderr: '' });
-  });
+  heavy(test)(
+    'runs in two minified bundles, one of each module system, that have empty modules for the addons of ws',
+    async () => {
+      writeFileSync(join(folder, 'empty.cjs'), ''); // This is what webpack makes of them in Next.js.
+      const options = { minify: true, keepNames: true, alias: { bufferutil: join(folder, 'empty.cjs') } };
+      const bundles = join(folder, 'bundles');
+      await bundle("export * from './imported.mjs'", join(bundles, 'imported.mjs'), { ...options, format: 'esm' });
+      await bundle("module.exports = require('./required.cjs')", join(bundles, 'required.cjs'), {
+        ...options,
+        format: 'cjs',
+      });
+      for (const file of ['both.mjs', 'scenarios.cjs']) cpSync(join(folder, file), join(bundles, file));
+      const output = await runProgram(emptyFolder(), process.execPath, join(bundles, 'both.mjs'));
+      assert.equal(output, { stdout: 'copies: 2\n', stderr: '' });
+    },
+  );
 
   for (const [format, name] of [
     ['esm', 'program.mjs'],

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { needs } from '../support/needs.ts';
+import { endsOf, heavy, isSoak } from '../support/seeds.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -97,14 +98,14 @@ Signals('only the servers have the prefix', () => {
 });
 
 WithDash('SIGTERM leaves no process of any plain script, even if it is busy', async () => {
-  for (const [, script] of plain)
+  for (const [, script] of endsOf(plain))
     await withRun('dash', script, busy, (run) => {
       terminate(run);
       return run.ends();
     });
 });
 
-for (const shell of ['dash', 'bash']) {
+for (const shell of isSoak ? ['dash', 'bash'] : ['dash']) {
   WithDash(`SIGTERM and Ctrl-C let a plain script clean up under ${shell}`, async () => {
     for (const signal of [terminate, pressCtrlC])
       await withRun(shell, scripts.test ?? '', server, async (run) => {
@@ -127,7 +128,7 @@ for (const shell of ['dash', 'bash']) {
 }
 
 for (const [name, script] of prefixed)
-  WithDash(`without the prefix, npm would fail under dash before "${name}" has stopped`, () =>
+  heavy(WithDash)(`without the prefix, npm would fail under dash before "${name}" has stopped`, () =>
     withRun('dash', plainFormOf(script), server, async (run) => {
       terminate(run);
       await run.says('stopping');
