@@ -58,7 +58,7 @@ function fieldCases(operation: Operation): readonly Case[] {
     const combined = all.slice(i + 1).flatMap(([, , other]) => [...combinations(json, jsonOf(other))]);
     const changes = new Map([...fields.of(json), ...combined].map((change) => [change.words, change]));
     return [...changes.values()].flatMap(({ words, json: body, isRare }) =>
-      some(isRare ? 6 : 1, casesFrom(operation, sample, [[words, { ...request, body }]])),
+      some(isRare ? 24 : 1, casesFrom(operation, sample, [[words, { ...request, body }]])),
     );
   });
 }
@@ -104,8 +104,8 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
   const valid = unchangedSamples(operation);
   const isCommon = (name: string): boolean =>
     commonParameters.includes(name) && !(name === 'timeout' && canWait(operation));
+  const examples = from(examplesOf(operation));
   const own = [
-    ...from(examplesOf(operation)),
     ...from(methodVariations(request)),
     ...from(repetitions(operation, request)),
     ...from(queryVariations(operation, request)),
@@ -119,11 +119,12 @@ export function casesWithoutTokens(operation: Operation): readonly Case[] {
     ...from(doubleFaults(operation, request)),
     ...parameterCases(operation, isCommon),
   ]);
-  const socketCases = isCarried(operation) ? some(10, onSocket([...own, ...common])) : [];
+  const socketCases = isCarried(operation) ? some(30, onSocket([...examples, ...own, ...common])) : [];
   return [
     ...valid,
-    ...own,
-    ...some(3, common),
+    ...examples,
+    ...some(4, own),
+    ...some(12, common),
     ...onSocket(valid),
     ...socketCases,
     ...from(socketVariations(operation, request)),
@@ -159,14 +160,14 @@ export function casesWithTokens(operation: Operation, tokenFor: TokenFor): reado
   const unchanged = unchangedSamples(operation);
   const valid = [
     ...withTokens(tokenNames, unchanged.slice(0, 1)),
-    ...withTokens(isSoak ? tokenNames : narrowTokens, unchanged.slice(1)),
+    ...some(3, withTokens(isSoak ? tokenNames : narrowTokens, unchanged.slice(1))),
   ];
   const evading = sharingScene(casesFrom(operation, first, evasions(operation, first[2])));
   const odd = withTokens(['none', 'stranger', 'worker'], evading);
-  const socketCases = isCarried(operation) ? some(11, onSocket([...valid, ...odd])) : [];
+  const socketCases = isCarried(operation) ? some(23, onSocket([...valid, ...odd])) : [];
   const joint = isCarried(operation) ? [...jointWrites(operation, first[2])].slice(0, 1) : [];
   const jointCases = withTokens(['none', 'stranger', 'worker'], casesFrom(operation, first, joint));
-  return some(tokenFor === 'writes' ? 10 : 1, [...valid, ...some(3, odd), ...socketCases, ...jointCases]).filter(
+  return some(tokenFor === 'writes' ? 10 : 1, [...valid, ...some(9, odd), ...socketCases, ...jointCases]).filter(
     sparesNode,
   );
 }

@@ -120,6 +120,7 @@ export const corrections: readonly Correction[] = [
     operations: ['claimJob'],
     label: /: an unknown name and /,
     is: /^listings/,
+    onlyInSoak: true,
   },
   {
     reason: 'The error repeated a name of up to 4 MB twice.',
@@ -165,6 +166,7 @@ export const corrections: readonly Correction[] = [
     label: /^cy: unchanged, token one-stream/,
     was: /^200.*"error":"later"/s,
     is: /^200(?!.*later)/s,
+    onlyInSoak: true,
   },
   {
     reason: 'Counting dead jobs asked for the right to read the dead letters, which the manual does not name for it.',
@@ -172,6 +174,7 @@ export const corrections: readonly Correction[] = [
     label: /^tenant: unchanged, token (?:prefix-reader|prefix-owner|consumer)/,
     was: /^403 RIGHT_MISSING/,
     is: /^200/,
+    onlyInSoak: true,
   },
   {
     reason: 'An error repeats only the start of an id that is too long to exist.',
@@ -185,5 +188,6 @@ export const corrections: readonly Correction[] = [
     label: /body\.format = 9$/,
     was: /^409 CLUSTER_REFUSED/,
     is: /^200/,
+    onlyInSoak: true,
   },
 ];

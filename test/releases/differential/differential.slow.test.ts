@@ -7,7 +7,7 @@
  *   OPERATIONS=addJob,getJob npm test -- --ci differential     only those with these ids in /openapi.json
  *   DETAILS=1 node dist/test/releases/differential/differential.slow.test.js     also prints each reworded `detail`
  *
- * CI sends only a share of the variations that many operations have in common. The soak sends all, and so does a run without `--ci`.
+ * CI sends every operation's samples and examples, and a share of their variations. The soak sends all, and so does a run without `--ci`.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -27,7 +27,9 @@ export interface Plan {
 /** The releases from 0.9.0 on, oldest first. */
 export const releases: readonly string[] = keptReleases.slice(keptReleases.indexOf('0.9.0'));
 
-const runsNow = (path: string): boolean => isSoak || tierOf(path) !== 'soak';
+/** CI leaves some or all of today's tests in these files to the soak, and must not run their released copies instead. */
+const heavyFiles = /\/(?:fakeTimers|ordersBrowser)\./;
+const runsNow = (path: string): boolean => isSoak || (tierOf(path) !== 'soak' && !heavyFiles.test(path));
 
 const filesWhere = (files: Files, isWanted: (path: string) => boolean): Files =>
   Object.fromEntries(Object.entries(files).filter(([path]) => isWanted(path)));

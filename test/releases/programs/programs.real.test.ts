@@ -10,7 +10,7 @@ import * as assert from 'uvu/assert';
 import { endAllOnSignals } from '../../../scripts/test/run.ts';
 import { cores, saveResult, say, seconds } from '../../../scripts/test/testRun.ts';
 import { tierOf } from '../../../scripts/test/tiers.ts';
-import { endsOf } from '../../support/seeds.ts';
+import { endsOf, isSoak } from '../../support/seeds.ts';
 import { exceptions } from './exceptions.ts';
 import { pathOf, runManualProgram } from './manual.ts';
 import { type Plan, plans, releases } from './plan.ts';
@@ -19,6 +19,9 @@ import { runTestFile } from './runTests.ts';
 import { type Failure, type Outcome, problemsOf } from './verdict.ts';
 
 const hanging = exceptions.filter(({ failure }) => failure === 'hangs').map(({ name }) => name);
+/** The tests that are expected to fail take longest, so only the soak confirms that they still do. */
+const omittedIn = ({ release }: Plan): readonly string[] =>
+  isSoak ? [] : exceptions.filter((exception) => exception.release === release).map(({ name }) => name);
 const results: Record<string, unknown> = {};
 
 /** Compiles the release's project and runs it. As in today's suite, files that start real nodes or a browser run alone. */
@@ -26,7 +29,7 @@ async function check(plan: Plan, project: string): Promise<Failure[]> {
   const failures = await compile(project);
   const ran: Record<string, unknown> = {};
   const runs = new Map<string, () => Promise<Outcome>>([
-    ...plan.testFiles.map((path) => [path, () => runTestFile(project, path, hanging)] as const),
+    ...plan.testFiles.map((path) => [path, () => runTestFile(project, path, hanging, omittedIn(plan))] as const),
     ...plan.programs.map((program) => [pathOf(program), () => runManualProgram(project, program)] as const),
   ]);
   const runInLanes = async (lanes: number, tiers: readonly string[]): Promise<void> => {
@@ -66,7 +69,11 @@ for (const plan of endsOf(plans())) {
     const project = join(folder, plan.release);
     writeProject(project, modules, plan.files);
     const expected = exceptions.filter(({ release }) => release === plan.release);
-    const problems = problemsOf(await check(plan, project), expected);
+    const failures = await check(plan, project);
+    const problems = problemsOf(
+      failures,
+      expected.filter(({ name }) => isSoak || failures.some((each) => each.name === name)),
+    );
     assert.ok(problems.length === 0, problems.join('\n\n'));
   });
 }

@@ -5,7 +5,7 @@ import { judge } from '../../../scripts/test/judge.ts';
 import { runFiles } from '../../../scripts/test/run.ts';
 import { say } from '../../../scripts/test/testRun.ts';
 import { byDepth } from '../../support/seeds.ts';
-import { hangingVariable } from './uvu.ts';
+import { hangingVariable, omittedVariable } from './uvu.ts';
 import type { Failure, Outcome } from './verdict.ts';
 
 const timeoutMs = byDepth({ quick: 240_000, ci: 240_000, full: 1_500_000 });
@@ -19,10 +19,19 @@ function failuresIn(output: string): Failure[] {
   }));
 }
 
-export async function runTestFile(project: string, name: string, hanging: readonly string[]): Promise<Outcome> {
+export async function runTestFile(
+  project: string,
+  name: string,
+  hanging: readonly string[],
+  omitted: readonly string[],
+): Promise<Outcome> {
   const source = readFileSync(join(project, name), 'utf8');
   const compiled = join(project, 'dist', name.replace(/\.ts$/, '.js'));
-  const env = { ...process.env, [hangingVariable]: JSON.stringify(hanging) };
+  const env = {
+    ...process.env,
+    [hangingVariable]: JSON.stringify(hanging),
+    [omittedVariable]: JSON.stringify(omitted),
+  };
   const { files } = judge(await runFiles([{ name, source, compiled }], timeoutMs, env));
   const { passed, problems, output } = files[0]!;
   for (const [line] of output.matchAll(/^skipped: .*$/gm)) say(`\n${line}`);
