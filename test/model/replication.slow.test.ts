@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import { Ballot } from '../../actors/protocol/election/ballot.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { ReadRounds } from '../../actors/replication/leader/readRounds.ts';
+import { endsOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';
 import { brokenReplications } from './replication/cases.ts';
 import { type ReplicationWorld, replicationRules } from './replication/rules.ts';
@@ -23,7 +24,7 @@ const wholeWorlds: readonly (readonly [name: string, world: Partial<ReplicationW
   ['a wiped disk', { elections: 2, wipes: 1 }],
   ['a rotten promise slot', { rounds: 1, elections: 2, slowPromise: true, rots: 1 }],
 ];
-for (const [name, world] of wholeWorlds)
+for (const [name, world] of endsOf(wholeWorlds))
   Whole(`violates nothing in all states of a small world: ${name}`, () =>
     assertHolds(new ReplicationModel(world), statesMax),
   );

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isSoak } from '../support/seeds.ts';
 import { firstSeedIn } from './commitSeeds.ts';
 
 const CommitSeeds = suite('seeds from the commit');
@@ -34,11 +35,11 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
 
 for (const [name, kind, busy] of [
   ['the nodes', [], /^writes +[1-9][\d,]* acknowledged/m],
-  // A seed runs either plain jobs or a queue, and all five may choose the same.
+  // A seed runs either plain jobs or a queue, and all seeds may choose the same.
   ['the library', ['--library'], /^jobs .* [1-9][\d,]* results|^queues .* [1-9][\d,]* runs/m],
 ] as const)
   CommitSeeds(`violate nothing in ${name}`, () => {
-    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', '5'];
+    const args = [...kind, '--from', String(firstSeedIn(root)), '--seeds', isSoak ? '5' : '2'];
     // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
     process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
     const { SEED, ...env } = process.env;

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, three } from '../support/scenes.ts';
-import { seeds } from '../support/seeds.ts';
+import { endsOf, seeds } from '../support/seeds.ts';
 
 const Disks = suite('disk');
 
@@ -38,7 +38,7 @@ Disks('continues with a quorum and without an election when one follower has a s
 });
 
 Disks('elects a leader promptly even if all disks are as slow as spinning disks (R1, R15)', () => {
-  for (const slowFsyncMs of [15, 30, 80, 150]) {
+  for (const slowFsyncMs of endsOf([15, 30, 80, 150])) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     for (const id of three) cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
@@ -54,7 +54,7 @@ Disks('elects a leader promptly even if all disks are as slow as spinning disks 
 });
 
 Disks('elects a leader even if the only other voter has a much slower disk (R15)', () => {
-  for (const slowFsyncMs of [40, 150, 400]) {
+  for (const slowFsyncMs of endsOf([40, 150, 400])) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     cluster.disk(1).faults.slowFsyncMs = slowFsyncMs;

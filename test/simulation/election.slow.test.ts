@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { heavy, seeds } from '../support/seeds.ts';
 
 /** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */
 const Election = suite('election');
@@ -101,7 +101,7 @@ Election('has few leader changes when the highest node flaps 30 times (R17)', ()
   assertHeals(scenario);
 });
 
-Election('has few leader changes when the highest node is killed every few seconds (R17)', () => {
+heavy(Election)('has few leader changes when the highest node is killed every few seconds (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;

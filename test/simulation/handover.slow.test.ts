@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds } from '../support/seeds.ts';
+import { endsOf, isSoak, seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 const Handover = suite('leadership transfer');
@@ -119,7 +119,7 @@ for (const { who, id, points } of powerCuts)
     });
 
 Handover('survives the death of either node, or both, at any moment of the transfer (R17)', () => {
-  for (let after = 0; after < 6; after++)
+  for (let after = 0; after < 6; after += isSoak ? 1 : 3)
     for (const victims of [[2], [3], [2, 3]]) {
       const scenario = duringHandover({ seed: after + 1, timing }, 25);
       const { cluster } = scenario;
@@ -277,7 +277,7 @@ Handover('lets all nodes shut down together in any order, within four seconds an
     [3, 1],
     [2, 3],
   ])
-    for (const apartMs of [0, 5, 400]) {
+    for (const apartMs of endsOf([0, 5, 400])) {
       const scenario = Scenario.up({ seed: apartMs + order.length });
       const { cluster } = scenario;
       scenario.writeAlways(10);

@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, errorOf, serves, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { isSoak, seeds } from '../support/seeds.ts';
 
 /** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
 const Memory = suite('memory');
@@ -85,7 +85,7 @@ function assertBeginsAnew(scenario: Scenario, what: string): void {
 }
 
 Memory('recovers from a restart of all nodes although connections break at any moment', () => {
-  for (let at = 0; at < 120; at += 2) {
+  for (let at = 0; at < 120; at += isSoak ? 2 : 14) {
     const scenario = Scenario.up({ memory: true, seed: at });
     const { cluster } = scenario;
     restartAll(scenario);

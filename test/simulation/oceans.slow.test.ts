@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { calm } from '../support/scenes.ts';
+import { endsOf, isSoak } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
@@ -61,7 +62,7 @@ function assertCalm(scenario: Scenario, since: number, what: string): void {
     assert.equal(scenario.lines(event, since), [], scenario.withLogLines(`${what}: ${event}`));
 }
 
-for (const megabits of [10, 50])
+for (const megabits of isSoak ? [10, 50] : [50])
   Oceans(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
     // The absent node ranks below the leader in the first case, and above it in the second.
     for (const [away, leader] of [
@@ -110,7 +111,7 @@ Oceans('let a leader on a slow link catch up a follower during live writes, with
 });
 
 Oceans('do not mistake a batch that takes many seconds to transmit for silence (R12, R16, R23)', () => {
-  for (const [kibibytes, megabits, slow] of [
+  for (const [kibibytes, megabits, slow] of endsOf([
     [1024, 2, [1]],
     [4000, 2, [1]],
     [1024, 2, [1, 2]],
@@ -118,7 +119,7 @@ Oceans('do not mistake a batch that takes many seconds to transmit for silence (
     [1024, 10, [1, 2]],
     [4000, 10, [1, 2]],
     [256, 0.5, [1, 2]],
-  ] as const) {
+  ] as const)) {
     const scenario = Scenario.up({ timing: calm, seed: kibibytes, segmentBytes: 8192 * KiB, tailBytes: 8192 * KiB });
     for (const peer of slow) shape(scenario, 3, peer, megabits, 20);
     scenario.run(3000);

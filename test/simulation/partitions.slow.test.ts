@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { isSoak, seeds } from '../support/seeds.ts';
 
 /** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */
 const Partitions = suite('partitions');
@@ -16,7 +16,7 @@ function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
 Partitions(
   'keeps its leader in a chain for minutes, and elects a new one when the leader is cut off (R12, R13)',
   () => {
-    for (const middle of three.slice(0, 2)) {
+    for (const middle of three.slice(0, isSoak ? 2 : 1)) {
       const scenario = busy({ seed: middle });
       const { cluster } = scenario;
       const end = middle === 1 ? 2 : 1;

@@ -8,6 +8,7 @@ import { setImmediate } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { heavy } from '../support/seeds.ts';
 import { createMutant } from './bugs/mutant.ts';
 import { type SeededBug, seededBugs } from './bugs/table.ts';
 import { type FaultName, failpoints } from './faults.ts';
@@ -43,7 +44,7 @@ function simulate(args: readonly string[], env: Readonly<Record<string, string>>
   }
 }
 
-Simulate('prints the seed, and the same output each time', () => {
+heavy(Simulate)('prints the seed, and the same output each time', () => {
   const [one, two] = [1, 2].map(() => command(['--nodes', '3', '--faults', 'power,cut'], { SEED: 'words' }));
   assert.is(one?.status, 0, one?.stdout);
   assert.match(one?.stdout ?? '', /^seed words: hash [0-9a-f]{8}, nothing was violated\n/);
@@ -101,7 +102,7 @@ Simulate('exits with 2 on invalid arguments', () => {
   assert.match(stderr, /--nodes: 2; accepted: 3, 5 or 7/);
 });
 
-Jobs('gives the same totals as a single process', () => {
+heavy(Jobs)('gives the same totals as a single process', () => {
   const [one, two] = ['1', '2'].map((jobs) => {
     const { status, stdout, summary } = simulate(['--calm', '--seeds', '3', '--from', '5', '--jobs', jobs]);
     assert.is(status, 0, stdout);
@@ -115,7 +116,7 @@ Jobs('gives the same totals as a single process', () => {
   assert.equal(two, one);
 });
 
-Jobs('replaces a worker whose memory has grown too large, and the next one gives the same result', async () => {
+heavy(Jobs)('replaces a worker whose memory has grown too large, and the next one gives the same result', async () => {
   const pids: (number | undefined)[] = [];
   const note = (message: unknown): void => {
     const { process: child } = message as { process: ChildProcess };
@@ -147,7 +148,7 @@ Jobs('has run a contiguous range of seeds when time is up, even if one worker is
   );
 });
 
-Jobs('exits with 1 on a violation in any worker, and prints the command and hash of that run', () => {
+heavy(Jobs)('exits with 1 on a violation in any worker, and prints the command and hash of that run', () => {
   const args = ['--nodes', '3', '--faults', 'power,kill', '--story', '1'];
   const { status, stdout, summary } = simulate(
     [...args, '--seeds', '9', '--from', '1', '--jobs', '2'],

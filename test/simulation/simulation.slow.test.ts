@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededRandom } from '../support/seededRandom.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
@@ -58,12 +59,12 @@ Simulation('gives the same run for the same seed, traced or not, and a different
   assert.is.not(runSimulation({ seed: 'b', ...options }).hash, one.hash);
 });
 
-/** Asserts that a run violates nothing, does each of `happenings` at least `times` times, and can be repeated exactly. */
+/** Asserts that a run violates nothing, does each of `happenings` at least `times` times, and can be repeated exactly, which only the soak checks. */
 function assertRepeats(options: RunOptions, happenings: readonly (keyof Result['counts'])[], times = 1): void {
   const result = runSimulation(options);
   assert.equal(result.broken, [], wrongWith(result));
   for (const name of happenings) assert.ok(result.counts[name] >= times, name);
-  assert.is(runSimulation({ ...options, story: 30 }).hash, result.hash);
+  if (isSoak) assert.is(runSimulation({ ...options, story: 30 }).hash, result.hash);
 }
 
 Simulation('uses named streams, with checkpoints and copies, and repeats such a run exactly', () => {
@@ -102,7 +103,7 @@ Simulation('archives the log, reads from the bucket and restores it, and repeats
   assertRepeats(options, ['chunks', 'deltas', 'downloads', 'historyReads', 'restores']);
 });
 
-Simulation('varies the cluster size and the set of faults', () => {
+heavy(Simulation)('varies the cluster size and the set of faults', () => {
   const sizes = new Set<number>();
   const counts = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {

@@ -6,6 +6,7 @@ import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
 import { serves } from '../support/scenes.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { order, sendAdminRequest } from './orders.ts';
 
 const Voters = suite('membership change');
@@ -115,7 +116,7 @@ Voters('a new node finds the leader and each later leader, whichever member its 
   }
 });
 
-Voters('a new node that is far behind finds the current voters, and can become one', () => {
+heavy(Voters)('a new node that is far behind finds the current voters, and can become one', () => {
   const scenario = aStranger(6, 2, [1, 2, 3]);
   const { cluster } = scenario;
   assert.ok(cluster.runUntil(() => hasAll(scenario, 6), 8000));
@@ -188,7 +189,7 @@ Voters('a leader that is replaced transfers leadership first, and then becomes a
 });
 
 Voters('a lost disk is replaced under the same id (R31)', () => {
-  for (const id of [1, 2, 3]) {
+  for (const id of isSoak ? [1, 2, 3] : [3]) {
     const scenario = Scenario.up({ seed: id });
     const { cluster } = scenario;
     scenario.writeAlways(2);
@@ -211,7 +212,7 @@ Voters('a lost disk is replaced under the same id (R31)', () => {
   }
 });
 
-Voters('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
+heavy(Voters)('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
   const scenario = Scenario.up({ voters: [2] });
   const { cluster } = scenario;
   scenario.writeAlways(2);

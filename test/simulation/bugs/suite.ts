@@ -10,6 +10,9 @@ import { control, hunt } from './hunt.ts';
 import { type SeededBug, seededBugs } from './table.ts';
 import { isStory } from './worlds.ts';
 
+/** The hunts test the simulator rather than the product, so CI runs only one in this many. */
+const ciShare = 6;
+
 type Part = 'log' | 'stories' | 'streams';
 
 function partOf({ world, streams, groups }: SeededBug): Part {
@@ -19,7 +22,8 @@ function partOf({ world, streams, groups }: SeededBug): Part {
 
 export function seededBugSuite(part: Part): Test {
   const Bugs = suite(`seeded bugs: ${part}`);
-  for (const bug of seededBugs.filter((each) => partOf(each) === part))
+  const bugs = seededBugs.filter((each) => partOf(each) === part);
+  for (const bug of bugs.filter((_, i) => isSoak || i % ciShare === 0))
     Bugs(`${bug.name}: the simulator finds it (${bug.rule})`, async () => {
       const { seed } = await hunt(bug);
       assert.ok(seed !== null, `nothing like ${bug.shows} within ${bug.seeds} seeds`);

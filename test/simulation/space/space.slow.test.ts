@@ -1,4 +1,4 @@
-/** Small disks fill, and an operator frees them. CI runs short seeds, and the soak many more. */
+/** Small disks fill, and an operator frees them. CI runs one short seed, and the soak many more. */
 import { spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -9,7 +9,7 @@ import type { TrialName } from './trials.ts';
 
 const Space = suite('small disks');
 const folder = 'test/simulation/space';
-const recoverySeeds = isSoak ? seeds(60) : [22, 53];
+const recoverySeeds = isSoak ? seeds(60) : [53];
 
 const check = (name: TrialName, chosen: readonly number[]) => async (): Promise<void> => {
   const failures: string[] = [];
