@@ -15,6 +15,7 @@ import * as assert from 'uvu/assert';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { examples, examplesIn, faultsOf, guides, withLocalPorts } from '../support/manual.ts';
 import { trimAll } from '../support/nodeCalls.ts';
+import { isSoak } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { all } from './outcomes.ts';
 import { withClients } from './world.ts';
@@ -23,6 +24,9 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
 const run = promisify(execFile);
 /** The examples spend most of their time waiting, so more of them run at once than there are cores. */
 const examplesAtOnce = 6;
+
+/** CI compiles all examples, but runs only those of the README and a third of the others. The soak runs all. */
+const examplesToRun = examples.filter(({ name }, i) => isSoak || name.startsWith('README') || i % 3 === 0);
 
 /** Writes the examples into a user's project, with this test's ports, and compiles them. */
 async function compile(folder: string, cluster: TestCluster): Promise<void> {
@@ -66,7 +70,7 @@ Examples('compile strictly, and print what they should', async () => {
       assert.ok(readModel);
 
       const faults: string[] = [];
-      const waiting = examples.filter((example) => example !== readModel).values();
+      const waiting = examplesToRun.filter((example) => example !== readModel).values();
       const runWaiting = async (): Promise<void> => {
         for (const example of waiting) faults.push(...(await faultsOf(folder, example)));
       };

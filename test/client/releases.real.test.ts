@@ -9,6 +9,7 @@ import { connect, PermanentFailure } from '../../client/node.ts';
 import { run } from '../command/running.ts';
 import { type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { libraryOf } from '../support/releases.ts';
+import { heavy } from '../support/seeds.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
 import { holdingFirstAppend } from './proxy.ts';
@@ -19,7 +20,7 @@ const Releases = suite('client: at earlier releases');
 
 const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
 
-Releases('follow() leaves a node of release 0.1.0 that is cut off', () =>
+heavy(Releases)('follow() leaves a node of release 0.1.0 that is cut off', () =>
   withRunningCluster({ cables: true, release: '0.1.0' }, async (cluster) => {
     const urls = cluster.nodes.map(urlOf);
     let tailAt = '';
@@ -80,7 +81,7 @@ for (const [release, outcome, lateAnswer] of [
     }),
   );
 
-Releases('backs up the streams of a node of release 0.9.0, and says that its groups are missing', () =>
+heavy(Releases)('backs up the streams of a node of release 0.9.0, and says that its groups are missing', () =>
   withRunningCluster({ nodes: 1, release: '0.9.0' }, async (cluster) => {
     const url = urlOf(cluster.node(1));
     const file = join(cluster.folder, 'backup');
@@ -95,51 +96,53 @@ Releases('backs up the streams of a node of release 0.9.0, and says that its gro
   }),
 );
 
-Releases('says that a node of release 0.8.0 lacks the newer calls, and still uses it for snapshots and backups', () =>
-  withRunningCluster({ nodes: 1, release: '0.8.0' }, async (cluster) => {
-    const url = urlOf(cluster.node(1));
-    const [notices, folder] = [[] as string[], mkdtempSync(join(tmpdir(), 'dlog-release-'))];
-    const log = connect(url, { notice: (text) => notices.push(text) });
-    const stream = log.stream('old');
-    try {
-      const offset = await stream.append([1]);
-      assert.equal(await all(stream.read()), [{ stream: 'old', offset, value: 1 }]);
-      const calls = [
-        () => all(stream.read({ since: new Date() })),
-        () => all(stream.read({ until: new Date(0) })),
-        () => all(stream.follow({ since: new Date() })),
-        () => stream.schedule(2, { afterMs: 0 }),
-        () => stream.timers(),
-        () => log.stream('brief', { ttlSeconds: 60 }).append([1]),
-        () => log.consume('ttl', { streams: 'old' }, () => [{ stream: 'brief', values: [1], ttlSeconds: 60 }]).done,
-        () => stream.configure({ keep: true }),
-        () => stream.truncate({ before: 'now' }),
-        () => log.deleteStreams({ prefix: 'old' }),
-        () => log.consume('old', { streams: 'old', maxBackoffMs: 1 }, () => {}).done,
-        () => log.consume('old', { streams: 'old' }, () => Promise.reject(new PermanentFailure('no'))).done,
-        () => log.group('old').pause(),
-        () => log.group('old').replay(),
-        () => all(log.group('old').deadLetters()),
-      ];
-      for (const call of calls) assert.is((await failureOf(call())).code, 'FORMAT_TOO_OLD', String(call));
-      const { code, err } = await run([url], ['read', '--stream', 'old', '--since', '2030-01-31T14:00:00Z']);
-      assert.match(`${code} ${err}`, /^1 This cluster does not support reads by time yet/);
-      assert.match((await run([url], ['streams', '--erase', 'old'])).err, /does not support erasure yet/);
+heavy(Releases)(
+  'says that a node of release 0.8.0 lacks the newer calls, and still uses it for snapshots and backups',
+  () =>
+    withRunningCluster({ nodes: 1, release: '0.8.0' }, async (cluster) => {
+      const url = urlOf(cluster.node(1));
+      const [notices, folder] = [[] as string[], mkdtempSync(join(tmpdir(), 'dlog-release-'))];
+      const log = connect(url, { notice: (text) => notices.push(text) });
+      const stream = log.stream('old');
+      try {
+        const offset = await stream.append([1]);
+        assert.equal(await all(stream.read()), [{ stream: 'old', offset, value: 1 }]);
+        const calls = [
+          () => all(stream.read({ since: new Date() })),
+          () => all(stream.read({ until: new Date(0) })),
+          () => all(stream.follow({ since: new Date() })),
+          () => stream.schedule(2, { afterMs: 0 }),
+          () => stream.timers(),
+          () => log.stream('brief', { ttlSeconds: 60 }).append([1]),
+          () => log.consume('ttl', { streams: 'old' }, () => [{ stream: 'brief', values: [1], ttlSeconds: 60 }]).done,
+          () => stream.configure({ keep: true }),
+          () => stream.truncate({ before: 'now' }),
+          () => log.deleteStreams({ prefix: 'old' }),
+          () => log.consume('old', { streams: 'old', maxBackoffMs: 1 }, () => {}).done,
+          () => log.consume('old', { streams: 'old' }, () => Promise.reject(new PermanentFailure('no'))).done,
+          () => log.group('old').pause(),
+          () => log.group('old').replay(),
+          () => all(log.group('old').deadLetters()),
+        ];
+        for (const call of calls) assert.is((await failureOf(call())).code, 'FORMAT_TOO_OLD', String(call));
+        const { code, err } = await run([url], ['read', '--stream', 'old', '--since', '2030-01-31T14:00:00Z']);
+        assert.match(`${code} ${err}`, /^1 This cluster does not support reads by time yet/);
+        assert.match((await run([url], ['streams', '--erase', 'old'])).err, /does not support erasure yet/);
 
-      await log.state('old', { ...account, version: '1' });
-      for (const messages of [1, 2]) {
-        await stream.append(ones(1_000));
-        await until('a snapshot', async () =>
-          (await log.listStreams({ prefix: 'snapshots/' })).find((row) => row.messages === messages),
-        );
+        await log.state('old', { ...account, version: '1' });
+        for (const messages of [1, 2]) {
+          await stream.append(ones(1_000));
+          await until('a snapshot', async () =>
+            (await log.listStreams({ prefix: 'snapshots/' })).find((row) => row.messages === messages),
+          );
+        }
+        assert.not.match(notices.join(), 'snapshots/');
+        assert.match((await run([url], ['backup', join(folder, 'backup')])).out, '2 streams with 2003 messages');
+      } finally {
+        rmSync(folder, { recursive: true });
+        await log.close();
       }
-      assert.not.match(notices.join(), 'snapshots/');
-      assert.match((await run([url], ['backup', join(folder, 'backup')])).out, '2 streams with 2003 messages');
-    } finally {
-      rmSync(folder, { recursive: true });
-      await log.close();
-    }
-  }),
+    }),
 );
 
 /** Places 300 orders side by side, a tenth of them in conflict, and has a worker that was idle bill them. */
@@ -167,7 +170,7 @@ async function placeAndBill(log: ReturnType<typeof connect>): Promise<void> {
   }
 }
 
-Releases('places and bills orders on the socket of a 0.9.0 node, which takes no joint writes', () =>
+heavy(Releases)('places and bills orders on the socket of a 0.9.0 node, which takes no joint writes', () =>
   withRunningCluster({ nodes: 1, release: '0.9.0' }, async (cluster) => {
     const requests: string[] = [];
     // A client that is given a `fetch` uses no socket, so the global one is watched instead.

@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { TestNode } from '../../testing/cluster.ts';
+import { heavy } from '../support/seeds.ts';
 import { largeSegments } from './localNode.ts';
 import { Call, type Ran, run } from './running.ts';
 import { asUser, userSuite } from './user.ts';
@@ -95,7 +96,7 @@ async function killedMidway(node: TestNode, command: (proxyUrl: string) => Promi
   return ran;
 }
 
-Failover(
+heavy(Failover)(
   'never take a cut list for a whole one, and backup --stale saves a node that has no majority',
   three,
   async ({ node, urls, folder }) => {

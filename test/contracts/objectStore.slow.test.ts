@@ -11,6 +11,7 @@ import { fakeCloudStorage } from '../support/fakeCloudStorage.ts';
 import { needs } from '../support/needs.ts';
 import { type Seaweed, startSeaweed } from '../support/seaweed.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
+import { heavy } from '../support/seeds.ts';
 import { SimulatedBucket } from '../support/simulatedBucket.ts';
 import {
   type Calls,
@@ -157,7 +158,7 @@ if (needs('weed')) {
     return { open: (part) => open(`year=1+1/${part}`), end: () => s3.stop() };
   };
   runContract('SeaweedFS', start, (S3) => {
-    S3('a listing of more than 1,000 names has several pages', async () => {
+    heavy(S3)('a listing of more than 1,000 names has several pages', async () => {
       const store = open('many');
       const names = Array.from({ length: 1008 }, (_, at) => `t/${1000 + at}`);
       for (let at = 0; at < names.length; at += 24)

@@ -32,6 +32,7 @@ import { run } from '../command/running.ts';
 import { withInProcessCluster, withRunningInProcess } from '../support/inProcessCluster.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';
 import { type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
+import { endsOf, heavy } from '../support/seeds.ts';
 import { type Lease, postJson } from '../support/shopLoad.ts';
 import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 import { finishesQueue, finishesWorkflow, hasQueue, hasWorkflow } from './applicationOfFormat7.ts';
@@ -293,8 +294,11 @@ function preservedIn(path: string): unknown[] {
   });
 }
 
-for (const version of [5, 6, 7, 8]) {
+const recordedVersions = [5, 6, 7, 8];
+for (const version of recordedVersions) {
   const recording: Recording = JSON.parse(String(unpacked(join(folderOf(version), 'recording.json'))));
+  // CI opens every data folder. It restores only the oldest and the newest archive and backup.
+  const atEnds = endsOf(recordedVersions).includes(version) ? Formats : heavy(Formats);
 
   Formats(`version ${version} keeps its messages, keys, streams, groups, settings and incident history`, async () => {
     setClockAfter(recording);
@@ -327,7 +331,7 @@ for (const version of [5, 6, 7, 8]) {
 
   // An image is only a cache. A release that changes its layout reads the log instead.
   if (version >= 7)
-    Formats(`version ${version} has the same streams and groups without its image`, async () => {
+    atEnds(`version ${version} has the same streams and groups without its image`, async () => {
       setClockAfter(recording);
       await withInProcessCluster({ nodes: 1 }, async (cluster) => {
         const node = withSavedArchive(cluster, version);
@@ -339,7 +343,7 @@ for (const version of [5, 6, 7, 8]) {
       });
     });
 
-  Formats(
+  atEnds(
     `the archive of version ${version} passes verification, and restores all of that but the history`,
     async () => {
       setClockAfter(recording);
@@ -360,7 +364,7 @@ for (const version of [5, 6, 7, 8]) {
     },
   );
 
-  Formats(`the backup of version ${version} restores all that it holds`, async () => {
+  atEnds(`the backup of version ${version} restores all that it holds`, async () => {
     setClockAfter(recording);
     await withRunningInProcess({ nodes: 1 }, async ({ folder, nodes }) => {
       const [saved, again] = [join(folder, 'messages.ndjson'), join(folder, 'again.ndjson')];

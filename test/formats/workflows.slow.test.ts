@@ -9,6 +9,7 @@ import { all, failureOf } from '../client/outcomes.ts';
 import { withInProcessCluster } from '../support/inProcessCluster.ts';
 import { urlsOf } from '../support/operator.ts';
 import { libraryOf } from '../support/releases.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 import { folderOf, unpacked, unpackFolder } from './folders.ts';
@@ -35,7 +36,7 @@ Released.after.each(() => {
   Date.now = now;
 });
 
-for (const logs of [false, true])
+for (const logs of isSoak ? [false, true] : [true])
   Released(
     `finish from any state, and their tasks keep their keys${logs ? ', even if the deploy adds an action' : ''}`,
     () =>
@@ -91,7 +92,7 @@ for (const logs of [false, true])
       }),
   );
 
-Released('run each task once while workers and senders of both libraries share them', () =>
+heavy(Released)('run each task once while workers and senders of both libraries share them', () =>
   withTestCluster({ nodes: 1 }, async ({ urls }) => {
     const runs: string[] = [];
     const record = (task: string, id: string): unknown => runs.push(`${id} ${task}`);

@@ -12,6 +12,7 @@ import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { call } from '../support/httpCall.ts';
 import { needs } from '../support/needs.ts';
 import { type DocumentedNginx, documentedNginx, nginxCertificate } from '../support/nginx.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { largeWrites, withTestCluster } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 
@@ -45,7 +46,7 @@ async function runTrusting(...args: readonly string[]): Promise<string> {
 }
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
-for (const prefix of ['/', '/log/']) {
+for (const prefix of isSoak ? ['/', '/log/'] : ['/log/']) {
   WithNginx(
     `carries the client library, its append stream and its live tail at ${prefix}`,
     behindNginx(prefix, async ({ url, requests }) => {
@@ -82,7 +83,7 @@ for (const prefix of ['/', '/log/']) {
     }),
   );
 
-  WithBrowser(
+  heavy(WithBrowser)(
     `carries the dashboard with its sign-in and every page, and /docs, at ${prefix}`,
     behindNginx(prefix, ({ url, requests }) =>
       inBrowser(async (browser) => {

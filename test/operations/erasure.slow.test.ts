@@ -11,6 +11,7 @@ import type { TestCluster } from '../../testing/cluster.ts';
 import { run } from '../command/running.ts';
 import { append, get, hasMetrics, post, put } from '../http/jobCalls.ts';
 import { callAt } from '../support/nodeCalls.ts';
+import { heavy } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { untilTrue } from '../support/waiting.ts';
 
@@ -168,7 +169,7 @@ const stories: Record<string, Story> = {
   },
 };
 for (const [name, story] of Object.entries(stories))
-  Erasure(`no file holds the data any more: ${name}`, async () => {
+  (story.restarts ? Erasure : heavy(Erasure))(`no file holds the data any more: ${name}`, async () => {
     const root = mkdtempSync(join(tmpdir(), 'erasure-'));
     const node = { timing };
     await withTestCluster({ node }, (cluster) => erases(cluster, root, story)).finally(() =>

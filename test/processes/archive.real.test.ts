@@ -286,7 +286,7 @@ heavy(test)(
   },
 );
 
-test('a corrupt object is named by reads and by verify, and a good copy repairs it', async (world) => {
+heavy(test)('a corrupt object is named by reads and by verify, and a good copy repairs it', async (world) => {
   const { nodes, bucket } = world;
   const [one, two] = nodes;
   await trimAll(nodes); // This ends a chunk, so no node has the next one in its cache.

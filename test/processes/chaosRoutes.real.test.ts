@@ -9,6 +9,7 @@ import type { ActiveFault } from '../../http/live/protocol.ts';
 import { aCluster, type ScriptProcess } from '../support/clusterScript.ts';
 import { LiveClient } from '../support/liveClient.ts';
 import { call, freePort, type HttpAnswer, longTimeouts, NodeProcess, untilTrue } from '../support/realCluster.ts';
+import { heavy } from '../support/seeds.ts';
 
 const Routes = suite('chaos routes');
 
@@ -66,7 +67,7 @@ async function agree(ids: readonly number[], written: readonly string[]): Promis
   assert.equal(contents, written);
 }
 
-Routes('resume a paused node even after its supervisor was killed, so that it notices and exits', async () => {
+heavy(Routes)('resume a paused node even after its supervisor was killed, so that it notices and exits', async () => {
   const { cluster, ids } = await aTown();
   const [a, b] = ids as [number, number];
   const pid = Number(new RegExp(`^ +${b} .* pid (\\d+) `, 'm').exec(cluster.text())?.[1]);
@@ -149,7 +150,7 @@ Routes('kill, revive, pause, partition and heal another node, and the logs agree
   page.hangUp();
 });
 
-Routes('let an inspector watch the actors of a running node', async () => {
+heavy(Routes)('let an inspector watch the actors of a running node', async () => {
   const { ids } = await theTown();
   const [a] = ids as [number];
   const said: { type: string; name?: string; definition?: string; sessionId: string }[] = [];

@@ -1,4 +1,4 @@
-/** The protocol's own conformance suite, through a load balancer and while leadership moves. */
+/** The protocol's own conformance suite: at a follower, and through a load balancer while leadership moves. */
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -38,6 +38,10 @@ async function balancer(targets: () => readonly RealNode[]) {
   const close = (): void => void server.close().closeAllConnections();
   return { port: (server.address() as AddressInfo).port, isBusy: (node: RealNode) => (open.get(node) ?? 0) > 0, close };
 }
+
+Protocol('a follower passes the conformance suite', () =>
+  withRunningCluster({ env }, (cluster) => assertConforms(cluster, cluster.node(1).port)),
+);
 
 Protocol('all nodes in turn pass the conformance suite while leadership moves', () =>
   withRunningCluster({ env }, async (cluster) => {

@@ -8,23 +8,20 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed } from '../support/needs.ts';
+import { isSoak } from '../support/seeds.ts';
 
+const filesOfSoak = [
+  'http/server',
+  'http/messages/append',
+  'http/messages/appendLimits',
+  'storage/fileDisk',
+  'client/messages/appendFrom',
+  'server/logger',
+];
 const files = [
   ...['admissionControl', 'plainPosts', 'tls', 'connections'].map((name) => `http/connections/${name}`),
-  ...[
-    'http/server',
-    'http/request/bodies',
-    'http/messages/append',
-    'http/messages/appendUpgrade',
-    'http/messages/appendLimits',
-  ],
-  ...[
-    'transport/peerTls',
-    'transport/webSocketFrames',
-    'storage/fileDisk',
-    'client/messages/appendFrom',
-    'server/logger',
-  ],
+  ...['http/request/bodies', 'http/messages/appendUpgrade', 'transport/peerTls', 'transport/webSocketFrames'],
+  ...(isSoak ? filesOfSoak : []),
 ].map((name) => `test/${name}.`); // The tier follows the dot.
 
 const read = (name: string): string => readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8');
@@ -40,7 +37,8 @@ const whySkipped =
   assert.ok(version.startsWith(`v${major}.`), `IMAGE_NODE (${node}) is not an executable of Node ${major}`);
   // The runner starts each file with its own executable.
   const runner = fileURLToPath(new URL('../../scripts/test/main.js', import.meta.url));
-  const { status, stdout, stderr } = spawnSync(node, [runner, ...files], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  const args = isSoak ? files : ['--ci', ...files];
+  const { status, stdout, stderr } = spawnSync(node, [runner, ...args], { encoding: 'utf8', maxBuffer: 2 ** 26 });
   assert.is(status, 0, stdout + stderr);
   for (const file of files) assert.ok(stdout.includes(` ok    ${file}`), `${file} did not run`);
 });

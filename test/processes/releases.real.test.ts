@@ -8,7 +8,7 @@ import { isSummary } from '../support/crashDisk.ts';
 import { hearsAll, statusSays, succeeds, urlsOf } from '../support/operator.ts';
 import { longTimeouts, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
-import { endsOf } from '../support/seeds.ts';
+import { endsOf, heavy } from '../support/seeds.ts';
 
 const Releases = suite('earlier releases');
 
@@ -45,7 +45,7 @@ for (const release of endsOf(keptReleases)) {
   });
 }
 
-Releases('0.1.0 makes changes fail at once, with the names of the nodes to restart', async () => {
+heavy(Releases)('0.1.0 makes changes fail at once, with the names of the nodes to restart', async () => {
   await withCluster({ env: longTimeouts }, async (cluster) => {
     const nodes = [...cluster.nodes];
     const [one, two, three] = nodes as [RealNode, RealNode, RealNode];

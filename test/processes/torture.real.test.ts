@@ -3,9 +3,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ordinaryFaults } from '../../tools/torture/faults.ts';
 import { reported } from '../../tools/torture/report.ts';
+import { isSoak } from '../support/seeds.ts';
 
 const Torture = suite('torture');
-const episodes = 5;
+const episodes = isSoak ? 5 : 2;
 
 Torture('with overlapping faults and trims violates nothing, and the cluster recovers', async () => {
   const seed = process.env.SEED ?? '1';

@@ -13,8 +13,8 @@ import { run } from '../command/running.ts';
 import { isDone } from '../history/facts.ts';
 import { hearsAll, succeeds } from '../support/operator.ts';
 import { printNote, type RealCluster, type RealNode, until, untilTrue, withCluster } from '../support/realCluster.ts';
-import { keptReleases } from '../support/releases.ts';
-import { endsOf, isSoak } from '../support/seeds.ts';
+import { keptReleases, lastRelease } from '../support/releases.ts';
+import { heavy, isSoak } from '../support/seeds.ts';
 import { createGroup } from '../support/shopLoad.ts';
 import {
   agreedFormat,
@@ -200,12 +200,11 @@ const withApplication = (
     await use(cluster, application, backlog).finally(() => Promise.all([application.close(), backlog?.close()]));
   });
 
-for (const release of endsOf(keptReleases)) {
-  // Each pass restarts all nodes with a release, or with this build. Only the soak rolls back to the oldest release.
-  const rollsBack = isSoak || release === keptReleases.at(-1);
-  const passes = rollsBack ? [undefined, release, undefined] : [undefined];
+for (const release of isSoak ? keptReleases : [lastRelease]) {
+  // Each pass restarts all nodes with a release, or with this build.
+  const passes = [undefined, release, undefined];
   Upgrade(
-    `from ${release}${rollsBack ? ', back to it, forward again' : ''} and on to the newest format loses and duplicates nothing`,
+    `from ${release}, back to it, forward again and on to the newest format loses and duplicates nothing`,
     async () => {
       await withApplication(release, async (cluster, application, backlog) => {
         cluster.start();
@@ -274,7 +273,7 @@ for (const [who, old] of [
   ['all its nodes', [1, 2, 3]],
   ['one of its nodes', [1]],
 ] as const) {
-  Upgrade(`keeps the way back open for an empty cluster that started with 0.1.0 on ${who}`, async () => {
+  heavy(Upgrade)(`keeps the way back open for an empty cluster that started with 0.1.0 on ${who}`, async () => {
     await withCluster({}, async (cluster) => {
       const restartAs = async (release: string | undefined): Promise<void> => {
         for (const id of old) {

@@ -12,6 +12,7 @@ import { startNode } from '../../server/startNode.ts';
 import { untilWritable } from '../../server/writable.ts';
 import { VirtualClock } from '../../testing/virtualClock.ts';
 import { freePort } from '../support/ports.ts';
+import { isSoak } from '../support/seeds.ts';
 import { worldSuite } from '../support/worldSuite.ts';
 
 const silent: Logger = {
@@ -42,7 +43,7 @@ const firstWrites = {
   'a group with settings of the newest formats': ['PUT', '/v1/groups/g', { streams: 'a', max_backoff_ms: 5 }],
 } as const;
 
-for (const [what, [method, path, body]] of Object.entries(firstWrites))
+for (const [what, [method, path, body]] of Object.entries(firstWrites).slice(isSoak ? 0 : -1))
   Serve(`a node that is alone takes ${what} at once, in a new folder and in an old one`, async (folder) => {
     for (const age of ['new', 'old']) {
       const config = await configFor(folder);

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { heavy } from '../support/seeds.ts';
 
 const urlOf = (path: string): URL => new URL(path, import.meta.url);
 const pathOf = (path: string): string => fileURLToPath(urlOf(path));
@@ -36,11 +37,11 @@ function runVitest(settings: object): string {
 const Runners = suite('testLog with fake timers');
 
 // Vitest can fake nextTick only in its pool of threads.
-Runners('works under Vitest', () => {
+heavy(Runners)('works under Vitest', () => {
   assert.match(runVitest({ pool: 'threads' }), /Tests +8 passed/);
 });
 
-Runners('works under Vitest if a setup file fakes the timers', () => {
+heavy(Runners)('works under Vitest if a setup file fakes the timers', () => {
   const settings = { setupFiles: ['vitestSetup.js'], testNamePattern: '^(?!.*nextTick)' };
   assert.match(runVitest(settings), /Tests +7 passed/);
 });
@@ -49,7 +50,7 @@ Runners('works under node:test', () => {
   assert.match(outputOf('--test-reporter=tap', pathOf('runners/nodeSuite.js')), /^# pass 5$/m);
 });
 
-Runners('works under node:test if a preloaded file mocks the timers', () => {
+heavy(Runners)('works under node:test if a preloaded file mocks the timers', () => {
   const preload = `--import=${urlOf('runners/nodeSetup.js')}`;
   assert.match(outputOf('--test-reporter=tap', preload, pathOf('runners/nodeSuite.js')), /^# pass 5$/m);
 });

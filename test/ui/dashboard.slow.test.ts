@@ -5,6 +5,7 @@ import { hasBrowser, waitForStatusTexts } from '../support/browser.ts';
 import { all, besidesLive, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
 import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
+import { heavy } from '../support/seeds.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 
 const Dashboard = suite('dashboard');
@@ -48,7 +49,7 @@ test('goes through connecting, live, stale, reconnecting and live again without 
   });
 });
 
-test('fetches the backlog once on opening, and again after a reconnect', async () => {
+heavy(test)('fetches the backlog once on opening, and again after a reconnect', async () => {
   const views = (lastId: number) => [seen(aView(8001, { status: { lastId } }))];
   const feed = await fakeFeed(aHello({ views: views(250) }));
   feed.isSilent = true;
@@ -121,7 +122,7 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
   });
 });
 
-test('treats data it has not received as unknown, and shows the source and age of stale data', async () => {
+heavy(test)('treats data it has not received as unknown, and shows the source and age of stale data', async () => {
   const feed = await fakeFeed(aHello({ views: [] }));
   await onPage(feed, async ({ page }) => {
     await see(page, 'Live');
@@ -138,7 +139,7 @@ test('treats data it has not received as unknown, and shows the source and age o
   });
 });
 
-test('does not round an unknown metric to zero, or a nearly complete sample to all', async () => {
+heavy(test)('does not round an unknown metric to zero, or a nearly complete sample to all', async () => {
   const messages = Array.from({ length: 100 }, (_, i) => aMessage(i < 99 ? i + 1 : 101));
   const idle = { status: { lastId: 101 }, metrics: { averageMs: 0, p95Ms: 0 } };
   const feed = await fakeFeed(aHello({ views: all(idle), history: { messages, points: [[1, 2, null, null]] } }));
@@ -241,7 +242,7 @@ test('offers fault injection only if the node allows it, and asks for confirmati
   );
 });
 
-test('works by keyboard, requests nothing while hidden, and remembers language and colours', async () => {
+heavy(test)('works by keyboard, requests nothing while hidden, and remembers language and colours', async () => {
   const feed = await fakeFeed(aHello({ history: { messages: [aMessage(1)] } }));
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'message 1');
@@ -275,7 +276,7 @@ test('works by keyboard, requests nothing while hidden, and remembers language a
   });
 });
 
-test('links to the nodes whose address it knows, and draws its charts', async () => {
+heavy(test)('links to the nodes whose address it knows, and draws its charts', async () => {
   const nodeUrls = { 8002: 'http://two.example:8002' };
   await onPage(await fakeFeed(aHello({ nodeUrls, history: { points: [[1, 2, 3, 4]] } })), async ({ page, faults }) => {
     await page.locator('.picture canvas').first().waitFor();
@@ -286,7 +287,7 @@ test('links to the nodes whose address it knows, and draws its charts', async ()
   });
 });
 
-test('shows voters, learners and their progress, and the command that an operator should run next', async () => {
+heavy(test)('shows voters, learners and their progress, and the command that an operator should run next', async () => {
   const look = async ({ page, feed, faults }: World): Promise<void> => {
     await page.getByText('as seen by node 8001').waitFor();
     const rows = await page.locator('.membership tbody tr').allInnerTexts();

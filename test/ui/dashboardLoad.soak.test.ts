@@ -86,7 +86,7 @@ test('stays smooth while a cluster takes 50,000 messages a second, and its memor
   });
 });
 
-/** Chromium reports a streamed response as aborted if it came in two chunks (dashboardCluster.real.test.ts). */
+/** Chromium reports a streamed response as aborted if it came in two chunks (dashboardCluster.soak.test.ts). */
 const harmless = /\/messages\?\S* net::ERR_ABORTED$/;
 
 interface Paint {

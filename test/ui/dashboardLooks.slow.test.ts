@@ -1,4 +1,4 @@
-/** The dashboard's appearance (looks.ts): each page once. The soak tries each state, and every page with every reader. */
+/** The dashboard's appearance (looks.ts): CI checks the overview. The soak tries each state, and every page with every reader. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,7 +11,9 @@ import { aBusyHello, judge, judgePages, pages, readers } from './looks.ts';
 const Looks = suite('dashboard layouts');
 const test = hasBrowser() ? Looks : Looks.skip;
 
-test('are right on every page, and in each language, theme and width', async () => {
+test('are right on the overview', () => judgePages(readers[0], pages.slice(0, 1)));
+
+heavy(test)('are right on every page, and in each language, theme and width', async () => {
   for (const [i, reader] of readers.entries())
     await judgePages(
       reader,
@@ -85,7 +87,7 @@ heavy(test)('are right in every state', async () => {
     }
 });
 
-test('hold with text twice as large, with forced colours, and with the charts as tables', async () => {
+heavy(test)('hold with text twice as large, with forced colours, and with the charts as tables', async () => {
   const look = async ({ page, faults }: World): Promise<void> => {
     await page.locator('.picture canvas').last().waitFor();
     for (let i = 0; i < 2; i++) await page.getByRole('button', { name: 'Como tabla' }).first().click();

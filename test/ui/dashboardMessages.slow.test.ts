@@ -4,6 +4,7 @@ import { packed } from '../../http/live/packedTrace.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser } from '../support/browser.ts';
 import { all, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
 import { aCluster, aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
+import { heavy } from '../support/seeds.ts';
 import { until } from '../support/waiting.ts';
 
 const Dashboard = suite('dashboard: messages');
@@ -60,79 +61,85 @@ test('shows messages as plain text everywhere, whatever they contain', async () 
   });
 });
 
-test('marks what the overview leaves out, holds it still when the user scrolls, and drops trimmed messages', async () => {
-  const many = Array.from({ length: 3000 }, (_, i) => aMessage(1 + i * 20));
-  const views = [seen(aView(8001, { status: { lastId: 59_981 } }))];
-  const feed = await fakeFeed(aHello({ views, history: { messages: many } }));
-  await onPage(feed, async ({ page, faults }) => {
-    const hole = page.getByRole('link', { name: 'Ids 59,962 to 59,980 are not shown here' });
-    assert.is(await hole.getAttribute('href'), '#messages/59980');
-    assert.ok((await page.locator('.rows tbody tr').count()) < 60);
-    const rows = page.locator('.rows');
-    await rows.evaluate((box) => box.scrollTo(0, 3200));
-    await see(page, 'message 58981');
-    const before = await rows.innerText();
-    feed.tick({ views: all({ messages: [aMessage(70_000, { content: 'newest of all' })] }) });
-    await page.locator('.rows [aria-rowcount="6004"]').waitFor();
-    await until('the same rows as before', async () => (await rows.innerText()) === before || undefined);
-    await rows.evaluate((box) => box.scrollTo(0, 0));
-    await see(page, 'Ids 59,982 to 69,999 are not shown here');
-    await see(page, 'Ids 70,001 to 90,208 are not shown here');
-    feed.cluster = { ...aCluster, firstId: 59_981 };
-    await showsRows(page, ['newest of all', 'message 59981']);
-    await see(page, 'Earlier messages were trimmed.');
-    assert.equal(faults, []);
-  });
-});
+heavy(test)(
+  'marks what the overview leaves out, holds it still when the user scrolls, and drops trimmed messages',
+  async () => {
+    const many = Array.from({ length: 3000 }, (_, i) => aMessage(1 + i * 20));
+    const views = [seen(aView(8001, { status: { lastId: 59_981 } }))];
+    const feed = await fakeFeed(aHello({ views, history: { messages: many } }));
+    await onPage(feed, async ({ page, faults }) => {
+      const hole = page.getByRole('link', { name: 'Ids 59,962 to 59,980 are not shown here' });
+      assert.is(await hole.getAttribute('href'), '#messages/59980');
+      assert.ok((await page.locator('.rows tbody tr').count()) < 60);
+      const rows = page.locator('.rows');
+      await rows.evaluate((box) => box.scrollTo(0, 3200));
+      await see(page, 'message 58981');
+      const before = await rows.innerText();
+      feed.tick({ views: all({ messages: [aMessage(70_000, { content: 'newest of all' })] }) });
+      await page.locator('.rows [aria-rowcount="6004"]').waitFor();
+      await until('the same rows as before', async () => (await rows.innerText()) === before || undefined);
+      await rows.evaluate((box) => box.scrollTo(0, 0));
+      await see(page, 'Ids 59,982 to 69,999 are not shown here');
+      await see(page, 'Ids 70,001 to 90,208 are not shown here');
+      feed.cluster = { ...aCluster, firstId: 59_981 };
+      await showsRows(page, ['newest of all', 'message 59981']);
+      await see(page, 'Earlier messages were trimmed.');
+      assert.equal(faults, []);
+    });
+  },
+);
 
-test('follows the log, holds still and loads older messages on scrolling back, jumps, and searches', async () => {
-  const feed = await fakeFeed();
-  const needle = { content: `${'hay '.repeat(100)}the needle` };
-  feed.log = Array.from({ length: 1300 }, (_, i) => aLogLine(i + 1, i + 1 === 42 ? needle : {}));
-  const browse = async ({ page, faults }: World): Promise<void> => {
-    await see(page, 'old 1300');
-    feed.log = [...feed.log, aLogLine(1301)];
-    await see(page, 'old 1301');
-    const isFirstShown = async (): Promise<true | undefined> => {
-      await page.evaluate(`document.querySelector('.rows').scrollTop = 1e6`);
-      return (await rowsOf(page)).at(-1) === 'old 1' ? true : undefined;
-    };
-    await until('the first message of the log', isFirstShown, 60_000, 100);
-    await see(page, 'The log begins here.');
-    await see(page, 'Paused');
-    assert.ok((await page.locator('.rows tbody tr').count()) < 60);
-    feed.log = [...feed.log, aLogLine(1302)];
-    await page.getByRole('button', { name: 'Follow newest' }).click();
-    await see(page, 'old 1302');
+heavy(test)(
+  'follows the log, holds still and loads older messages on scrolling back, jumps, and searches',
+  async () => {
+    const feed = await fakeFeed();
+    const needle = { content: `${'hay '.repeat(100)}the needle` };
+    feed.log = Array.from({ length: 1300 }, (_, i) => aLogLine(i + 1, i + 1 === 42 ? needle : {}));
+    const browse = async ({ page, faults }: World): Promise<void> => {
+      await see(page, 'old 1300');
+      feed.log = [...feed.log, aLogLine(1301)];
+      await see(page, 'old 1301');
+      const isFirstShown = async (): Promise<true | undefined> => {
+        await page.evaluate(`document.querySelector('.rows').scrollTop = 1e6`);
+        return (await rowsOf(page)).at(-1) === 'old 1' ? true : undefined;
+      };
+      await until('the first message of the log', isFirstShown, 60_000, 100);
+      await see(page, 'The log begins here.');
+      await see(page, 'Paused');
+      assert.ok((await page.locator('.rows tbody tr').count()) < 60);
+      feed.log = [...feed.log, aLogLine(1302)];
+      await page.getByRole('button', { name: 'Follow newest' }).click();
+      await see(page, 'old 1302');
 
-    await page.getByLabel('Go to id').fill('600');
-    await page.keyboard.press('Enter');
-    await page.locator('.rows .target a[href="#messages/600"]:focus').waitFor();
-    await see(page, 'old 610');
-    await see(page, 'old 590');
-    await until('the message to stay in view', () =>
-      page.locator('.target').evaluate((row) => {
-        const [own, list] = [row, row.closest('.rows') ?? row].map((one) => one.getBoundingClientRect());
-        return (own.top >= list.top && own.bottom <= list.bottom) || undefined;
-      }),
-    );
-
-    const search = async (text: string): Promise<void> => {
-      await page.getByRole('searchbox', { name: 'Search' }).fill(text);
+      await page.getByLabel('Go to id').fill('600');
       await page.keyboard.press('Enter');
+      await page.locator('.rows .target a[href="#messages/600"]:focus').waitFor();
+      await see(page, 'old 610');
+      await see(page, 'old 590');
+      await until('the message to stay in view', () =>
+        page.locator('.target').evaluate((row) => {
+          const [own, list] = [row, row.closest('.rows') ?? row].map((one) => one.getBoundingClientRect());
+          return (own.top >= list.top && own.bottom <= list.bottom) || undefined;
+        }),
+      );
+
+      const search = async (text: string): Promise<void> => {
+        await page.getByRole('searchbox', { name: 'Search' }).fill(text);
+        await page.keyboard.press('Enter');
+      };
+      await search('NEEDLE');
+      await see(page, 'Search complete. Messages searched: 1,302 (1 to 1,302). Found: 1.');
+      await showsRows(page, ['…hay hay hay the needle… (410 bytes)']);
+      assert.equal(await accessibilityViolations(page, '.messages'), []);
+      await search('1,201');
+      await showsRows(page, ['old 1201']);
+      await search('nowhere');
+      await see(page, 'Search complete. Messages searched: 1,302 (1 to 1,302). Found: 0.');
+      assert.equal(faults, []);
     };
-    await search('NEEDLE');
-    await see(page, 'Search complete. Messages searched: 1,302 (1 to 1,302). Found: 1.');
-    await showsRows(page, ['…hay hay hay the needle… (410 bytes)']);
-    assert.equal(await accessibilityViolations(page, '.messages'), []);
-    await search('1,201');
-    await showsRows(page, ['old 1201']);
-    await search('nowhere');
-    await see(page, 'Search complete. Messages searched: 1,302 (1 to 1,302). Found: 0.');
-    assert.equal(faults, []);
-  };
-  await onPage(feed, browse, { hash: 'messages' });
-});
+    await onPage(feed, browse, { hash: 'messages' });
+  },
+);
 
 const violationWords = [
   ['en', 'Search', 'Show', 'only violations', 'Search complete. Messages searched: 300 (1 to 300). Found: 2.'],
@@ -145,36 +152,39 @@ const violationWords = [
   ],
 ] as const;
 
-test('shows only violations, by keyboard and in both languages, from the feed and from the whole log', async () => {
-  const messages = Array.from({ length: 50 }, (_, i) => aMessage(251 + i, { violation: i === 40 }));
-  const status = { lastId: 300, lamport: 3000 };
-  for (const [lang, search, name, only, done] of violationWords) {
-    const feed = await fakeFeed(aHello({ views: [seen(aView(8001, { status }))], history: { messages } }));
-    feed.log = Array.from({ length: 300 }, (_, i) => aLogLine(i + 1, i + 1 === 42 ? { lamport_timestamp: 7 } : {}));
-    const onlyThem = async ({ page, faults }: World): Promise<void> => {
-      await see(page, 'old 300');
-      await page.getByRole('searchbox', { name: search, exact: true }).focus();
-      await page.keyboard.press('Tab');
-      const filter = page.getByRole('combobox', { name, exact: true });
-      assert.ok(await filter.evaluate((element) => element.matches(':focus')), 'it is the next stop of the keyboard');
-      await page.keyboard.press('ArrowDown');
-      await see(page, done);
-      assert.is(await filter.locator('option:checked').innerText(), only);
-      await showsRows(page, ['old 291', 'old 42']);
-      assert.is(await page.locator('.rows tr.violation').count(), 2);
-      assert.equal(await accessibilityViolations(page, '.messages'), []);
-      assert.equal(faults, []);
-    };
-    await onPage(feed, onlyThem, { lang, hash: 'messages' });
-  }
-});
+heavy(test)(
+  'shows only violations, by keyboard and in both languages, from the feed and from the whole log',
+  async () => {
+    const messages = Array.from({ length: 50 }, (_, i) => aMessage(251 + i, { violation: i === 40 }));
+    const status = { lastId: 300, lamport: 3000 };
+    for (const [lang, search, name, only, done] of violationWords) {
+      const feed = await fakeFeed(aHello({ views: [seen(aView(8001, { status }))], history: { messages } }));
+      feed.log = Array.from({ length: 300 }, (_, i) => aLogLine(i + 1, i + 1 === 42 ? { lamport_timestamp: 7 } : {}));
+      const onlyThem = async ({ page, faults }: World): Promise<void> => {
+        await see(page, 'old 300');
+        await page.getByRole('searchbox', { name: search, exact: true }).focus();
+        await page.keyboard.press('Tab');
+        const filter = page.getByRole('combobox', { name, exact: true });
+        assert.ok(await filter.evaluate((element) => element.matches(':focus')), 'it is the next stop of the keyboard');
+        await page.keyboard.press('ArrowDown');
+        await see(page, done);
+        assert.is(await filter.locator('option:checked').innerText(), only);
+        await showsRows(page, ['old 291', 'old 42']);
+        assert.is(await page.locator('.rows tr.violation').count(), 2);
+        assert.equal(await accessibilityViolations(page, '.messages'), []);
+        assert.equal(faults, []);
+      };
+      await onPage(feed, onlyThem, { lang, hash: 'messages' });
+    }
+  },
+);
 
 const wholeWords = [
   ['en', 'Message 42', 'Message 41', 'Copy text', 'Close', 'Its Lamport time 7 is not greater than 410,'],
   ['es', 'Mensaje 42', 'Mensaje 41', 'Copiar texto', 'Cerrar', 'Su tiempo de Lamport 7 no es mayor que 410,'],
 ] as const;
 
-test('shows a full message as text, by mouse and keyboard, on a phone, and explains a violation', async () => {
+heavy(test)('shows a full message as text, by mouse and keyboard, on a phone, and explains a violation', async () => {
   const long = `${'<b>so long</b> '.repeat(100)}\n\u202Eend`;
   const trace = packed(8001, [
     { seq: 9, lamport: 500, wallMs: 1, kind: 'send', what: 'append', group: 'replication', peer: 8002, ids: [40, 45] },

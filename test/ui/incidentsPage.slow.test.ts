@@ -6,6 +6,7 @@ import { accessibilityViolations, hasBrowser } from '../support/browser.ts';
 import { onPage, see } from '../support/dashboardPage.ts';
 import { fakeFeed } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
+import { heavy } from '../support/seeds.ts';
 
 const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
@@ -42,45 +43,48 @@ test('explains a peak in one sentence, by mouse, by keyboard and through a share
   );
 });
 
-test('saves its data to a file, reopens it without the cluster, and says why it rejects other files', async () => {
-  await onPage(
-    await fakeFeed(),
-    async ({ page, feed, faults }) => {
-      const [saved] = await Promise.all([
-        page.waitForEvent('download'),
-        page.getByRole('button', { name: 'Save as a file' }).click(),
-      ]);
-      assert.is(saved.suggestedFilename(), 'incidents-8001-20261220T030000Z.json');
-      const buffer = readFileSync(await saved.path());
-      feed.incidents = { ...exampleIncidents, nodes: [], leaders: [], incidents: [] };
-      const choose = (name: string, content: Buffer): Promise<void> =>
-        page.getByLabel(/Open a file/).setInputFiles({ name, mimeType: 'application/json', buffer: content });
-      await page.goto(`${feed.url}?lang=en#incidents`);
-      await choose('half.json', buffer.subarray(0, 1000));
-      await see(page, /half.json is damaged or truncated and is not valid JSON/);
-      await choose('other.json', Buffer.from('{"dependencies":{}}'));
-      await see(page, 'other.json was not saved by this page: its JSON has no valid “node”.');
-      await choose('three.json', buffer);
-      await see(page, /Showing the file three.json, saved from node 8001/);
-      await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).click();
-      await page.getByRole('button', { name: why }).click();
-      await page.locator('.why').getByText(why).waitFor();
-      assert.equal(await accessibilityViolations(page), []);
-      await page.getByRole('button', { name: 'Back to this cluster' }).click();
+heavy(test)(
+  'saves its data to a file, reopens it without the cluster, and says why it rejects other files',
+  async () => {
+    await onPage(
+      await fakeFeed(),
+      async ({ page, feed, faults }) => {
+        const [saved] = await Promise.all([
+          page.waitForEvent('download'),
+          page.getByRole('button', { name: 'Save as a file' }).click(),
+        ]);
+        assert.is(saved.suggestedFilename(), 'incidents-8001-20261220T030000Z.json');
+        const buffer = readFileSync(await saved.path());
+        feed.incidents = { ...exampleIncidents, nodes: [], leaders: [], incidents: [] };
+        const choose = (name: string, content: Buffer): Promise<void> =>
+          page.getByLabel(/Open a file/).setInputFiles({ name, mimeType: 'application/json', buffer: content });
+        await page.goto(`${feed.url}?lang=en#incidents`);
+        await choose('half.json', buffer.subarray(0, 1000));
+        await see(page, /half.json is damaged or truncated and is not valid JSON/);
+        await choose('other.json', Buffer.from('{"dependencies":{}}'));
+        await see(page, 'other.json was not saved by this page: its JSON has no valid “node”.');
+        await choose('three.json', buffer);
+        await see(page, /Showing the file three.json, saved from node 8001/);
+        await page.getByRole('button', { name: /^Major 8003 stalled for 2 s/, expanded: false }).click();
+        await page.getByRole('button', { name: why }).click();
+        await page.locator('.why').getByText(why).waitFor();
+        assert.equal(await accessibilityViolations(page), []);
+        await page.getByRole('button', { name: 'Back to this cluster' }).click();
 
-      await page.evaluate(`(() => {
+        await page.evaluate(`(() => {
         const files = new DataTransfer();
         files.items.add(new File([${JSON.stringify(buffer.toString())}], 'dropped.json'));
         document.querySelector('.incidents').dispatchEvent(new DragEvent('drop', { dataTransfer: files, bubbles: true }));
       })()`);
-      await see(page, /Showing the file dropped.json/);
-      assert.equal(faults, []);
-    },
-    { hash: time, timezoneId: 'UTC' },
-  );
-});
+        await see(page, /Showing the file dropped.json/);
+        assert.equal(faults, []);
+      },
+      { hash: time, timezoneId: 'UTC' },
+    );
+  },
+);
 
-test('ranks a freeze above many later blips, and links each card with the chart', async () => {
+heavy(test)('ranks a freeze above many later blips, and links each card with the chart', async () => {
   const feed = await fakeFeed();
   const nodes = exampleIncidents.nodes.map((node) => {
     const msAt = (second: number): number => (second === 10 ? 5000 : second > 80 && second % 4 === 0 ? 150 : 0);
@@ -112,7 +116,7 @@ test('ranks a freeze above many later blips, and links each card with the chart'
   );
 });
 
-test('loads by itself once its node is back, and marks data that it cannot refresh as old', async () => {
+heavy(test)('loads by itself once its node is back, and marks data that it cannot refresh as old', async () => {
   await onPage(await fakeFeed(), async ({ page }) => {
     const loseNode = () => page.route('**/*', (request) => request.abort('connectionrefused'));
     await page.locator('main .panel').first().waitFor();

@@ -7,6 +7,7 @@ import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import type { TestCluster } from '../../testing/cluster.ts';
 import { accessibilityViolations, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { see, showsRows } from '../support/dashboardPage.ts';
+import { heavy } from '../support/seeds.ts';
 import { aTestCluster } from '../support/testCluster.ts';
 
 const Messages = suite('the Messages page of a node');
@@ -98,7 +99,7 @@ test('shows, follows, searches and appends to streams exactly, without restartin
   });
 });
 
-test('lets a token see only its streams, and says why it may not write', async () => {
+heavy(test)('lets a token see only its streams, and says why it may not write', async () => {
   await log.appendAll(['orders/1', 'secrets'].map((stream) => ({ stream, values: [stream] })));
   await signedIn(billing.token, 'messages', async (page) => {
     await see(page, 'Choose a stream');
@@ -121,7 +122,7 @@ test('lets a token see only its streams, and says why it may not write', async (
   });
 });
 
-test('never shows a trimmed message: not on an open page, in an open dialog, or in a new browser', async () => {
+heavy(test)('never shows a trimmed message: not on an open page, in an open dialog, or in a new browser', async () => {
   await log.stream('trimmed').append(['before']);
   await signedIn(owner, 'overview', async (page) => {
     await see(page, '"before"');

@@ -7,6 +7,7 @@ import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { requestError } from '../support/faultyFacade.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
+import { heavy } from '../support/seeds.ts';
 import { withTestCluster } from '../support/testCluster.ts';
 import { until } from '../support/waiting.ts';
 
@@ -23,7 +24,7 @@ async function showsNames(page: Page, wanted: readonly string[]): Promise<void> 
   assert.equal(await names(), wanted);
 }
 
-test('shows streams as they come and go, and finds any of them', () =>
+heavy(test)('shows streams as they come and go, and finds any of them', () =>
   withTestCluster({ nodes: 1 }, (cluster) =>
     inBrowser(async (browser) => {
       const { url } = cluster.node(1);
@@ -89,7 +90,8 @@ test('shows streams as they come and go, and finds any of them', () =>
       await page.getByText('these figures are out of date').waitFor({ state: 'detached' });
       await log.close();
     }),
-  ));
+  ),
+);
 
 const { token, line } = makeToken('billing', ['read:orders/', 'read:inv']);
 
@@ -111,7 +113,7 @@ test('a token with a prefix sees only its own streams', () =>
     },
   ));
 
-test('says so if the log format has no streams', async () => {
+heavy(test)('says so if the log format has no streams', async () => {
   const world = await anHttpWorld();
   world.node.streams.view = () => requestError('FORMAT_TOO_OLD');
   await inBrowser(async (browser) => {

@@ -6,6 +6,7 @@ import type { NodeView } from '../../actors/observation.ts';
 import { hasBrowser, inBrowser, nextFrames, visitOf, waitForStatusTexts } from '../support/browser.ts';
 import { see } from '../support/dashboardPage.ts';
 import { aView, fakeFeed, seen, voters } from '../support/fakeFeed.ts';
+import { heavy } from '../support/seeds.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { aTracedHello } from './traceWorld.ts';
 
@@ -43,7 +44,7 @@ const contrasts = (page: Page): Promise<readonly (readonly [contrast: number, pi
     });
   })()`);
 
-test('draws with enough contrast in light and dark themes', async () => {
+heavy(test)('draws with enough contrast in light and dark themes', async () => {
   const feed = await fakeFeed(aTracedHello(11));
   try {
     await inBrowser(async (browser) => {
@@ -123,7 +124,7 @@ test('works by keyboard: the selection appears in the table and the URL, and is 
   }
 });
 
-test('can be paused, reports events that the nodes dropped, and exports its record', async () => {
+heavy(test)('can be paused, reports events that the nodes dropped, and exports its record', async () => {
   const feed = await fakeFeed(aTracedHello(11));
   const traceOf = (dropped: number): NodeView['trace'] => ({
     oneOf: 16,

@@ -8,7 +8,7 @@ import { foldWith } from '../../../client/workflows/fold.ts';
 import { History } from '../../../client/workflows/history.ts';
 import { type Task, taskOf, workflows } from '../../../client/xstate.ts';
 import { SeededRandom } from '../../support/seededRandom.ts';
-import { seeds } from '../../support/seeds.ts';
+import { heavy, seeds } from '../../support/seeds.ts';
 import { withTestCluster } from '../../support/testCluster.ts';
 import { until, untilTrue } from '../../support/waiting.ts';
 import { all } from '../outcomes.ts';
@@ -224,8 +224,9 @@ async function survive(world: World, random: SeededRandom): Promise<void> {
 }
 
 for (const seed of seeds(10))
-  Chaos(`every instance finishes, and takes each timer and result once and in its own visit (seed ${seed})`, () =>
-    withTestCluster({}, (cluster) => withClients(cluster, (world) => survive(world, new SeededRandom(seed)))),
+  heavy(Chaos)(
+    `every instance finishes, and takes each timer and result once and in its own visit (seed ${seed})`,
+    () => withTestCluster({}, (cluster) => withClients(cluster, (world) => survive(world, new SeededRandom(seed)))),
   );
 
 Chaos('a task that keeps crashing its worker fails with TaskCrashed, and those that died with it finish', () =>

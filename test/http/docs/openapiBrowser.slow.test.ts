@@ -3,13 +3,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
 import { anHttpWorld } from '../../support/httpWorld.ts';
+import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { judgeDocs } from './looks.ts';
 
 const Browser = suite('docs in a browser');
 const test = hasBrowser() ? Browser : Browser.skip;
 
-test('is accessible and unclipped in each language, width and theme', async () => {
+heavy(test)('is accessible and unclipped in each language, width and theme', async () => {
   await judgeDocs({ width: 390, colorScheme: 'dark', locale: 'es-MX' }, 'sample');
   await judgeDocs({ width: 1280, colorScheme: 'light', locale: 'en-GB' }, 'sample');
 });
@@ -41,7 +42,7 @@ test('works by keyboard: the first tab stop skips the table of contents, and lin
   }
 });
 
-test('has checks that detect clipped and overflowing text, foreign requests and script errors', async () => {
+heavy(test)('has checks that detect clipped and overflowing text, foreign requests and script errors', async () => {
   const world = await anHttpWorld();
   try {
     await inBrowser(async (browser) => {

@@ -1,4 +1,4 @@
-/** Our additions to the Durable Streams protocol, and its bounds, over HTTP. conformance.real.test.ts covers the protocol itself. */
+/** Our additions to the Durable Streams protocol, and its bounds, over HTTP. conformance.soak.test.ts covers the protocol itself. */
 import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

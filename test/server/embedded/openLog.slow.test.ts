@@ -10,6 +10,7 @@ import { type Access, accessFileIn } from '../../../server/embedded/access.ts';
 import { openLog } from '../../../server/index.ts';
 import { all, failureOf } from '../../client/outcomes.ts';
 import { freePort } from '../../support/ports.ts';
+import { heavy } from '../../support/seeds.ts';
 import { embeddedSuite, hostScript } from './world.ts';
 
 const accessIn = (dir: string): Access => JSON.parse(readFileSync(accessFileIn(dir), 'utf8'));
@@ -52,7 +53,7 @@ test('openings share a node under any name of the folder, until the last is clos
   assert.equal([await idle.ended, idle.output.split('\n').at(-2)], [[0, null], '3']);
 });
 
-test('another thread shares the node, and takes it over when the first closes', async ({ open, dir }) => {
+heavy(test)('another thread shares the node, and takes it over when the first closes', async ({ open, dir }) => {
   const log = await open();
   const thread = new Worker(hostScript, { argv: [dir, 'relay'] });
   const append = (text: string) => {
@@ -111,38 +112,44 @@ test('bad options are named, and nothing is created', async ({ dir, parent }) =>
   );
 });
 
-test('a node that fails rejects the calls, and the folder can be opened again', async ({ open, dir, parent }) => {
-  const log = await open({ notice: () => {} });
-  const worker = log.queue('q').work(() => {});
-  const job = await log.queue('idle').add(1);
-  const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
-  // The node cannot create its next segment once the folder has another name.
-  renameSync(dir, join(parent, 'moved'));
-  let acknowledged = 0;
-  const failure = await failureOf(
-    (async () => {
-      while (acknowledged < 500) acknowledged = (await log.append('x'.repeat(1_000_000))).id;
-    })(),
-  );
-  const later = await failureOf(log.append('late'));
-  const codes = [failure, later, ...(await Promise.all(waiting))].map(({ code }) => code);
-  assert.equal([...new Set(codes)], ['NODE_FAILED']);
-  assert.is(later.outcome, 'not_done');
-  renameSync(join(parent, 'moved'), dir);
-  assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
-});
+heavy(test)(
+  'a node that fails rejects the calls, and the folder can be opened again',
+  async ({ open, dir, parent }) => {
+    const log = await open({ notice: () => {} });
+    const worker = log.queue('q').work(() => {});
+    const job = await log.queue('idle').add(1);
+    const waiting = [job.result(), all(log.follow()), all(log.stream('jobs/*').follow()), worker.done].map(failureOf);
+    // The node cannot create its next segment once the folder has another name.
+    renameSync(dir, join(parent, 'moved'));
+    let acknowledged = 0;
+    const failure = await failureOf(
+      (async () => {
+        while (acknowledged < 500) acknowledged = (await log.append('x'.repeat(1_000_000))).id;
+      })(),
+    );
+    const later = await failureOf(log.append('late'));
+    const codes = [failure, later, ...(await Promise.all(waiting))].map(({ code }) => code);
+    assert.equal([...new Set(codes)], ['NODE_FAILED']);
+    assert.is(later.outcome, 'not_done');
+    renameSync(join(parent, 'moved'), dir);
+    assert.is((await (await open()).get(acknowledged))?.id, acknowledged);
+  },
+);
 
-test('no write is acknowledged into a deleted folder, and the next opening starts afresh', async ({ open, dir }) => {
-  const first = await open();
-  await first.append('old');
-  rmSync(dir, { recursive: true });
-  const second = await open();
-  assert.match((await failureOf(first.append('lost'))).message, 'has been deleted');
-  assert.is((await second.append('new')).id, 1);
-  rmSync(dir, { recursive: true });
-  const { code, message } = await failureOf(second.append('lost'));
-  assert.equal([code, message.includes('has been deleted')], ['NODE_FAILED', true]);
-});
+heavy(test)(
+  'no write is acknowledged into a deleted folder, and the next opening starts afresh',
+  async ({ open, dir }) => {
+    const first = await open();
+    await first.append('old');
+    rmSync(dir, { recursive: true });
+    const second = await open();
+    assert.match((await failureOf(first.append('lost'))).message, 'has been deleted');
+    assert.is((await second.append('new')).id, 1);
+    rmSync(dir, { recursive: true });
+    const { code, message } = await failureOf(second.append('lost'));
+    assert.equal([code, message.includes('has been deleted')], ['NODE_FAILED', true]);
+  },
+);
 
 test("the node's thread does not run what NODE_OPTIONS preloads", async ({ host, parent }) => {
   const preload = join(parent, 'preload.cjs');

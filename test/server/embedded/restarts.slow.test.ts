@@ -2,6 +2,7 @@
 import * as assert from 'uvu/assert';
 import { connect, type Log } from '../../../client/node.ts';
 import { freePort } from '../../support/ports.ts';
+import { heavy } from '../../support/seeds.ts';
 import { untilTrue } from '../../support/waiting.ts';
 import { embeddedSuite } from './world.ts';
 
@@ -37,7 +38,7 @@ test('a signal still ends the program, and costs its jobs nothing', async ({ ope
   assert.equal([(await last.queue('q').job('a').status()).state, await attemptsOf(last)], ['waiting', []]);
 });
 
-test('kill -9 is a crash, and a job that is running at five of them is dead', async ({ open, host }) => {
+heavy(test)('kill -9 is a crash, and a job that is running at five of them is dead', async ({ open, host }) => {
   const log = await open();
   await log.queue('q').add(1, { id: 'a' });
   await log.close();
@@ -51,7 +52,7 @@ test('kill -9 is a crash, and a job that is running at five of them is dead', as
   assert.is((await attemptsOf(last)).filter((message) => /lease/.test(message)).length, 5);
 });
 
-test('a worker in another process keeps its lease', async ({ open, host }) => {
+heavy(test)('a worker in another process keeps its lease', async ({ open, host }) => {
   const port = await freePort();
   const log = await open({ port });
   await log.queue('q').add(1, { id: 'a' });

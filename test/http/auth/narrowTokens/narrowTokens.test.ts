@@ -6,13 +6,14 @@
  * - The rights that the manual names for a request must suffice. Without any one of them, it must change nothing.
  *
  * A write that succeeds is costly, because the node must then start again. So a quick run lets only some succeed, and sends each sample in
- * only one of its ways. CI lets all succeed and adds the other ways. The soak lets all usual tokens try everything.
+ * only one of its ways. CI lets all succeed and adds the other ways. The soak lets all usual tokens try everything,
+ * also at a node whose reads need no token.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { calls } from '../../../../http/api/calls.ts';
 import type { Grant, TokenFor } from '../../../../http/auth/rights.ts';
-import { isFull, isSoak, slow } from '../../../support/seeds.ts';
+import { heavy, isFull, isSoak } from '../../../support/seeds.ts';
 import { groupSamples } from './groupSamples.ts';
 import { isForReading, Token } from './manual.ts';
 import { SceneNode } from './node.ts';
@@ -73,12 +74,11 @@ function otherCallersOf(sample: Sample, tokens: readonly (readonly Grant[])[], t
 
 function* attemptsOf(sample: Sample, i: number, tokens: Tokens, tokenFor: TokenFor): Generator<Attempt> {
   const ways = waysOf(sample);
-  const isThorough = isSoak || (isFull && tokenFor === 'all');
   const maySucceed = isFull || callOf(sample).effect === 'read' || i % 8 === 0;
   for (const way of ways) {
-    const isMainWay = isSoak || way === ways[(tokenFor === 'all' ? i : i + 1) % ways.length];
-    if (!isMainWay && !isThorough) continue;
-    const others = [tokens.forNamesIn(sample), ...(isThorough && isMainWay ? usualTokens : [])];
+    const isMainWay = isSoak || way === ways[i % ways.length];
+    if (!isMainWay && !isFull) continue;
+    const others = [tokens.forNamesIn(sample), ...(isFull && isMainWay ? usualTokens : [])];
     for (const caller of [...closeCallersOf(sample, tokens, tokenFor), ...otherCallersOf(sample, others, tokenFor)])
       if (maySucceed || !caller.isEntitled) yield { sample, way, ...caller };
   }
@@ -112,6 +112,6 @@ NarrowTokens('have a sample for every call and option that is declared', () =>
 
 NarrowTokens('change and see only what the manual grants them', () => tryAll('all'));
 
-slow(NarrowTokens)('change only what the manual grants them if reads need no token', () => tryAll('writes'));
+heavy(NarrowTokens)('change only what the manual grants them if reads need no token', () => tryAll('writes'));
 
 NarrowTokens.run();
