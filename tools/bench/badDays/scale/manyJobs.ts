@@ -108,6 +108,8 @@ export const retrying: ScaledDay<RetryRow> = {
       await pause(turn.settleMs);
       const acting = await turn.costOf(queue.retryDead);
       await expectCounts(queue, { waiting: jobs, dead: 0 });
+      // Only 100,000 replays can wait in a cluster, so these must not be left to the next measurement.
+      await turn.workOff(queue, jobs);
       return aloneFigures(addMs, acting);
     },
     async beside(turn, queue, jobs) {
