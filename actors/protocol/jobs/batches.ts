@@ -3,7 +3,7 @@
  * followed by an append for each job that it takes. Whatever is not simple is left out, and its client sends it alone.
  */
 import type { Group } from '../groups/group.ts';
-import { settle } from '../groups/leases.ts';
+import { isBetween } from '../groups/leases.ts';
 import type { Lease, Receipt } from '../groups/rows.ts';
 import { decide } from '../streams/decide.ts';
 import type { StreamMoment } from '../streams/lifetime.ts';
@@ -73,7 +73,7 @@ export function decideCompletions(
   const ended: Lease[] = [];
   for (const [place, receipt] of receipts.entries()) {
     const outcome = outcomes[place];
-    const job = outcome && runningJob(table, group, receipt, moment);
+    const job = outcome && runningJob(table, group, receipt);
     const message = job && doneOutcome(outcome, job.lease, moment.now);
     if (message && batch.append(keptAppend(job.record.name, finishing), message) === 'taken') ended.push(job.lease);
     else batch.reply.leftOut.push(place);
@@ -92,14 +92,14 @@ function runningJob(
   table: StreamTable,
   group: Group,
   receipt: Receipt,
-  moment: StreamMoment,
 ): { readonly record: JobRow; readonly lease: Lease } | undefined {
   const position = group.held.get(receipt.stream);
   if (!position?.lease || position.letter || position.isDead || receipt.count !== position.count + 1) return undefined;
   const record = jobAt(table, position);
   if (record?.id !== position.stream) return undefined;
-  const acknowledged = settle(table, group, { kind: 'ack', group: group.row.id, receipt }, moment);
-  return typeof acknowledged === 'string' ? undefined : { record, lease: position.lease };
+  const { lease } = position;
+  const isValid = isBetween(position, receipt, { offset: record.tail, count: record.count });
+  return isValid && lease.number === receipt.lease && !lease.isRevoked ? { record, lease } : undefined;
 }
 
 /** Collects the appends of a batch. Each is decided against the table before the write, so only one can go to each stream. */

@@ -26,6 +26,7 @@ interface Entry {
 /** The finished streams of one folder that have the same limit. */
 interface List {
   readonly key: string;
+  readonly folder: string;
   readonly max: number;
   readonly oldest: Heap<Entry>;
   size: number;
@@ -36,15 +37,17 @@ export class Surplus {
   readonly #lists = new Map<string, List>();
   /** The lists that have more than their `max`. */
   readonly #overfull = new Set<List>();
+  /** Streams of one folder often finish together. */
+  #lastList: List | undefined;
 
   /** Call this when a stream may have become finished, or may have ceased to be. */
   note(row: StreamRow, clock: number): void {
     const finish = finishOf(row);
     if (finish?.keepStreams == null) return this.forget(row.id);
-    if (this.#entries.get(row.id)?.finishedAt === finish.at) return;
-    this.forget(row.id);
-    const key = `${finish.keepStreams} ${row.name.slice(0, row.name.lastIndexOf('/') + 1)}`;
-    const list = this.#lists.get(key) ?? this.#newList(key, finish.keepStreams);
+    const known = this.#entries.get(row.id);
+    if (known?.finishedAt === finish.at) return;
+    if (known) this.forget(row.id);
+    const list = this.#listFor(row.name, finish.keepStreams);
     const entry = { id: row.id, finishedAt: finish.at, writtenAt: row.time, notedAt: clock, list };
     this.#entries.set(row.id, entry);
     list.oldest.add(entry);
@@ -71,12 +74,21 @@ export class Surplus {
     return undefined;
   }
 
-  #newList(key: string, max: number): List {
+  #listFor(name: string, max: number): List {
+    const last = this.#lastList;
+    if (last?.size && last.max === max && name.startsWith(last.folder) && !name.includes('/', last.folder.length))
+      return last;
+    const folder = name.slice(0, name.lastIndexOf('/') + 1);
+    const key = `${max} ${folder}`;
+    this.#lastList = this.#lists.get(key) ?? this.#newList(key, folder, max);
+    return this.#lastList;
+  }
+  #newList(key: string, folder: string, max: number): List {
     const oldest = new Heap<Entry>(
       (a, b) => a.finishedAt < b.finishedAt,
       (entry) => this.#entries.get(entry.id) === entry,
     );
-    const list = { key, max, oldest, size: 0 };
+    const list = { key, folder, max, oldest, size: 0 };
     this.#lists.set(key, list);
     return list;
   }
