@@ -7,12 +7,14 @@
  * If `DATA_MARKER` names a file, nothing is written unless the data directory contains it. Otherwise the empty mount point of a
  * missing disk would start as a voter that has forgotten everything.
  */
+import { randomInt } from 'node:crypto';
 import { accessSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import type { NodeFacade } from '../actors/facade.ts';
 import { createNode } from '../actors/node.ts';
 import { inspectActors } from '../actors/observer/inspection.ts';
 import type { Clock } from '../actors/ports.ts';
+import { streamSizes } from '../actors/protocol/streams/limits.ts';
 import { identityName } from '../actors/store/identityFile.ts';
 import { IncidentHistory } from '../diagnosis/incidents/incidentHistory.ts';
 import { historyResponder } from '../diagnosis/incidents/recalled.ts';
@@ -178,6 +180,7 @@ export async function startNode(
     timing: config.timing,
     segmentBytes: config.segmentBytes,
     streamLimits: config.streamLimits,
+    streamSizes: { ...streamSizes, hashSeed: randomInt(2 ** 32) },
     memory: config.memory,
     autoVote: config.autoVote,
     ...(on.failed && { failed: on.failed }),

@@ -155,6 +155,43 @@ function importsOfInternals(file: string, source: string): string[] {
     .map((name) => `${file} must not import ${name}. Use one of ${library.join(', ')}.`);
 }
 
+const inStreams = (...names: string[]): string[] => names.map((name) => `actors/protocol/streams/${name}.ts`);
+const slots = 'actors/protocol/slots/';
+/**
+ * How the table stores streams, and how the log holds their operations, are secrets of a few modules (R96, R97). All others read
+ * streams through `StreamMap`, leases through `Group`, and logged operations through `LoggedWrite.steps`, and so cannot miss a slot.
+ */
+const secrets: readonly { readonly of: string; readonly knownTo: readonly string[] }[] = [
+  {
+    of: `${slots}operations.ts`,
+    knownTo: [slots, ...inStreams('operations', 'loggedWrites', 'segmentIndex', 'entries', 'table')],
+  },
+  {
+    of: `${slots}shorthand.ts`,
+    knownTo: [slots, ...inStreams('loggedWrites', 'table'), 'actors/replication/leader/followUps.ts'],
+  },
+  { of: slots, knownTo: [slots, ...inStreams('storedStreams', 'table', 'image')] },
+  { of: 'actors/protocol/streams/storedStreams.ts', knownTo: inStreams('streamMap', 'table') },
+  { of: 'actors/protocol/streams/cachedRows.ts', knownTo: inStreams('storedStreams') },
+];
+const readersOfShorthand = [
+  ...inStreams('operations', 'logged', 'loggedWrites', 'segmentIndex', 'entries'),
+  ...['actors/protocol/formats/batch.ts', 'actors/protocol/formats/write.ts', 'actors/replication/leader/followUps.ts'],
+];
+
+function leaksOfSecrets(file: string, source: string): string[] {
+  const imported = importsOf(source)
+    .map((name) => resolved(file, name))
+    .filter(
+      (name) => secrets.find(({ of }) => name.startsWith(of))?.knownTo.some((each) => file.startsWith(each)) === false,
+    )
+    .map((name) => `${file} must not import ${name}`);
+  const used = readersOfShorthand.includes(file)
+    ? null
+    : /\b(?:operationCodec|storedSteps)\b/.exec(withoutText(source));
+  return used ? [...imported, `${file} must not use ${used[0]}`] : imported;
+}
+
 /** Finds import cycles, including type-only imports. Each is returned as a path. */
 function circlesIn(files: readonly { readonly file: string; readonly text: string }[]): string[] {
   const imports = new Map(files.map(({ file, text }) => [file, importsOf(text).map((name) => resolved(file, name))]));
@@ -279,6 +316,18 @@ Arrows('reach the library only through its named modules', () => {
     importsOfInternals('tools/x.ts', planted).join('\n'),
     /^tools\/x.ts must not import client\/session.ts.*$/,
   );
+});
+
+Arrows('keep slots and shorthand to the table and the readers of the log', () => {
+  assert.equal(
+    sources.flatMap(({ file, text }) => leaksOfSecrets(file, text)),
+    [],
+  );
+  const planted = "import { Slots } from '../actors/protocol/slots/slots.ts';\nconst [first] = write.storedSteps;";
+  assert.equal(leaksOfSecrets('http/x.ts', planted), [
+    'http/x.ts must not import actors/protocol/slots/slots.ts',
+    'http/x.ts must not use storedSteps',
+  ]);
 });
 
 Arrows('form no cycle, including type-only imports', () => {

@@ -192,20 +192,17 @@ export class Metrics {
   }
 
   /** A client's write counts only at the node that took it, so the sum over all nodes is the total. */
-  #countStreamWrite({ tag, steps: [step] }: LoggedWrite): void {
-    if (step?.head.kind === 'copy') this.#count('copied_bytes', bytesOf(step.messages));
-    if (tag.origin === 0 && !isFollowUp(tag) && step?.head.kind === 'append') this.#count('timers_fired', 1);
-    if (!step || tag.origin !== this.#input.self) return;
-    const { head } = step;
+  #countStreamWrite({ tag, firstStep: { head, messages } }: LoggedWrite): void {
+    if (head.kind === 'copy') this.#count('copied_bytes', bytesOf(messages));
+    if (tag.origin === 0 && !isFollowUp(tag) && head.kind === 'append') this.#count('timers_fired', 1);
+    if (tag.origin !== this.#input.self) return;
     if (head.kind === 'refused')
       this.#streamWrites[/^(?:already|nothing)/.test(head.reason) ? 'unchanged' : 'refused']++;
     else if (head.kind !== 'touch' && head.kind !== 'endWait') this.#streamWrites.written++;
   }
 
   /** The leader appends the messages of timers, so they count as sent by it. */
-  #countStreamMessages({ tag, steps }: LoggedWrite, now: number, isCatchUp: boolean): void {
-    let count = 0;
-    for (const { head, messages } of steps) if (head.kind === 'append') count += messages.length;
+  #countStreamMessages({ tag, messageCount: count }: LoggedWrite, now: number, isCatchUp: boolean): void {
     this.#streams.add(count, now, isCatchUp);
     if (tag.origin === this.#input.self || (tag.origin === 0 && this.#led)) this.#streams.sent += count;
   }

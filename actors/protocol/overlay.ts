@@ -3,7 +3,7 @@
  * the committed table (R43). Each change has the Lamport time of its write, and is forgotten after the map below has caught up with it.
  */
 import type { Lamport } from './epoch.ts';
-import { addTo, type Packing, type SortedMap } from './packedMap.ts';
+import { addTo, type Packing, type ReadonlySortedMap, type SortedMap } from './packedMap.ts';
 
 /** A deletion has no value. */
 interface Change<K, V> {
@@ -47,10 +47,10 @@ export class Changes<K, V> {
 }
 
 export class Overlay<V> extends Changes<string, V> implements SortedMap<string, V> {
-  readonly #below: SortedMap<string, V>;
+  readonly #below: ReadonlySortedMap<string, V>;
   readonly #packing: Packing<string, V>;
 
-  constructor(below: SortedMap<string, V>, packing: Packing<string, V>) {
+  constructor(below: ReadonlySortedMap<string, V>, packing: Packing<string, V>) {
     super();
     this.#below = below;
     this.#packing = packing;

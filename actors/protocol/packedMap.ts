@@ -28,15 +28,18 @@ export interface Packing<K, V> {
 /** Hears that the encoded value which begins at `at` now lies in the page with this number. */
 type OnPlaced = (bytes: Buffer, at: number, page: number) => void;
 
-/** What `PackedMap` and `Overlay` have in common. */
-export interface SortedMap<K, V> {
+export interface ReadonlySortedMap<K, V> {
   get(key: K): V | undefined;
-  set(value: V): void;
-  delete(key: K): void;
   /** The values from this key on. The map must not change while they are being read. */
   from(key: K): Iterable<V>;
   /** The number of values from `low` up to but not including `high`, followed by the sums of their weights. */
   sum(low: K, high: K): number[];
+}
+
+/** What `PackedMap` and `Overlay` have in common. */
+export interface SortedMap<K, V> extends ReadonlySortedMap<K, V> {
+  set(value: V): void;
+  delete(key: K): void;
 }
 
 const maxValues = 128;
@@ -44,9 +47,10 @@ const maxBytes = 16 * 1024;
 /** A page is dissolved when it is down to an eighth of both limits. */
 const minShare = 1 / 8;
 
-export function addTo(sums: number[], weights: readonly number[] | undefined, sign: 1 | -1): void {
-  sums[0] = (sums[0] ?? 0) + sign;
-  for (let i = 0; weights && i < weights.length; i++) sums[i + 1] = (sums[i + 1] ?? 0) + sign * (weights[i] as number);
+/** Adds `count` values with these weights, or takes them away if it is negative. */
+export function addTo(sums: number[], weights: readonly number[] | undefined, count: number): void {
+  sums[0] = (sums[0] ?? 0) + count;
+  for (let i = 0; weights && i < weights.length; i++) sums[i + 1] = (sums[i + 1] ?? 0) + count * (weights[i] as number);
 }
 
 /** A page as an image of the table stores it (R79). */

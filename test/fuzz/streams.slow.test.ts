@@ -7,6 +7,8 @@ import * as assert from 'uvu/assert';
 import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
 import { groupLimits } from '../../actors/protocol/groups/rows.ts';
+import { defaultKeep } from '../../actors/protocol/jobs/names.ts';
+import { expand, fold } from '../../actors/protocol/slots/shorthand.ts';
 import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
 import { chunksIn } from '../../actors/protocol/streams/entries.ts';
 import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
@@ -22,7 +24,22 @@ import { appendStep, chunks, operationSteps, requestSteps, stream, streamsBatch 
 
 const Streams = suite('fuzz: stream operations');
 
+/** Shorthand of any kind for up to five jobs. Folding its expansion puts in the tags. */
+const shorthand = fc
+  .record({
+    kind: fc.constantFrom('addSlots', 'leaseSlots', 'endSlots', 'dropSlots'),
+    time: fc.maxSafeNat(),
+    jobs: fc.array(fc.tuple(fc.nat(), fc.stringMatching(/^[a-zü]{1,9}$/)), { minLength: 1, maxLength: 5 }),
+  })
+  .map(({ kind, time, jobs }) => {
+    const shared = { prefix: 'jobs/q/', group: 1, worker: 'w', state: 'done', keep: defaultKeep } as const;
+    const head = { kind, time, ids: jobs.map(([id]) => id), keys: jobs.map(([, key]) => key), ...shared };
+    const messages = Array(2 * jobs.length - 1).fill(Buffer.from('{}'));
+    return fold(expand([{ head, messages }], 100), 100);
+  });
+
 const writes = fc.oneof(
+  shorthand.map((steps) => operationCodec.encode(steps)),
   operationSteps.map((steps) => operationCodec.encode(steps)),
   requestSteps.map((steps) => requestCodec.encode(steps)),
 );
@@ -96,7 +113,7 @@ Streams('a damaged write is malformed, or the encoding of what it yields', () =>
 );
 
 Streams('so are random bytes after the code of any kind', () => {
-  const code = fc.oneof(fc.nat(15), fc.integer({ min: 100, max: 122 }));
+  const code = fc.oneof(fc.nat(21), fc.integer({ min: 100, max: 122 }));
   holds(
     fc.property(code, fc.nat(2), anyBytes, fc.array(anyBytes, { maxLength: 1 }), (kind, count, fields, rest) =>
       isMalformedOrExact([Buffer.from([kind, count, ...fields]), ...rest]),

@@ -235,6 +235,7 @@ const ofTheRun: readonly InvariantNumber[] = [
   'I36',
   'I37',
   'I38',
+  'I39',
 ];
 
 Forged('report nothing for a healthy run', () => {

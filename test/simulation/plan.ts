@@ -174,6 +174,7 @@ const drawNamedStreams = (random: SeededRandom, prefix: string): NamedStreamsPla
     readyStreams: random.fork('ready').pick([1, 2, 3, 1000]),
     imageGapBytes: random.fork('images').pick([1, 1, 4, 64]) * 1024,
     cachedRows: random.fork('cache').pick([1, 2, 3, 1000]),
+    slotsInBlock: random.fork('slots').pick([1, 2, 5, 1000]),
   },
 });
 

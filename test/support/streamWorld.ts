@@ -1,8 +1,10 @@
 /** A stream table with the leader's decisions around it. Every write goes through both encodings, as it does in a node. */
 import type { GroupRequest } from '../../actors/protocol/groups/requests.ts';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { expand, fold } from '../../actors/protocol/slots/shorthand.ts';
 import { decide } from '../../actors/protocol/streams/decide.ts';
 import {
+  formatOfShorthand,
   formatOfStreams,
   type StreamLimits,
   type StreamSizes,
@@ -96,10 +98,10 @@ export class StreamWorld {
   }
 
   #log(decided: readonly Step<Operation>[]): void {
-    const contents = operationCodec.encode(decided);
-    const steps = valid(operationCodec.decode(contents));
-    this.log.push({ at: this.#at, steps });
-    this.table.apply(steps, this.#at);
+    const contents = operationCodec.encode(this.moment.format >= formatOfShorthand ? fold(decided, this.#at) : decided);
+    const logged = valid(operationCodec.decode(contents));
+    this.log.push({ at: this.#at, steps: expand(logged, this.#at) });
+    this.table.apply(logged, this.#at);
     this.#at += contents.length;
   }
 }

@@ -23,7 +23,7 @@ import { formatOfRuns, type Keys } from '../dedup/keys.ts';
 import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration, newestFormat } from '../membership/configuration.ts';
 import { formatOfStreams } from '../streams/limits.ts';
-import { keepWrites, type LoggedWrite, loggedWriteOf } from '../streams/loggedWrites.ts';
+import { keepWrites, LoggedWrite, loggedWriteOf } from '../streams/loggedWrites.ts';
 import { isWellPacked } from '../streams/packing.ts';
 import { ByteReader } from './bytes.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
@@ -207,7 +207,7 @@ function keepDecided(batch: Batch, writes: readonly EncodedWrite[]): void {
   let offset = batchHeaderBytes;
   for (const { bytes, tag, count, decided } of writes) {
     if (!decided) return;
-    logged.push({ tag, firstAt, contentsAt: offset + decided.contentsAt, steps: decided.steps });
+    logged.push(new LoggedWrite(tag, firstAt, offset + decided.contentsAt, decided));
     firstAt += count;
     offset += bytes.length;
   }
@@ -266,7 +266,7 @@ function checkedStreamWrites({ bytes, writeCount, baseLamport, count }: Batch): 
     const write = readWrite(reader);
     const logged = reader.ok && !write.run ? loggedWriteOf(bytes, write, baseLamport + entries) : 'malformed';
     if (logged === 'malformed') return logged;
-    for (const { head } of logged.steps)
+    for (const { head } of logged.storedSteps)
       if (head.kind === 'checkpoint' && !isWellPacked(head.packed)) return 'malformed';
     if (write.key) flags = batchHasKeys;
     entries += write.contents.length;

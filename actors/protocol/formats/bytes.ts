@@ -232,7 +232,7 @@ export class ByteReader {
   }
   raw(count: number): Buffer {
     const at = this.#take(count);
-    return at < 0 ? nothing : this.#bytes.subarray(at, at + count);
+    return at < 0 || count === 0 ? nothing : this.#bytes.subarray(at, at + count);
   }
   bytes(max = this.left): Buffer {
     const count = this.varint();

@@ -11,7 +11,7 @@
 
 import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
 import type { NodeId } from '../epoch.ts';
-import type { Operation } from '../streams/operations.ts';
+import type { LoggedOperation, Operation } from '../streams/operations.ts';
 import { requestCodec, type StreamRequest } from '../streams/requests.ts';
 import { bytesOf, type Step } from '../streams/steps.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -184,7 +184,13 @@ export interface EncodedWrite {
   /** Such a write is decoded once, when it enters the node. */
   readonly decoded?: { readonly write: Write; readonly requests: readonly Step<StreamRequest>[] };
   /** The operations that the leader has encoded in this write, and where they begin in `bytes`. It need not decode them again. */
-  readonly decided?: { readonly steps: readonly Step<Operation>[]; readonly contentsAt: number } | undefined;
+  readonly decided?:
+    | {
+        readonly steps: readonly Step<Operation>[];
+        readonly storedSteps: readonly Step<LoggedOperation>[];
+        readonly contentsAt: number;
+      }
+    | undefined;
 }
 
 /** Expands a run into the single-message writes that it stands for. */

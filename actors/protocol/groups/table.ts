@@ -16,6 +16,8 @@ import { deadLettersOf, type GroupId, type GroupRow, type Position } from './row
 
 const noGroups: readonly Group[] = [];
 
+const folderNameOf = (name: string): string => name.slice(0, name.lastIndexOf('/') + 1);
+
 function addUnder(groups: Map<string, readonly Group[]>, key: string, group: Group): void {
   groups.set(key, [...(groups.get(key) ?? noGroups), group]);
 }
@@ -33,8 +35,11 @@ export class GroupTable {
   readonly #byPrefix = new Map<string, readonly Group[]>();
   /** The lengths of the prefixes, in ascending order. */
   #prefixLengths: number[] = [];
-  /** The last answer of `covering`. One write asks several times about the same name. */
+  /** The folders in which a group reads one stream by its name. In any other, all streams have the same groups. */
+  #mixedFolders = new Set<string>();
+  /** The last answer of `covering`. One write asks several times about the same name, and then about its neighbours. */
   #lastName = '';
+  #lastFolder: string | undefined;
   #lastGroups = noGroups;
 
   /** With `source`, this is a copy of that table. */
@@ -75,14 +80,25 @@ export class GroupTable {
   covering(name: string): readonly Group[] {
     if (this.#byId.size === 0) return noGroups;
     if (name === this.#lastName) return this.#lastGroups;
+    this.#lastName = name;
+    const last = this.#lastFolder;
+    if (last !== undefined && name.startsWith(last) && !name.includes('/', last.length)) return this.#lastGroups;
     let groups = this.#byStream.get(name) ?? noGroups;
     for (const length of this.#prefixLengths) {
       const more = name[length - 1] === '/' ? this.#byPrefix.get(name.slice(0, length)) : undefined;
       if (more) groups = groups.length === 0 ? more : [...groups, ...more];
     }
-    this.#lastName = name;
+    const folder = folderNameOf(name);
+    this.#lastFolder = this.#mixedFolders.has(folder) ? undefined : folder;
     this.#lastGroups = groups;
     return groups;
+  }
+  /** Whether no group can tell the streams of this folder apart by their names, or has limits. */
+  treatAlike(folder: string): boolean {
+    if (this.#mixedFolders.has(folder)) return false;
+    for (const { row, isFromNow, needsSweep } of this.covering(folder))
+      if (row.limits || isFromNow || needsSweep) return false;
+    return true;
   }
   /** The positions of all groups in this stream, with `moved` in place of its group's. Those of deleted groups are left out. */
   positionsIn(stream: Stream, moved?: Position): Position[] {
@@ -156,7 +172,9 @@ export class GroupTable {
     }
     const lengths = Array.from(this.#byPrefix.keys(), (prefix) => prefix.length);
     this.#prefixLengths = [...new Set(lengths)].sort((a, b) => a - b);
+    this.#mixedFolders = new Set(Array.from(this.#byStream.keys(), folderNameOf));
     this.#lastName = '';
+    this.#lastFolder = undefined;
     this.#lastGroups = noGroups;
   }
 

@@ -6,9 +6,8 @@
  */
 import type { Group } from '../groups/group.ts';
 import { timeText } from '../streams/envelopes.ts';
-import type { AppendOperation } from '../streams/operations.ts';
 import type { StreamId, StreamRow } from '../streams/rows.ts';
-import { isOpen } from './marks.ts';
+import { isOpen, type JobMark } from './marks.ts';
 import { folderOf, queueNameOf } from './names.ts';
 
 /** The length of a step and their number, for each range of time. */
@@ -98,6 +97,11 @@ export class QueueActivity {
   }
 }
 
+/** What the table has just appended to a stream. */
+interface Appended extends Pick<StreamRow, 'id' | 'name' | 'time'> {
+  readonly job?: JobMark | null | undefined;
+}
+
 export class Activity {
   readonly #groups: { named(name: string): Group | undefined };
   readonly #queues = new WeakMap<Group, QueueActivity>();
@@ -118,7 +122,7 @@ export class Activity {
   }
 
   /** `before` is the row of the stream before the append. */
-  note({ id, name, job, time }: AppendOperation, message: Buffer | undefined, before: StreamRow): void {
+  note({ id, name, job, time }: Appended, message: Buffer | undefined, before: StreamRow): void {
     this.#since ||= time;
     if (!message) return;
     if (isOpen(before.job)) {
@@ -138,8 +142,25 @@ const attemptStart = Buffer.from(',"attempt":[');
 
 /** When the try in a `doneOutcome` (messages.ts) began. The result before it may be large, so it is not parsed. Workers of 0.10.0 add no try. */
 function startOfSuccess(outcome: Buffer): number | undefined {
-  const times = /",(\d+),\d+\]\}$/.exec(outcome.toString('latin1', Math.max(0, outcome.length - 40)));
-  return times && outcome.lastIndexOf(attemptStart) > 0 ? Number(times[1]) : undefined;
+  // The outcome ends in `",START,END]}`.
+  const end = outcome.length - 2;
+  const beforeEnd = beforeDigits(outcome, end);
+  const beforeStart = beforeDigits(outcome, beforeEnd);
+  const isClosed = outcome[end] === closingBracket && outcome[end + 1] === closingBrace;
+  const hasTimes = beforeStart + 1 < beforeEnd && beforeEnd + 1 < end && outcome[beforeEnd] === comma;
+  const followsText = outcome[beforeStart] === comma && outcome[beforeStart - 1] === quote;
+  if (!isClosed || !hasTimes || !followsText || outcome.lastIndexOf(attemptStart) <= 0) return undefined;
+  let time = 0;
+  for (let at = beforeStart + 1; at < beforeEnd; at++) time = 10 * time + ((outcome[at] as number) - zero);
+  return time;
+}
+const [quote, comma, zero, closingBracket, closingBrace] = [0x22, 0x2c, 0x30, 0x5d, 0x7d];
+
+/** The place of the last byte before `end` that is no digit, within the length of a time. */
+function beforeDigits(bytes: Buffer, end: number): number {
+  let at = end - 1;
+  while (at > end - 17 && (bytes[at] ?? 0) >= zero && (bytes[at] as number) <= zero + 9) at--;
+  return at;
 }
 
 /** Tells a try that has just failed from one that a replay or a restore appends again. */

@@ -2,16 +2,15 @@
 import type { Group } from '../groups/group.ts';
 import { deadLettersOf, type Point, type Position } from '../groups/rows.ts';
 import { type LimitCause, tenantWaitOf } from '../groups/waits.ts';
-import { sumOfState } from '../streams/packing.ts';
 import type { StreamRow } from '../streams/rows.ts';
-import { nextAfter, type PackedStreams, rangeBelow } from '../streams/streamMap.ts';
+import { nextAfter, rangeBelow } from '../streams/streamMap.ts';
 import type { StreamTable } from '../streams/table.ts';
 import type { Timer } from '../streams/timers.ts';
 import { isOpen, type JobMark, type StoredState } from './marks.ts';
 import { type JobState, lastPartOf, ownTimer, prefixOf, queueNameOf } from './names.ts';
 import { stateAt } from './table.ts';
 
-export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'groups' | 'timers' | 'jobs' | 'sizes'>;
+export type Table = Pick<StreamTable, 'get' | 'named' | 'streams' | 'stored' | 'groups' | 'timers' | 'jobs' | 'sizes'>;
 
 /** The row of a job's record. */
 export type JobRow = StreamRow & { readonly job: JobMark };
@@ -135,15 +134,14 @@ export function countsOf(table: Table, { row: { name }, letters }: Group): Recor
 }
 
 /**
- * The records in a state, by name, after the stream named `after`. Only those are decoded, and pages without any are skipped. The table
- * must be a committed one, and must not change while they are being read.
+ * The records in a state, by name, after the stream named `after`. The table must
+ * be a committed one, and must not change while they are being read.
  */
 export function* recordsIn(table: Table, queue: string, state: StoredState, after = ''): Iterable<JobRow> {
   const { low, high } = rangeBelow(prefixOf(queue));
-  const { pages } = (table.streams as PackedStreams).byName;
   let left = table.jobs.countOf(queue, state);
   if (left === 0) return;
-  for (const { row } of pages.weighing(after < low ? low : nextAfter(after), high, sumOfState(state))) {
+  for (const { row } of table.stored.inState({ low: after < low ? low : nextAfter(after), high }, state)) {
     yield row as JobRow;
     if (--left === 0) return;
   }

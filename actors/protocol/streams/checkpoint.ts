@@ -13,7 +13,7 @@ import { ByteWriter } from '../formats/bytes.ts';
 import type { WindowRow } from '../groups/limits.ts';
 import { formatOfTimers, streamSizes } from './limits.ts';
 import type { CheckpointedStream, CheckpointOperation } from './operations.ts';
-import { type Stream, streamPacking } from './packing.ts';
+import { encodedOf, type Stream } from './packing.ts';
 import { writeList, writeProducerRow } from './rows.ts';
 import { type NameRange, rangeBelow } from './streamMap.ts';
 import type { StreamTable } from './table.ts';
@@ -80,9 +80,8 @@ export class Checkpoint {
     }
   }
   #pack(out: ByteWriter, stream: Stream): void {
-    const [encoded, before] = [new ByteWriter(128), out.length];
-    streamPacking.write(encoded, stream);
-    writeList(out.bytes(encoded.finish()), [...this.#table.producersOf(stream.row.id).values()], writeProducerRow);
+    const before = out.length;
+    writeList(out.bytes(encodedOf(stream)), [...this.#table.producersOf(stream.row.id).values()], writeProducerRow);
     this.#bytes += out.length - before + rowBytes;
   }
   /** Format 5 lists the streams in a longer encoding. */

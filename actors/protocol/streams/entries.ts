@@ -1,6 +1,7 @@
 /** Decodes the writes that a stream index has located, and groups those that lie close enough together to share a read. */
 import { crc32 } from 'node:zlib';
 import { ByteReader } from '../formats/bytes.ts';
+import { chunkAfter } from '../slots/operations.ts';
 import { decodeChunks, type StreamChunk } from './chunks.ts';
 import { operationCodec } from './operations.ts';
 import type { Entry } from './segmentIndex.ts';
@@ -28,6 +29,8 @@ export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | '
   const from = new ByteReader(Buffer.from(bytes));
   const contents: Buffer[] = [];
   while (from.left > 0) contents.push(from.bytes());
+  const ofJob = from.ok && contents.length === 2 && chunkAfter(contents[0] as Buffer, contents[1] as Buffer, tail);
+  if (ofJob) return [ofJob];
   const steps = from.ok ? operationCodec.decode(contents) : 'malformed';
   const step = steps !== 'malformed' && steps.length === 1 ? steps[0] : undefined;
   if (step?.head.kind === 'copy' && step.messages[0]) return decodeChunks(step.messages[0]);

@@ -1,9 +1,9 @@
 /**
  * The encoding of an image of the committed stream table, from which a node starts instead of restoring a checkpoint (R79). It holds
- * the pages as they are, and all that the table has computed from them, so loading it decodes no stream.
+ * the pages and slots as they are, and all that the table has computed from them, so loading it decodes no stream.
  *
  * An image is a sequence of items, cut into blocks between any two of them. It never leaves its node and is not part of the log
- * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row in the pages does.
+ * format, so it may change in any release. Raise `imageLayout` whenever it does, or the encoding of a row or a slot does.
  */
 
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
@@ -13,7 +13,10 @@ import { readLettersRow, writeLettersRow } from '../groups/letters.ts';
 import { readWindow, writeWindow } from '../groups/limits.ts';
 import { readGroup, readPosition, writeGroup, writePosition } from '../groups/rows.ts';
 import type { PageImage } from '../packedMap.ts';
+import { Block, bytesPerPlace } from '../slots/block.ts';
+import type { QueueSlotsImage } from '../slots/queueSlots.ts';
 import { readErasures, writeErasures } from './erasures.ts';
+import { readFinishLimits, writeFinishLimits } from './finish.ts';
 import {
   readList,
   readNumber,
@@ -28,7 +31,7 @@ import {
 } from './rows.ts';
 import type { TableImage } from './table.ts';
 
-export const imageLayout = 4;
+export const imageLayout = 5;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;
@@ -83,7 +86,9 @@ class BlockReader {
 export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   const blocks = new BlockWriter(blockBytes);
   yield* blocks.item(image.counts, writeCounts);
-  yield* blocks.list(image.streams, writePage);
+  yield* blocks.list(image.streams.pages, writePage);
+  yield* blocks.item(image.streams.slots.length, writeNumber);
+  for (const queue of image.streams.slots) yield* encodeSlots(blocks, queue);
   yield* blocks.list(image.timers.all, writePage);
   yield* blocks.list(image.timers.queue, writePage);
   yield* blocks.item(image.timers.schedules, writeNumber);
@@ -99,7 +104,7 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
 export function* decodeImage(): Reading<TableImage | 'malformed'> {
   const blocks = new BlockReader();
   const counts = yield* blocks.item(readCounts);
-  const streams = yield* blocks.list(readPage);
+  const streams = { pages: yield* blocks.list(readPage), slots: yield* decodeSlots(blocks) };
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
   const schedules = yield* blocks.item(readNumber);
@@ -114,6 +119,22 @@ export function* decodeImage(): Reading<TableImage | 'malformed'> {
   return blocks.done
     ? { counts, streams, timers: { all, queue, schedules }, jobs, forks, producers, groups }
     : 'malformed';
+}
+
+function* encodeSlots(blocks: BlockWriter, queue: QueueSlotsImage): Writing {
+  yield* blocks.item(queue.prefix, writeText);
+  yield* blocks.list(queue.running, writePosition);
+  yield* blocks.list(queue.blocks, writeSlots);
+}
+function* decodeSlots(blocks: BlockReader): Reading<QueueSlotsImage[]> {
+  const queues: QueueSlotsImage[] = [];
+  for (let left = yield* blocks.item(readNumber); left > 0 && blocks.ok; left--)
+    queues.push({
+      prefix: yield* blocks.item(readText),
+      running: yield* blocks.list(readPosition),
+      blocks: yield* blocks.list(readSlots),
+    });
+  return queues;
 }
 
 function* encodeGroup(blocks: BlockWriter, group: GroupImage): Writing {
@@ -198,6 +219,18 @@ function readPage(from: ByteReader): PageImage {
   const bytes = Buffer.allocUnsafeSlow(used.length);
   used.copy(bytes);
   return { size: starts.length - 1, starts, sums, bytes };
+}
+
+function writeSlots(out: ByteWriter, block: Block): void {
+  const { columns, keys, keep } = block.image();
+  writeOptional(out.bytes(columns).bytes(keys), keep ?? null, writeFinishLimits);
+}
+function readSlots(from: ByteReader): Block {
+  const columns = from.bytes();
+  if (columns.length === 0 || columns.length % bytesPerPlace > 0) from.fail();
+  const keys = from.bytes();
+  const keep = readOptional(from, readFinishLimits) ?? undefined;
+  return from.ok ? Block.of({ columns, keys, keep }) : new Block(0, 0);
 }
 
 type Pair = readonly [number, number];

@@ -18,6 +18,8 @@ export const formatOfSupervision = 8;
 export const formatOfJobs = 8;
 /** The first log format whose leaders know the requests that add or complete many jobs (R95). */
 export const formatOfJobBatches = 9;
+/** The first log format that can hold the shorthand for plain jobs (R97). */
+export const formatOfShorthand = 9;
 
 /** The limit for a stream's name, its content type, a producer's id and a `Stream-Seq`. */
 export const maxTextBytes = 255;
@@ -73,6 +75,10 @@ export interface StreamSizes {
   readonly readyStreams: number;
   /** How many rows the committed table keeps decoded. It must be several times `sweepRows`, because a step reads each row repeatedly. */
   readonly cachedRows: number;
+  /** The most slots that share a block (R96). With 0, the table has no slots. */
+  readonly slotsInBlock: number;
+  /** The seed for hashing the ids of jobs. A real node draws its own, so that nobody can choose ids that collide. */
+  readonly hashSeed: number;
 }
 export const streamSizes: StreamSizes = {
   partBytes: 512 * 1024,
@@ -83,6 +89,8 @@ export const streamSizes: StreamSizes = {
   sweepRows: 1_000,
   readyStreams: 20_000,
   cachedRows: 4_000,
+  slotsInBlock: 1_024,
+  hashSeed: 0,
 };
 
 /** Returns why a stream cannot have this name, or null if it can. */

@@ -18,8 +18,8 @@ export function streamWritesOf(batch: Batch): readonly LoggedWrite[] {
 }
 
 /** Whether the leader has logged a reading of the stream clock with this write (R47, R84). */
-export const hasClockReading = ({ steps }: LoggedWrite): boolean =>
-  steps.some(({ head }) => (head.kind === 'position' ? !!head.charge : 'usedAt' in head && head.usedAt > 0));
+export const hasClockReading = ({ storedSteps }: LoggedWrite): boolean =>
+  storedSteps.some(({ head }) => (head.kind === 'position' ? !!head.charge : 'usedAt' in head && head.usedAt > 0));
 
 /** Names a batch by its end and its checksum. */
 export interface BatchName extends Position {
@@ -59,9 +59,9 @@ export class CommittedStreams {
     }
     const writes = streamWritesOf(batch);
     if (writes.length > 0) keepWrites(batch, writes);
-    for (const { steps, firstAt } of writes) {
-      this.table.apply(steps, firstAt);
-      if (steps[0]?.head.kind === 'checkpoint') this.bytesSinceCheckpoint = 0;
+    for (const { storedSteps, firstAt } of writes) {
+      this.table.apply(storedSteps, firstAt);
+      if (storedSteps[0]?.head.kind === 'checkpoint') this.bytesSinceCheckpoint = 0;
     }
     return writes;
   }

@@ -7,16 +7,54 @@
 import type { Lamport } from '../epoch.ts';
 import { varintBytes } from '../formats/bytes.ts';
 import type { Write, WriteTag } from '../formats/write.ts';
-import { type Operation, operationCodec } from './operations.ts';
+import { isShorthand } from '../slots/operations.ts';
+import { expand, stepOfJob } from '../slots/shorthand.ts';
+import { type LoggedOperation, type Operation, operationCodec } from './operations.ts';
 import type { Step } from './steps.ts';
 
-export interface LoggedWrite {
+/** What the leader has logged for a write and, if it has them at hand, the operations that this stands for. */
+export interface Logged {
+  readonly storedSteps: readonly Step<LoggedOperation>[];
+  readonly steps?: readonly Step<Operation>[];
+}
+
+export class LoggedWrite {
   readonly tag: WriteTag;
   /** The Lamport time of its first content. */
   readonly firstAt: Lamport;
   /** Where its contents begin in the batch's bytes. Each content follows its length. */
   readonly contentsAt: number;
-  readonly steps: readonly Step<Operation>[];
+  /** Its steps as they stand in the log. Only the table and the index read these, because they may be shorthand (R97). */
+  readonly storedSteps: readonly Step<LoggedOperation>[];
+  #steps: readonly Step<Operation>[] | undefined;
+
+  constructor(tag: WriteTag, firstAt: Lamport, contentsAt: number, { storedSteps, steps }: Logged) {
+    this.tag = tag;
+    this.firstAt = firstAt;
+    this.contentsAt = contentsAt;
+    this.storedSteps = storedSteps;
+    this.#steps = steps;
+  }
+
+  /** Its operations, with all shorthand expanded. The getters below need not expand it. */
+  get steps(): readonly Step<Operation>[] {
+    this.#steps ??= expand(this.storedSteps, this.firstAt);
+    return this.#steps;
+  }
+  get firstStep(): Step<Operation> {
+    const first = this.storedSteps[0] as Step<LoggedOperation>;
+    return isShorthand(first.head)
+      ? stepOfJob(first.head, first.messages, this.firstAt, 0)
+      : (first as Step<Operation>);
+  }
+  /** The number of messages that it appends to streams. */
+  get messageCount(): number {
+    let count = 0;
+    for (const { head, messages } of this.storedSteps)
+      if (head.kind === 'append') count += messages.length;
+      else if (head.kind === 'addSlots' || head.kind === 'endSlots') count += head.keys.length;
+    return count;
+  }
 }
 
 /** The leader's own writes have the origin 0. This tag tells those for jobs, dead letters and expiries from timers and deadlines. */
@@ -33,10 +71,12 @@ const kept = new WeakMap<Batch, readonly LoggedWrite[]>();
 
 /** The contents of the write must be views of `batch`. */
 export function loggedWriteOf(batch: Buffer, { tag, contents }: Write, firstAt: Lamport): LoggedWrite | 'malformed' {
-  const steps = operationCodec.decode(contents);
+  const storedSteps = operationCodec.decode(contents);
   const [first] = contents;
-  if (steps === 'malformed' || !first) return 'malformed';
-  return { tag, firstAt, contentsAt: first.byteOffset - batch.byteOffset - varintBytes(first.length), steps };
+  if (storedSteps === 'malformed' || !first) return 'malformed';
+  return new LoggedWrite(tag, firstAt, first.byteOffset - batch.byteOffset - varintBytes(first.length), {
+    storedSteps,
+  });
 }
 
 export function keepWrites(batch: Batch, writes: readonly LoggedWrite[]): void {

@@ -23,6 +23,7 @@ import {
   writePosition,
 } from '../groups/rows.ts';
 import { type JobMark, readMark, writeMark } from '../jobs/marks.ts';
+import { type Shorthand, shorthandCodecs } from '../slots/operations.ts';
 import { type Erasures, readErasures, writeErasures } from './erasures.ts';
 import { type FinishLimits, readFinishLimits, writeFinishLimits } from './finish.ts';
 import {
@@ -199,6 +200,9 @@ export type Operation =
   | { readonly kind: 'copy' }
   | { readonly kind: 'copied'; readonly id: StreamId; readonly copy: Copy };
 
+/** What the log holds. Nearly all code sees only the expansion of the shorthand (R97). */
+export type LoggedOperation = Operation | Shorthand;
+
 function readReason(from: ByteReader): RefusalReason {
   const reason = refusalReasons[from.u8()];
   if (!reason) from.fail();
@@ -258,8 +262,9 @@ function readAppend(from: ByteReader): AppendOperation {
   return append;
 }
 
-export const operationCodec = new StepCodec<Operation>({
+export const operationCodec = new StepCodec<LoggedOperation>({
   ...groupOperationCodecs,
+  ...shorthandCodecs,
   append: {
     code: 1,
     hasMessages: true,

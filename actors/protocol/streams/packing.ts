@@ -6,7 +6,7 @@
  * An order that two groups have handled takes about twenty bytes more than its name.
  */
 
-import { ByteReader, type ByteWriter } from '../formats/bytes.ts';
+import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { type Position, readPoint, readPosition, startOf, writePoint, writePosition } from '../groups/rows.ts';
 import { codeOf, readMarkFields, type StoredState, stateOfCode, storedStates, writeMarkFields } from '../jobs/marks.ts';
 import type { Packing } from '../packedMap.ts';
@@ -83,6 +83,12 @@ function write(out: ByteWriter, { row, positions }: Stream): void {
   for (const position of positions)
     if (isAtTail(position, row)) out.varint(position.group);
     else writePosition(out.varint(0), position);
+}
+
+export function encodedOf(stream: Stream): Buffer {
+  const out = new ByteWriter(128);
+  write(out, stream);
+  return out.finish();
 }
 
 function read(from: ByteReader): Stream {
@@ -167,7 +173,13 @@ const weightsOfState = Object.fromEntries(
 ) as Record<StoredState, number[]>;
 
 /** What a row adds to the totals of a range, in the order of the fields of `Totals`. A job also counts for its state. */
-function weightsOf(count: number, truncated: number, bytes: number, passed: number, state?: StoredState): number[] {
+export function weightsOf(
+  count: number,
+  truncated: number,
+  bytes: number,
+  passed: number,
+  state?: StoredState,
+): number[] {
   const weights = (state ? weightsOfState[state] : noWeights).slice();
   weights[0] = 1;
   weights[1] = count > passed ? 1 : 0;

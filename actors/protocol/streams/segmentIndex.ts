@@ -15,6 +15,7 @@ import type { Lamport } from '../epoch.ts';
 import { type Batch, maxBatchBytes } from '../formats/batch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { NumberMap } from '../numberMap.ts';
+import { isShorthand } from '../slots/operations.ts';
 import { streamWritesOf } from './logged.ts';
 import { releaseWrites } from './loggedWrites.ts';
 import { readList, readNumber, type StreamId } from './rows.ts';
@@ -77,23 +78,31 @@ export class SegmentIndex {
     this.from ||= batch.baseLamport;
     const writes = streamWritesOf(batch);
     releaseWrites(batch);
-    for (const { steps, contentsAt, firstAt } of writes) {
+    for (const { storedSteps, contentsAt, firstAt } of writes) {
       const from = new ByteReader(batch.bytes, contentsAt);
-      let i = 0;
-      for (const { head, messages } of steps) {
+      let at = firstAt;
+      const skip = (contents: number): void => {
+        for (let left = contents; left > 0; left--) from.skip(from.varint());
+        at += contents;
+      };
+      /** Lists the next head, with its messages, as an entry of this stream. */
+      const list = (id: StreamId, previous: Lamport, messages: number): void => {
         const begin = from.at;
-        for (let left = 1 + messages.length; left > 0; left--) from.skip(from.varint());
-        const id = head.kind === 'append' ? head.id : firstAt + i;
-        const previous = head.kind === 'append' && head.earlier > 0 ? head.previous : 0;
-        i += 1 + messages.length;
-        if (messages.length === 0) continue;
+        skip(1 + messages);
         const bytes = batch.bytes.subarray(begin, from.at);
         this.#addEntry(id, previous, {
-          tail: firstAt + i - 1,
+          tail: at - 1,
           fileOffset: fileOffset + begin,
           bytes: bytes.length,
           crc: crc32(bytes),
         });
+      };
+      for (const { head, messages } of storedSteps) {
+        if (head.kind === 'addSlots') for (let left = head.keys.length; left > 0; left--) list(at, 0, 1);
+        else if (head.kind === 'endSlots') for (const id of head.ids) list(id, id + 1, 1);
+        else if (messages.length === 0 || isShorthand(head)) skip(1 + messages.length);
+        else if (head.kind === 'append') list(head.id, head.earlier > 0 ? head.previous : 0, messages.length);
+        else list(at, 0, messages.length);
       }
     }
   }

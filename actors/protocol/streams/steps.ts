@@ -22,6 +22,8 @@ interface HeadCodec<Head> {
   readonly hasMessages?: true;
   write(out: ByteWriter, head: Head): void;
   read(from: ByteReader): Head;
+  /** Checks the contents after a head that says what they must be. */
+  fits?(head: Head, messages: readonly Buffer[]): boolean;
 }
 
 export class StepCodec<Head extends Kinded> {
@@ -64,8 +66,9 @@ export class StepCodec<Head extends Kinded> {
       const count = from.varint();
       if (!codec || count > (codec.hasMessages ? contents.length - at : 0)) return 'malformed';
       const head = codec.read(from);
-      if (!from.done) return 'malformed';
-      steps.push({ head, messages: contents.slice(at, at + count) });
+      const messages = contents.slice(at, at + count);
+      if (!from.done || codec.fits?.(head, messages) === false) return 'malformed';
+      steps.push({ head, messages });
       at += count;
     }
     return steps;

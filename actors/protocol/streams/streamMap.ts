@@ -1,11 +1,12 @@
 /** The streams of a table, by name and by id. They are sorted by name, so a prefix is a range. */
 import type { Lamport } from '../epoch.ts';
+import type { StoredState } from '../jobs/marks.ts';
 import { Changes, Overlay } from '../overlay.ts';
-import type { SortedMap } from '../packedMap.ts';
-import { CachedRows } from './cachedRows.ts';
+import type { ReadonlySortedMap, Snapshot } from '../packedMap.ts';
 import { streamSizes } from './limits.ts';
 import { type Stream, streamPacking } from './packing.ts';
 import type { StreamId } from './rows.ts';
+import { type Sample, StoredStreams, type StreamsImage } from './storedStreams.ts';
 
 /** The names from `low` up to but not including `high`. */
 export interface NameRange {
@@ -31,19 +32,19 @@ export interface Totals {
 }
 
 /** The reads that need only the order of the names. */
-export class SortedStreams<Rows extends SortedMap<string, Stream> = SortedMap<string, Stream>> {
-  readonly byName: Rows;
+export class SortedStreams {
+  readonly #byName: ReadonlySortedMap<string, Stream>;
 
-  constructor(byName: Rows) {
-    this.byName = byName;
+  constructor(byName: ReadonlySortedMap<string, Stream>) {
+    this.#byName = byName;
   }
 
   named(name: string): Stream | undefined {
-    return this.byName.get(name);
+    return this.#byName.get(name);
   }
   /** The map must not change while these are being read. */
   *within({ low, high }: NameRange): Iterable<Stream> {
-    for (const stream of this.byName.from(low)) {
+    for (const stream of this.#byName.from(low)) {
       if (stream.row.name >= high) return;
       yield stream;
     }
@@ -58,10 +59,8 @@ export class SortedStreams<Rows extends SortedMap<string, Stream> = SortedMap<st
     return { streams, rest: null };
   }
   totalsOf({ low, high }: NameRange): Totals {
-    const [, streams = 0, withMessages = 0, count = 0, truncated = 0, bytes = 0, passed = 0] = this.byName.sum(
-      low,
-      high,
-    );
+    const sums = this.#byName.sum(low, high);
+    const [, streams = 0, withMessages = 0, count = 0, truncated = 0, bytes = 0, passed = 0] = sums;
     return { streams, withMessages, count, truncated, bytes, passed };
   }
 }
@@ -72,39 +71,75 @@ export interface StreamMap extends SortedStreams {
   delete(stream: Stream): void;
 }
 
-/** The committed streams. */
-export class PackedStreams extends SortedStreams<CachedRows> implements StreamMap {
-  constructor(cachedRows = streamSizes.cachedRows) {
-    super(new CachedRows(cachedRows));
+/** The committed streams. Only this class knows in which form each of them is stored. */
+export class PackedStreams extends SortedStreams implements StreamMap {
+  readonly #stored: StoredStreams;
+
+  constructor(stored = new StoredStreams(streamSizes)) {
+    super(stored);
+    this.#stored = stored;
   }
 
   has(id: StreamId): boolean {
-    return this.byName.hasId(id);
+    return this.#stored.hasId(id);
   }
   get(id: StreamId): Stream | undefined {
-    return this.byName.withId(id);
+    return this.#stored.withId(id);
   }
+  /** Whether there is a stream with exactly this encoding. */
+  holds(encoded: Buffer): boolean {
+    return this.#stored.holds(encoded);
+  }
+  /** The records of jobs in one state. It decodes no other stream. */
+  inState({ low, high }: NameRange, state: StoredState): Iterable<Stream> {
+    return this.#stored.inState(low, high, state);
+  }
+  /** Streams that stand for all of them, from at most `maxPages` pages of rows. With `isWeighed`, large ones are not missed. */
+  sample(maxPages: number, isWeighed: boolean): Iterable<Sample> {
+    return this.#stored.sample(maxPages, isWeighed);
+  }
+  /** The approximate size of all streams in their packed encoding. */
+  get packedBytes(): number {
+    return this.#stored.packedBytes;
+  }
+
   set(stream: Stream, encoded?: Buffer): void {
-    if (encoded) this.byName.setEncoded(stream, encoded);
-    else this.byName.set(stream);
+    if (encoded) this.#stored.setEncoded(stream, encoded);
+    else this.#stored.set(stream);
   }
-  delete({ row }: Stream): void {
-    this.byName.delete(row.name);
+  delete(stream: Stream): void {
+    this.#stored.remove(stream);
+  }
+
+  draft(): DraftStreams {
+    return new DraftStreams(this, new Overlay(this.#stored, streamPacking));
+  }
+  snapshot(): Snapshot<SortedStreams> {
+    const { image, release } = this.#stored.snapshot();
+    return { image: new SortedStreams(image), release };
+  }
+  image(): Snapshot<StreamsImage> {
+    return this.#stored.image();
+  }
+  load(image: StreamsImage): void {
+    this.#stored.load(image);
   }
 }
 
 /** The committed streams with the leader's uncommitted changes on top. */
-export class DraftStreams extends SortedStreams<Overlay<Stream>> implements StreamMap {
+export class DraftStreams extends SortedStreams implements StreamMap {
   readonly #below: PackedStreams;
+  readonly #byName: Overlay<Stream>;
   readonly #byId = new Changes<StreamId, Stream>();
 
-  constructor(below: PackedStreams) {
-    super(new Overlay(below.byName, streamPacking));
+  constructor(below: PackedStreams, byName: Overlay<Stream>) {
+    super(byName);
     this.#below = below;
+    this.#byName = byName;
   }
   begin(at: Lamport, appliedTo: Lamport): void {
     this.#byId.begin(at, appliedTo);
-    this.byName.begin(at, appliedTo);
+    this.#byName.begin(at, appliedTo);
   }
 
   get(id: StreamId): Stream | undefined {
@@ -112,10 +147,10 @@ export class DraftStreams extends SortedStreams<Overlay<Stream>> implements Stre
   }
   set(stream: Stream): void {
     this.#byId.change(stream.row.id, stream);
-    this.byName.set(stream);
+    this.#byName.set(stream);
   }
   delete({ row }: Stream): void {
     this.#byId.change(row.id, undefined);
-    this.byName.delete(row.name);
+    this.#byName.delete(row.name);
   }
 }

@@ -9,7 +9,7 @@
  * - Writes are applied in the order of the log, each once. A draft is never behind its committed table.
  * - A name belongs to one row at a time. A stream's id and name never change, and its count never decreases.
  * - `size`, `expiring`, the sizes of the kept streams and the numbers of forks are sums over the rows of the streams, and so is all that a group counts
- *   (group.ts). They stay right because every change to a row goes through `#replace`.
+ *   (group.ts). They stay right because every change to a row goes through `#recount`.
  * - `producerCount` is the number of producers. Timers and producers belong to streams that the table has, and that are not deleted.
  */
 
@@ -21,7 +21,10 @@ import { Activity } from '../jobs/activity.ts';
 import type { JobMark } from '../jobs/marks.ts';
 import { type JobsImage, JobTable, rowAt } from '../jobs/table.ts';
 import { invariant } from '../logicalLog.ts';
-import type { PackedMap, PageImage, Snapshot, SortedMap } from '../packedMap.ts';
+import type { PackedMap, Snapshot, SortedMap } from '../packedMap.ts';
+import { SlotChanges } from '../slots/applying.ts';
+import { isShorthand, type Shorthand } from '../slots/operations.ts';
+import { jobCountOf, stepOfJob, timesPerJobOf } from '../slots/shorthand.ts';
 import { type Erasures, withErasure } from './erasures.ts';
 import { finishOf } from './finish.ts';
 import { type StreamSizes, streamSizes } from './limits.ts';
@@ -30,6 +33,7 @@ import type {
   CheckpointedStream,
   CheckpointOperation,
   DeleteOperation,
+  LoggedOperation,
   Operation,
   TruncateOperation,
 } from './operations.ts';
@@ -47,7 +51,8 @@ import {
 } from './rows.ts';
 import { copyAheadOf, copyOverheadOf } from './space.ts';
 import { bytesOf, type Step } from './steps.ts';
-import { DraftStreams, PackedStreams, SortedStreams, type StreamMap } from './streamMap.ts';
+import { StoredStreams, type StreamsImage } from './storedStreams.ts';
+import { type DraftStreams, PackedStreams, type StreamMap } from './streamMap.ts';
 import { type Timer, type TimersImage, TimerTable } from './timers.ts';
 
 const noProducers: ReadonlyMap<string, ProducerRow> = new Map();
@@ -77,7 +82,7 @@ type Counts = Pick<
 /** All that a committed table holds, in a form that image.ts can encode while the table changes (R79). */
 export interface TableImage {
   readonly counts: Counts;
-  readonly streams: readonly PageImage[];
+  readonly streams: StreamsImage;
   readonly timers: TimersImage;
   readonly jobs: JobsImage;
   readonly forks: readonly (readonly [source: StreamId, count: number])[];
@@ -95,6 +100,8 @@ export class StreamTable {
   /** If this is a draft, the committed table that it builds on. */
   readonly #base: StreamTable | undefined;
   readonly sizes: StreamSizes;
+  /** Only a committed table has slots. */
+  readonly #slotChanges: SlotChanges | undefined;
   readonly #producers = new Map<StreamId, Map<string, ProducerRow>>();
   /** The number of forks of each stream that has any. */
   readonly #forks: Map<StreamId, number>;
@@ -118,11 +125,20 @@ export class StreamTable {
   constructor(sizes: StreamSizes = streamSizes, base?: StreamTable) {
     this.sizes = sizes;
     this.#base = base;
-    this.streams = base ? new DraftStreams(base.streams as PackedStreams) : new PackedStreams(sizes.cachedRows);
+    const stored = base ? undefined : new StoredStreams(sizes);
+    this.streams = base?.stored.draft() ?? new PackedStreams(stored);
     this.groups = new GroupTable(this.streams, sizes, base?.groups);
     this.timers = new TimerTable(base?.timers);
     this.jobs = new JobTable(base?.jobs);
     this.activity = new Activity(this.groups);
+    this.#slotChanges =
+      stored &&
+      new SlotChanges(stored.slots, {
+        groups: this.groups,
+        activity: this.activity,
+        recount: (before, after) => this.#recount(before, after),
+        forget: (id) => this.#dropDependants(id),
+      });
     this.#forks = new Map(base ? base.#forks : []);
     if (!base) return;
     for (const [id, producers] of base.#producers) this.#producers.set(id, new Map(producers));
@@ -137,6 +153,12 @@ export class StreamTable {
   /** A table that can run ahead of this one, and shares its rows. This one must get the same writes, and no others. */
   draft(): StreamTable {
     return new StreamTable(this.sizes, this);
+  }
+
+  /** The streams, with the reads that only a committed table has. */
+  get stored(): PackedStreams {
+    invariant(this.streams instanceof PackedStreams, 'R43', 'a draft was taken for a committed table');
+    return this.streams;
   }
 
   get(id: StreamId): StreamRow | undefined {
@@ -164,7 +186,7 @@ export class StreamTable {
 
   /** The approximate size of a checkpoint. Only a committed table knows it. */
   get checkpointBytes(): number {
-    const rows = (this.streams as PackedStreams).byName.pages.bytes + bytesInCheckpoint.row * this.size;
+    const rows = this.stored.packedBytes + bytesInCheckpoint.row * this.size;
     const timers = (this.timers.all as PackedMap<string, Timer>).bytes;
     const letters = this.groups.all.reduce((sum, group) => sum + group.letters.taken.size, 0);
     return rows + timers + bytesInCheckpoint.producer * this.producerCount + bytesInCheckpoint.letter * letters;
@@ -172,23 +194,23 @@ export class StreamTable {
 
   /** The streams and timers as they are now, for a read that takes several turns. Only a committed table has them. */
   snapshot(): TableSnapshot {
-    const streams = new SortedStreams((this.streams as PackedStreams).byName.pages.snapshot());
+    const streams = this.stored.snapshot();
     const timers = (this.timers.all as PackedMap<string, Timer>).snapshot();
     const release = (): void => {
-      streams.byName.release();
+      streams.release();
       timers.release();
     };
-    return { streams, timers, release };
+    return { streams: streams.image, timers, release };
   }
 
   /** Only a committed table has an image, or loads one. */
   image(): Snapshot<TableImage> {
-    const streams = (this.streams as PackedStreams).byName.pages.snapshot();
+    const streams = this.stored.image();
     const timers = this.timers.image();
     const jobs = this.jobs.image();
     const image: TableImage = {
       counts: this.#counts,
-      streams: streams.pages,
+      streams: streams.image,
       timers: timers.image,
       jobs: jobs.image,
       forks: [...this.#forks],
@@ -205,7 +227,7 @@ export class StreamTable {
   load(image: TableImage): void {
     invariant(this.appliedTo === 0, 'R79', 'only an empty table can load an image');
     Object.assign(this, image.counts);
-    (this.streams as PackedStreams).byName.load(image.streams);
+    this.stored.load(image.streams);
     this.timers.load(image.timers);
     this.jobs.load(image.jobs);
     for (const [source, count] of image.forks) this.#forks.set(source, count);
@@ -220,7 +242,7 @@ export class StreamTable {
   }
 
   /** Applies the operations of one write, whose first content has the Lamport time `firstAt`. */
-  apply(steps: readonly Step<Operation>[], firstAt: Lamport): void {
+  apply(steps: readonly Step<LoggedOperation>[], firstAt: Lamport): void {
     invariant(firstAt > this.appliedTo, 'R43', 'the table got a write twice, or out of order');
     if (this.#base) {
       (this.streams as DraftStreams).begin(firstAt, this.#base.appliedTo);
@@ -229,10 +251,23 @@ export class StreamTable {
     }
     let at = firstAt;
     for (const { head, messages } of steps) {
-      this.#applyOne(head, messages, at);
+      if (isShorthand(head)) this.#applyShorthand(head, messages, at);
+      else this.#applyOne(head, messages, at);
       at += 1 + messages.length;
     }
     this.appliedTo = at - 1;
+  }
+
+  #applyShorthand(shorthand: Shorthand, contents: readonly Buffer[], at: Lamport): void {
+    const { kind, time } = shorthand;
+    if (kind !== 'leaseSlots') this.firstTime ||= time;
+    if (kind === 'dropSlots') this.#erased(at, time);
+    for (let job = 0; job < jobCountOf(shorthand); job++) {
+      if (this.#slotChanges?.apply(shorthand, contents, at, job)) continue;
+      const { head, messages } = stepOfJob(shorthand, contents, at, job);
+      this.#applyOne(head, messages, at + job * timesPerJobOf(shorthand));
+    }
+    if (kind === 'dropSlots') this.#erased(at + contents.length, time);
   }
 
   #applyOne(head: Operation, messages: readonly Buffer[], at: Lamport): void {
@@ -327,12 +362,16 @@ export class StreamTable {
   }
 
   #delete({ id, removed }: DeleteOperation): void {
-    this.#dropProducers(id);
-    this.timers.removeAll(id);
+    this.#dropDependants(id);
     for (const group of this.groups.all) group.forget(id, this.clock);
     const before = removed.includes(id) ? undefined : this.streams.get(id);
     if (before) this.#replace(before, { row: { ...before.row, isDeleted: true, job: null }, positions: [] });
     for (const each of removed) this.#replace(this.streams.get(each), undefined);
+  }
+
+  #dropDependants(id: StreamId): void {
+    this.#dropProducers(id);
+    this.timers.removeAll(id);
   }
 
   #truncate({ id, cut, bytes, settledBytes }: TruncateOperation): void {
@@ -380,10 +419,10 @@ export class StreamTable {
     }
     for (const stream of streams) this.#restore(stream, stream.producers);
     // A running node has all of these already, and need not decode them.
-    const own = this.streams as PackedStreams;
+    const own = this.stored;
     let isKnown = true;
     for (const { encoded, producers, decode } of packedIn(packed)) {
-      isKnown &&= own.byName.pages.holds(encoded);
+      isKnown &&= own.holds(encoded);
       if (!isKnown || producers.length > 0) this.#restore(decode(), producers, encoded);
     }
     // Without the stream, a node would skip the write that fires or cancels the timer, and keep it for ever.
@@ -402,7 +441,6 @@ export class StreamTable {
     if (before) this.#replace(before, { row: { ...before.row, ...fieldsOf(before.row) }, positions: before.positions });
   }
 
-  /** Every change to a stream goes through here, so that all that follows from the rows stays right. */
   #replace(before: Stream | undefined, after: Stream | undefined, encoded?: Buffer): void {
     if (before && after) {
       invariant(after.row.id === before.row.id, 'R43', 'two streams have the same name');
@@ -410,6 +448,10 @@ export class StreamTable {
     }
     if (after) this.streams.set(after, encoded);
     else if (before) this.streams.delete(before);
+    this.#recount(before, after);
+  }
+  /** Every change to a stream goes through here, so that all that follows from the rows stays right. */
+  #recount(before: Stream | undefined, after: Stream | undefined): void {
     if (before) this.#count(before.row, -1);
     if (after) this.#count(after.row, 1);
     invariant(this.size >= this.expiring && this.expiring >= 0, 'R49', 'the table removed a row that it did not have');

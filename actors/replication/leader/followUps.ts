@@ -1,9 +1,10 @@
 /** Collects the operations that the leader adds to a batch for jobs, dead letters and expired streams (R89, R90, R47), and makes writes of them. */
 import type { Lamport } from '../../protocol/epoch.ts';
 import { beginWrite, type EncodedWrite, streamsMark, type Write, type WriteKey } from '../../protocol/formats/write.ts';
+import { fold } from '../../protocol/slots/shorthand.ts';
 import type { Journal } from '../../protocol/streams/journal.ts';
 import { momentAt, type StreamMoment } from '../../protocol/streams/lifetime.ts';
-import type { StreamLimits } from '../../protocol/streams/limits.ts';
+import { formatOfShorthand, type StreamLimits } from '../../protocol/streams/limits.ts';
 import { followUpTag } from '../../protocol/streams/loggedWrites.ts';
 import { type Operation, operationCodec } from '../../protocol/streams/operations.ts';
 import { bytesOf, type Step } from '../../protocol/streams/steps.ts';
@@ -20,6 +21,7 @@ export class FollowUps implements Journal {
   readonly table: StreamTable;
   readonly limits: StreamLimits;
   moment: StreamMoment;
+  readonly #firstAt: Lamport;
   readonly #apply: Apply;
   readonly #steps: Step<Operation>[] = [];
 
@@ -27,6 +29,7 @@ export class FollowUps implements Journal {
     this.table = table;
     this.limits = limits;
     this.moment = moment;
+    this.#firstAt = moment.at;
     this.#apply = apply;
   }
 
@@ -39,17 +42,27 @@ export class FollowUps implements Journal {
 
   get writes(): EncodedWrite[] {
     const writes: EncodedWrite[] = [];
-    for (let i = 0; i < this.#steps.length; i += stepsInWrite)
-      writes.push(encodedWriteOf(followUp, undefined, this.#steps.slice(i, i + stepsInWrite), this.moment));
+    let at = this.#firstAt;
+    for (let i = 0; i < this.#steps.length; i += stepsInWrite) {
+      const write = encodedWriteOf(
+        followUp,
+        undefined,
+        this.#steps.slice(i, i + stepsInWrite),
+        momentAt(this.moment, at),
+      );
+      writes.push(write);
+      at += write.count;
+    }
     return writes;
   }
 }
 
+/** The moment is that of the first step. */
 export function encodedWriteOf(
   submitted: Pick<Write, 'tag' | 'seen' | 'physicalSeconds'>,
   key: WriteKey | undefined,
   steps: readonly Step<Operation>[],
-  { now }: StreamMoment,
+  { at, now, format }: StreamMoment,
 ): EncodedWrite {
   const { tag, seen } = submitted;
   const physicalSeconds = now > 0 ? now / 1000 : submitted.physicalSeconds; // A search by time compares these (R75).
@@ -60,8 +73,9 @@ export function encodedWriteOf(
     bytes += usualHeadBytes + bytesOf(messages);
   }
   const out = beginWrite({ tag, stream: streamsMark, seen, physicalSeconds, key, run: undefined }, count, bytes);
+  const storedSteps = format >= formatOfShorthand ? fold(steps, at) : steps;
   // A checkpoint may share lists with the draft, which goes on changing them.
-  const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, contentsAt: out.length };
-  operationCodec.write(out, steps);
+  const decided = steps[0]?.head.kind === 'checkpoint' ? undefined : { steps, storedSteps, contentsAt: out.length };
+  operationCodec.write(out, storedSteps);
   return { bytes: out.finish(), tag, count, key, decided };
 }

@@ -6,7 +6,7 @@
 import { isError, type StreamsFacade, type StreamsView } from '../../../actors/facade.ts';
 import { frameBytes } from '../../../actors/protocol/formats/record.ts';
 import { oldestErasuresFrom } from '../../../actors/protocol/streams/erasures.ts';
-import { type PackedStreams, rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
+import { rangeBelow } from '../../../actors/protocol/streams/streamMap.ts';
 
 /** A message that is written alone has its own frame, batch, stream name and idempotency key, and then a lease and a receipt. */
 const maxOverheadBytes = 1024;
@@ -36,7 +36,7 @@ function usedBytesOf({ table }: StreamsView): number {
     bytes + table.checkpointBytes + maxOverheadBytes * (Math.max(streams, count - truncated) + table.timers.size);
   if (streams === table.size) return used;
   // The totals leave out deleted streams, whose messages are still in use by their forks.
-  for (const { value, factor } of (table.streams as PackedStreams).byName.pages.sample(sampledPages))
+  for (const { value, factor } of table.stored.sample(sampledPages, false))
     if (value.row.isDeleted) used += factor * (value.row.bytes + maxOverheadBytes * value.row.count);
   return used;
 }

@@ -5,9 +5,7 @@ import { storedStates } from '../../../actors/protocol/jobs/marks.ts';
 import { prefixOf, queueNameOf, queueNamePattern } from '../../../actors/protocol/jobs/names.ts';
 import { isActive, queueNamed } from '../../../actors/protocol/jobs/state.ts';
 import type { PackedMap } from '../../../actors/protocol/packedMap.ts';
-import { sumOfBytes } from '../../../actors/protocol/streams/packing.ts';
 import { copyOverheadOf } from '../../../actors/protocol/streams/space.ts';
-import type { PackedStreams } from '../../../actors/protocol/streams/streamMap.ts';
 import type { Timer } from '../../../actors/protocol/streams/timers.ts';
 import type { KeptPrefix, Removal } from './spaceView.ts';
 
@@ -49,8 +47,7 @@ export function largestPrefixes(table: Table, sizes: readonly PrefixSize[], mayR
 
 /** Rows and timers count too, because every checkpoint holds them. */
 function* sizesIn(table: Table): Iterable<readonly [name: string, bytes: number]> {
-  const rows = (table.streams as PackedStreams).byName.pages;
-  for (const { value, bytes, factor } of rows.sample(maxPages.streams, sumOfBytes)) {
+  for (const { value, bytes, factor } of table.stored.sample(maxPages.streams, true)) {
     const kept = table.keptBytesOf(value.row);
     yield [value.row.name, factor * (bytes + (kept > 0 ? kept + copyOverheadOf(value.row) : 0))];
   }

@@ -9,6 +9,7 @@ import type { CommitAdvanced } from '../../../actors/runtime/events.ts';
 import type { AccessOptions, NamedToken } from '../../../http/auth/access.ts';
 import { createHttpServer, type HttpServer } from '../../../http/server.ts';
 import { type ClusterOptions, type Ending, SimulatedCluster } from '../../support/simulatedCluster.ts';
+import { Expansion } from '../slots/expansion.ts';
 import { isByDeadline, Leases, type LeaseWatch } from './leases.ts';
 import type { Link, Server } from './link.ts';
 import { Host } from './scheduler.ts';
@@ -42,6 +43,7 @@ export class Nodes {
   readonly urls: readonly string[];
   readonly links = new Set<Link>();
   readonly leases: Leases;
+  readonly expansion = new Expansion(() => this.cluster, 4);
   /** The token that has all rights, if the nodes need one. */
   readonly apiToken: string | undefined;
   readonly #access: AccessOptions;
@@ -63,7 +65,8 @@ export class Nodes {
         began: (id) => this.#began(id),
         ended: (id, how) => this.#ended(id, how),
         line: ({ event, node, fields }) => event === 'leader_elected' && fields.leader === node && this.#elected(node),
-        event: (_, target, event) => {
+        event: (id, target, event) => {
+          this.expansion.event(id, target, event);
           if (target === 'ingress' && event.type === 'commit.advanced')
             for (const batch of (event as unknown as CommitAdvanced).batches) this.#committed(batch);
         },

@@ -14,11 +14,12 @@ import { formatOfTimers } from '../../../actors/protocol/streams/limits.ts';
 import { type LoggedWrite, streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import { isFollowUp } from '../../../actors/protocol/streams/loggedWrites.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
-import { StreamTable } from '../../../actors/protocol/streams/table.ts';
+import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
 import type { Expiry, StreamMessage } from '../../history/streamHistory.ts';
 import type { Invariants } from '../../support/invariants.ts';
 import { contentsOf } from '../../support/streamWorld.ts';
 import { miscountsOf } from '../../support/tableAudit.ts';
+import { tableWithoutSlots } from '../../support/tableReadings.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import { LetterLedger } from '../groups/letterLedger.ts';
 import { TimerLedger } from '../timers/ledger.ts';
@@ -33,7 +34,8 @@ const describe = (table: StreamTable): string => JSON.stringify(contentsOf(table
 /** What follows from the first `batches` of the committed log. */
 class Replayed {
   batches = 0;
-  readonly table = new StreamTable();
+  /** It has no slots, and gets only the expansion of shorthand. So the nodes' tables are compared with what those stand for (R96, R97). */
+  readonly table = tableWithoutSlots();
   /** The table after each batch that may have changed it. */
   readonly tables = [{ index: 0 as Index, contents: describe(this.table) }];
   /** The messages of every stream that has existed, including inherited ones. */
@@ -64,13 +66,17 @@ class Replayed {
     if (!isFollowUp(write.tag)) return this.#apply(write, appendedAt, now);
     for (let i = 0, { firstAt } = write; i < write.steps.length; ) {
       const steps = write.steps.slice(i, i + (write.steps[i + 1]?.head.kind === 'append' ? 2 : 1));
-      this.#apply({ ...write, steps, firstAt }, appendedAt, now);
+      this.#apply({ tag: write.tag, steps, firstAt }, appendedAt, now);
       i += steps.length;
       for (const { messages } of steps) firstAt += 1 + messages.length;
     }
   }
 
-  #apply({ tag, steps, firstAt }: LoggedWrite, appendedAt: number, now: number): void {
+  #apply(
+    { tag, steps, firstAt }: Pick<LoggedWrite, 'tag' | 'steps' | 'firstAt'>,
+    appendedAt: number,
+    now: number,
+  ): void {
     const [first] = steps;
     if (!first || first.head.kind === 'checkpoint') return;
     const signature = signatureOfLogged(first, this.table);

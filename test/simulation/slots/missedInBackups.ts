@@ -1,0 +1,19 @@
+/** A seeded bug: a backup skips the shorthand in the log, instead of expanding it. */
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { isShorthand } from '../../../actors/protocol/slots/operations.ts';
+import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
+import * as real from '../../../http/streams/prefixReader.ts';
+
+export * from '../../../http/streams/prefixReader.ts';
+
+const hasShorthand = (batch: Batch): boolean =>
+  streamWritesOf(batch).some(({ storedSteps }) => storedSteps.some(({ head }) => isShorthand(head)));
+
+export const messagesBelow: typeof real.messagesBelow = (view, prefix, batches, after, upTo) =>
+  real.messagesBelow(
+    view,
+    prefix,
+    batches.filter((batch) => !hasShorthand(batch)),
+    after,
+    upTo,
+  );

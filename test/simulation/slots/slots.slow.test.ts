@@ -1,0 +1,70 @@
+/** Slots and shorthand in a cluster (R96, R97). The simulations of the library and of full disks compare them with their expansion too. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { StreamsView } from '../../../actors/facade.ts';
+import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
+import type { Step } from '../../../actors/protocol/streams/steps.ts';
+import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
+import { byDepth } from '../../support/seeds.ts';
+import { readingsOf, slotCountOf } from '../../support/tableReadings.ts';
+import { ArchiveStory } from '../archive/story.ts';
+import { copyWith } from '../bugs/mutant.ts';
+import { batchOf, noCleanup, step } from '../jobs/queueWorld.ts';
+import { SlotWorld } from './slotWorld.ts';
+
+const Slots = suite('slots in a cluster');
+
+// The even seeds have an archive.
+for (let seed = 1; seed <= byDepth({ quick: 2, ci: 2, full: 60 }); seed++)
+  Slots(`read like their expansion through failovers, restarts, trims and erasure, seed ${seed}`, async () => {
+    const world = SlotWorld.of(seed);
+    assert.equal(await world.play(120), []);
+    assert.ok(world.expansion.comparedSlots > 200, `only ${world.expansion.comparedSlots} slots were compared`);
+  });
+
+Slots('are all there after a restore from the archive', () => {
+  const story = new ArchiveStory({ voters: [1] }).begin();
+  const table = (): StreamTable => (story.cluster.node(1).facade.streams.view() as StreamsView).table as StreamTable;
+  const ask = (request: Step<StreamRequest>): unknown =>
+    story.answerTo((settle) => {
+      const write = { contents: requestCodec.encode([request]), timeoutMs: 2000, isStreams: true as const };
+      story.cluster.ask(1, 'ingress', { type: 'write.requested', request: write, settle });
+    });
+  ask(step({ kind: 'putQueue', name: 'q', keep: noCleanup, isRestoring: null }));
+  ask(batchOf('a', 'b', 'c', 'd'));
+  const group = table().groups.named('q')!;
+  ask(step({ kind: 'claim', group: group.row.id, worker: 'w', max: 1, leases: 3, isShared: true, isSupervised: true }));
+  const receipts = Array.from(group.held.values(), ({ stream, lease }) => ({
+    stream,
+    lease: lease!.number,
+    offset: stream + 1,
+    count: 1,
+  }));
+  ask(step({ kind: 'completeJobs', queue: 'q', receipts: receipts.slice(1) }, { state: 'done' }, { state: 'done' }));
+  story.run(5_000);
+  const read = () => [
+    readingsOf(table()).rows,
+    readingsOf(table()).queues,
+    ...['a', 'c', 'd'].map((id) => story.stream(1, `jobs/q/${id}`)),
+  ];
+  const before = read();
+  assert.equal([slotCountOf(table()), before.slice(2).map((messages) => messages.length)], [4, [1, 2, 1]]);
+  story.replaceWithRestored(1, story.audit.current!, null);
+  assert.equal(read(), before);
+  assert.equal(story.verdict(), []);
+});
+
+for (const [bug, replaces, found] of [
+  ['missedInListings', 'actors/protocol/streams/storedStreams', /^I39.*queues/],
+  ['missedInBackups', 'http/streams/prefixReader', /^I39.*a backup/],
+] as const)
+  Slots(`the simulation finds the seeded bug ${bug}`, async () => {
+    const folder = 'test/simulation/slots';
+    const { script, remove } = copyWith(new Map([[`${replaces}.js`, `${folder}/${bug}.js`]]), `${folder}/play.js`);
+    const { stdout } = await promisify(execFile)(process.execPath, [script]).finally(remove);
+    assert.match(stdout, found);
+  });
+
+Slots.run();
