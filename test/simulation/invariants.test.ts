@@ -5,6 +5,7 @@ import { type Epoch, epochOf } from '../../actors/protocol/epoch.ts';
 import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { type InvariantNumber, Invariants, invariants, type Written } from '../support/invariants.ts';
 import { seededBugs } from './bugs/table.ts';
+import { slotBugs } from './slots/seededBugs.ts';
 
 const Forged = suite('invariants');
 
@@ -276,7 +277,7 @@ Forged('are each violated here or by a seeded bug', () => {
   assert.equal(Object.keys(forgeries).concat(ofTheRun).sort(), Object.keys(invariants).sort());
   for (const invariant of ofTheRun)
     assert.ok(
-      seededBugs.some(({ shows }) => shows.source.split(':')[0] === `^${invariant}`),
+      [...seededBugs, ...slotBugs].some(({ shows }) => shows.source.split(':')[0] === `^${invariant}`),
       invariant,
     );
 });

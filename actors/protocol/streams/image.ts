@@ -32,6 +32,8 @@ import {
 import type { TableImage } from './table.ts';
 
 export const imageLayout = 5;
+/** The layout of 0.11.0. A node reads that too, so that its first start after the upgrade is quick. */
+export const layoutWithoutSlots = 4;
 
 /** Yields each block when it is full. */
 type Writing = Generator<Buffer, void>;
@@ -101,10 +103,11 @@ export function* encodeImage(image: TableImage, blockBytes: number): Writing {
   yield blocks.endBlock();
 }
 
-export function* decodeImage(): Reading<TableImage | 'malformed'> {
+export function* decodeImage(layout = imageLayout): Reading<TableImage | 'malformed'> {
   const blocks = new BlockReader();
   const counts = yield* blocks.item(readCounts);
-  const streams = { pages: yield* blocks.list(readPage), slots: yield* decodeSlots(blocks) };
+  const pages = yield* blocks.list(readPage);
+  const streams = { pages, slots: layout === layoutWithoutSlots ? [] : yield* decodeSlots(blocks) };
   const all = yield* blocks.list(readPage);
   const queue = yield* blocks.list(readPage);
   const schedules = yield* blocks.item(readNumber);

@@ -14,7 +14,7 @@ import { crc32 } from 'node:zlib';
 import type { Disk, DiskFile, DiskOutcome } from '../../ports.ts';
 import type { Index } from '../../protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../../protocol/formats/bytes.ts';
-import { decodeImage, imageLayout } from '../../protocol/streams/image.ts';
+import { decodeImage, imageLayout, layoutWithoutSlots } from '../../protocol/streams/image.ts';
 import type { BatchName } from '../../protocol/streams/logged.ts';
 import type { TableImage } from '../../protocol/streams/table.ts';
 import { type Task, wait } from '../../protocol/task.ts';
@@ -22,7 +22,8 @@ import { type Task, wait } from '../../protocol/task.ts';
 export const imageName = (index: Index): string => `index-${String(index).padStart(20, '0')}`;
 export const isImageName = (name: string): boolean => /^index-\d{20}$/.test(name);
 
-const magic = 0x1a6e_0000 + imageLayout;
+/** The number of the image's layout is added to this. */
+const magic = 0x1a6e_0000;
 export const imageHeaderBytes = 512;
 export const blockHeaderBytes = 8;
 
@@ -36,16 +37,25 @@ export interface ImageHeader extends Owner {
   /** The last batch that the table has applied. It was committed. */
   readonly batch: BatchName;
   readonly bytesSinceCheckpoint: number;
+  /** Default: the newest. */
+  readonly layout?: number;
 }
 
-function encodeHeader({ clusterId, incarnation, boot, batch, bytesSinceCheckpoint }: ImageHeader): Buffer {
+function encodeHeader(header: ImageHeader): Buffer {
+  const { clusterId, incarnation, boot, batch, bytesSinceCheckpoint, layout = imageLayout } = header;
   const out = new ByteWriter().text(clusterId).text(incarnation).varint(boot);
   const fields = out.varint(batch.epoch).varint(batch.index).u32(batch.crc).varint(bytesSinceCheckpoint).finish();
-  return new ByteWriter().u32(magic).u32(crc32(fields)).u32(fields.length).raw(fields).finish();
+  return new ByteWriter()
+    .u32(magic + layout)
+    .u32(crc32(fields))
+    .u32(fields.length)
+    .raw(fields)
+    .finish();
 }
 function decodeHeader(bytes: Buffer): ImageHeader | null {
   const frame = new ByteReader(bytes);
-  if (frame.u32() !== magic) return null;
+  const layout = frame.u32() - magic;
+  if (layout !== imageLayout && layout !== layoutWithoutSlots) return null;
   const crc = frame.u32();
   const fields = frame.raw(frame.u32());
   const from = new ByteReader(fields);
@@ -55,6 +65,7 @@ function decodeHeader(bytes: Buffer): ImageHeader | null {
     boot: from.varint(),
     batch: { epoch: from.varint(), index: from.varint(), crc: from.u32() },
     bytesSinceCheckpoint: from.varint(),
+    layout,
   };
   return from.done && crc32(fields) === crc ? header : null;
 }
@@ -86,8 +97,8 @@ export class ImageFile {
     return this.#write(0, [encodeHeader(header)]);
   }
 
-  *readTable({ batch }: ImageHeader): Task<TableImage | null> {
-    const decoding = decodeImage();
+  *readTable({ batch, layout }: ImageHeader): Task<TableImage | null> {
+    const decoding = decodeImage(layout);
     let step = decoding.next();
     let offset = imageHeaderBytes;
     let chain = batch.crc;

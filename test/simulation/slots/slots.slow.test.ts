@@ -12,6 +12,7 @@ import { readingsOf, slotCountOf } from '../../support/tableReadings.ts';
 import { ArchiveStory } from '../archive/story.ts';
 import { copyWith } from '../bugs/mutant.ts';
 import { batchOf, noCleanup, step } from '../jobs/queueWorld.ts';
+import { slotBugs } from './seededBugs.ts';
 import { SlotWorld } from './slotWorld.ts';
 
 const Slots = suite('slots in a cluster');
@@ -56,15 +57,12 @@ Slots('are all there after a restore from the archive', () => {
   assert.equal(story.verdict(), []);
 });
 
-for (const [bug, replaces, found] of [
-  ['missedInListings', 'actors/protocol/streams/storedStreams', /^I39.*queues/],
-  ['missedInBackups', 'http/streams/prefixReader', /^I39.*a backup/],
-] as const)
-  Slots(`the simulation finds the seeded bug ${bug}`, async () => {
+for (const { file, replaces, shows } of slotBugs)
+  Slots(`the simulation finds the seeded bug ${file}`, async () => {
     const folder = 'test/simulation/slots';
-    const { script, remove } = copyWith(new Map([[`${replaces}.js`, `${folder}/${bug}.js`]]), `${folder}/play.js`);
+    const { script, remove } = copyWith(new Map([[`${replaces}.js`, `${folder}/${file}.js`]]), `${folder}/play.js`);
     const { stdout } = await promisify(execFile)(process.execPath, [script]).finally(remove);
-    assert.match(stdout, found);
+    assert.match(stdout, shows);
   });
 
 Slots.run();
