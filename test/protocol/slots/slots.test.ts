@@ -29,6 +29,9 @@ import { differencesOf, listingsOf, slotCountOf, tableWithoutSlots } from '../..
 const bytesOf = (steps: readonly Step<LoggedOperation>[]): string[] =>
   operationCodec.encode(steps).map((content) => content.toString('hex'));
 
+/** A field that is undefined counts as missing. */
+const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+
 function reloaded(table: StreamTable): StreamTable {
   const decoding = decodeImage();
   let result = decoding.next();
@@ -195,8 +198,7 @@ Slots('read like rows and are delivered in the same order, whatever happens to t
       assert.equal(progressOf(withSlots, now), progressOf(table, now), where);
       if (move % 5 > 0) continue;
       if (move % 15 === 0) {
-        assert.equal(JSON.stringify(listingsOf(held.snapshot).totals), JSON.stringify(held.listings.totals), where);
-        assert.equal(listingsOf(held.snapshot).rows.map(idAndTail), held.listings.rows.map(idAndTail), where);
+        assert.equal(asJson(listingsOf(held.snapshot)), asJson(held.listings), where);
         held.snapshot.release();
         assert.equal(differencesOf(reloaded(withSlots), table), [], where);
       }
@@ -209,11 +211,6 @@ Slots('read like rows and are delivered in the same order, whatever happens to t
   assert.ok(slots > 500, `only ${slots} slots were compared`);
   for (const kind of ['addSlots', 'leaseSlots', 'endSlots', 'dropSlots']) assert.ok(kinds.has(kind), kind);
 });
-const idAndTail = (row: { id: number; tail: number; job: unknown } | undefined) => [
-  row?.id,
-  row?.tail,
-  JSON.stringify(row?.job),
-];
 
 Slots('hold a plain job for all its life, also through a checkpoint and an image', () => {
   const twins = new Twins(16);
