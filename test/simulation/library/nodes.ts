@@ -43,7 +43,7 @@ export class Nodes {
   readonly urls: readonly string[];
   readonly links = new Set<Link>();
   readonly leases: Leases;
-  readonly expansion = new Expansion(() => this.cluster, 4);
+  readonly expansion: Expansion;
   /** The token that has all rights, if the nodes need one. */
   readonly apiToken: string | undefined;
   readonly #access: AccessOptions;
@@ -58,6 +58,7 @@ export class Nodes {
     this.apiToken = tokens && 'owner';
     this.#access = { apiToken: this.apiToken, tokens: tokens?.map(withDigest) };
     this.#watch = watch;
+    this.expansion = new Expansion(() => this.cluster, options.streamSizes, 4);
     this.leases = new Leases(() => this.cluster.clock.now(), watch);
     this.cluster = new SimulatedCluster({
       ...options,

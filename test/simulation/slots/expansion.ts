@@ -1,6 +1,7 @@
 /** Keeps a table without slots, which gets only the expansion of the committed log, and compares the nodes' tables with it (I39). */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { type StreamSizes, streamSizes } from '../../../actors/protocol/streams/limits.ts';
 import { streamWritesOf } from '../../../actors/protocol/streams/logged.ts';
 import type { StreamId } from '../../../actors/protocol/streams/rows.ts';
 import type { StreamTable } from '../../../actors/protocol/streams/table.ts';
@@ -9,7 +10,7 @@ import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
 import { differencesOf, slotCountOf, tableWithoutSlots } from '../../support/tableReadings.ts';
 
 export class Expansion {
-  readonly table = tableWithoutSlots();
+  readonly table: StreamTable;
   /** The offset and text of each message, by the id of its stream. */
   readonly messages = new Map<StreamId, [offset: number, text: string][]>();
   /** How many slots the comparisons have covered. */
@@ -21,8 +22,12 @@ export class Expansion {
   /** How many steps there had been when each node was last compared. */
   readonly #comparedAt = new Map<NodeId, number>();
 
-  /** A comparison reads every row. So a node is compared again only after `stepsPerRow` further steps for each. */
-  constructor(cluster: () => SimulatedCluster, stepsPerRow: number) {
+  /**
+   * `sizes` are those of the nodes, because the room for copies depends on them. A comparison reads every row, so a node is compared
+   * again only after `stepsPerRow` further steps for each.
+   */
+  constructor(cluster: () => SimulatedCluster, sizes: Partial<StreamSizes> | undefined, stepsPerRow: number) {
+    this.table = tableWithoutSlots({ ...streamSizes, ...sizes });
     this.#cluster = cluster;
     this.#stepsPerRow = stepsPerRow;
   }

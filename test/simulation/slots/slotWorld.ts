@@ -33,7 +33,7 @@ export class SlotWorld extends QueueWorld {
       ...{ sweepRows: 5, partBytes: 2_000, checkpointGapBytes: 16_000, imageGapBytes: 4_000, recentBytes: 4_000 },
     };
     let world: SlotWorld | undefined;
-    const expansion = new Expansion(() => (world as SlotWorld).cluster, 0.5);
+    const expansion = new Expansion(() => (world as SlotWorld).cluster, streamSizes, 0.5);
     const options = { streamSizes, watch: { event: expansion.event }, ...(seed % 2 === 0 && { archive: {} }) };
     world = new SlotWorld(seed, options, expansion, random);
     return world;
